@@ -24,7 +24,9 @@ internal sealed class Assigning(ConsumerGroupSettings settings, int maxBatchByte
         var isChanged = !group.TryGetMember(member.Id, out var former) || !member.HasTopicsOf(former) || member.Pattern != former.Pattern
             || member.Assignor != former.Assignor;
         group.Write(member, step);
-        if (member.Pattern is { } pattern && group.Patterns.Resolve(pattern, maySee, step) is { } resolved)
+        // As in Kafka, a member gets the topics that it names first, and those of a new expression with its next heartbeat.
+        var isDeferred = member.Topics.Count > 0 && member.Pattern != former?.Pattern;
+        if (!isDeferred && member.Pattern is { } pattern && group.Patterns.Resolve(pattern, maySee, step) is { } resolved)
         {
             group.WritePattern(pattern, resolved, step);
             isChanged = true;

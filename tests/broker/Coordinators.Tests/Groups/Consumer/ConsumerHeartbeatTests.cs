@@ -162,6 +162,15 @@ public sealed class ConsumerHeartbeatTests
     }
 
     [Fact]
+    public void Named_topics_are_assigned_before_those_of_a_regular_expression()
+    {
+        var consumer = Consumer("m1");
+        consumer.Pattern = "b.*";
+        Assert.Equal(TestCluster.IdOf("a"), Assert.Single(consumer.Heartbeat().Assignment!.TopicPartitions).TopicId);
+        Assert.Equal(2, consumer.Heartbeat().Assignment!.TopicPartitions.Count);
+    }
+
+    [Fact]
     public void Commits_need_the_epoch_of_the_member()
     {
         var consumer = Consumer("m1");
