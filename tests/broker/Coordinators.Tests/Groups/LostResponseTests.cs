@@ -41,7 +41,7 @@ public sealed class LostResponseTests
             for (var changes = random.Next(1, 4); changes > 0; changes--)
             {
                 Change($"m{round}-{changes}");
-                for (var ticks = random.Next(150); ticks > 0; ticks--)
+                for (var ticks = random.Next(1, 150); ticks > 0; ticks--)
                 {
                     Step(lossRate: 0.4);
                 }

@@ -53,9 +53,12 @@ internal sealed class Assigning(ConsumerGroupSettings settings, int maxBatchByte
     /// <summary>
     /// Computes the assignment for the group epoch, unless the last one is too recent: members that join together are assigned together.
     /// </summary>
-    public Refusal? Assign(ConsumerGroup group, in Step step)
+    /// <param name="isResubscribed">
+    /// Whether the member has just changed its topics. Then a lone member waits too: librdkafka can hang if it unsubscribes while it revokes.
+    /// </param>
+    public Refusal? Assign(ConsumerGroup group, in Step step, bool isResubscribed = false)
     {
-        var isDue = group.Members.Count == 1
+        var isDue = (group.Members.Count == 1 && !isResubscribed)
             || Math.Abs(step.NowMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
         if (group.Epoch <= group.AssignmentEpoch || !isDue)
         {

@@ -108,7 +108,7 @@ internal sealed class HeartbeatHandling(
             Classic = null,
         };
         assigning.Subscribe(group, member, envelope.MaySeeTopic ?? (_ => true), step);
-        if (assigning.Assign(group, step) is { } failed)
+        if (assigning.Assign(group, step, isResubscribed: !joins && !member.HasTopicsOf(former)) is { } failed)
         {
             return failed;
         }
