@@ -21,14 +21,6 @@ public static class Deviations
         new(ApiKey.Produce, "LogStartOffset", "-1", "0", "The same, where Kafka refuses an unknown codec for the version's sake before it looks."),
         new(ApiKey.DescribeConfigs, "ErrorMessage", "", "*", "An error comes with its reason."),
         new(ApiKey.FindCoordinator, "ErrorMessage", "", "*", "The same."),
-        new(
-            ApiKey.ConsumerGroupHeartbeat,
-            "HeartbeatIntervalMs",
-            "5000",
-            "200",
-            "Members are heard of more often while their group is on its way to an assignment."),
-        new(ApiKey.ShareGroupHeartbeat, "HeartbeatIntervalMs", "5000", "200", "The same."),
-        new(ApiKey.StreamsGroupHeartbeat, "HeartbeatIntervalMs", "5000", "200", "The same."),
         new(ApiKey.IncrementalAlterConfigs, "ErrorCode", "UnknownServerError", "InvalidConfig", "An unknown operation is the client's mistake."),
     ];
 

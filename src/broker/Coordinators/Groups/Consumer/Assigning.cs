@@ -24,7 +24,9 @@ internal sealed class Assigning(ConsumerGroupSettings settings, int maxBatchByte
         var isChanged = !group.TryGetMember(member.Id, out var former) || !member.HasTopicsOf(former) || member.Pattern != former.Pattern
             || member.Assignor != former.Assignor;
         group.Write(member, step);
-        if (member.Pattern is { } pattern && group.Patterns.Resolve(pattern, maySee, step) is { } resolved)
+        // As in Kafka, a member gets the topics that it names first, and those of a new expression with its next heartbeat.
+        var isDeferred = member.Topics.Count > 0 && member.Pattern != former?.Pattern;
+        if (!isDeferred && member.Pattern is { } pattern && group.Patterns.Resolve(pattern, maySee, step) is { } resolved)
         {
             group.WritePattern(pattern, resolved, step);
             isChanged = true;
@@ -51,9 +53,12 @@ internal sealed class Assigning(ConsumerGroupSettings settings, int maxBatchByte
     /// <summary>
     /// Computes the assignment for the group epoch, unless the last one is too recent: members that join together are assigned together.
     /// </summary>
-    public Refusal? Assign(ConsumerGroup group, in Step step)
+    /// <param name="isResubscribed">
+    /// Whether the member has just changed its topics. Then a lone member waits too: librdkafka can hang if it unsubscribes while it revokes.
+    /// </param>
+    public Refusal? Assign(ConsumerGroup group, in Step step, bool isResubscribed = false)
     {
-        var isDue = group.Members.Count == 1
+        var isDue = (group.Members.Count == 1 && !isResubscribed)
             || Math.Abs(step.NowMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
         if (group.Epoch <= group.AssignmentEpoch || !isDue)
         {
