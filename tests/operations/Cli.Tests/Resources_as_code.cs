@@ -103,7 +103,7 @@ public sealed class Resources_as_code(WholeNode node)
     [InlineData("{topics: {first: {}}, schemas: {new: {schema: '\"A\"', references: [{name: A, subject: new}]}}}", "circle")]
     [InlineData("{topics: {first: {}}, connectors: {new: {settings: {connector.class: NoSuchSink}}}}", "NoSuchSink")]
     [InlineData("{topics: {first: {}}, sql: 'CREATE STREAM b AS SELECT nothing FROM fixed;'}", "NOTHING")]
-    [InlineData("{topics: {first: {}}, sql: \"CREATE STREAM fixed (b INT) WITH (KAFKA_TOPIC='fixed', FORMAT='JSON');\"}", "Cannot upgrade")]
+    [InlineData("{topics: {first: {}}, sql: \"CREATE STREAM fixed (b INT) WITH (KAFKA_TOPIC='fixed', FORMAT='JSON');\"}", "cannot upgrade")]
     [InlineData("{topics: {first: {}}, sql: 'DROP STREAM fixed DELETE TOPIC;'}", "defines nothing")]
     public async Task What_cannot_be_done_is_refused_before_anything_changes(string text, string reason)
     {

@@ -20,7 +20,7 @@ public sealed class Data_that_must_not_go(MilenaFixture milena) : IClassFixture<
             options.OnUnreadable(
                 new FailedRecord(new ConsumedRecord<byte[], byte[]>("widgets", 0, 0, DateTimeOffset.UnixEpoch, null, [0, 0, 0, 0, 1], []), error));
 
-        Assert.Equal(ErrorResponse.Fail, ResponseTo(new RegistryException(50001, "Error in the backend data store")));
+        Assert.Equal(ErrorResponse.Fail, ResponseTo(new RegistryException(50001, "The registry's topic cannot be used")));
         Assert.Equal(ErrorResponse.Fail, ResponseTo(new RegistryException(50002, "The operation timed out")));
         // No other attempt would read these.
         Assert.Equal(ErrorResponse.Continue, ResponseTo(new RegistryException(40403, "Schema 1 not found")));
@@ -46,7 +46,7 @@ public sealed class Data_that_must_not_go(MilenaFixture milena) : IClassFixture<
             INSERT INTO b VALUES (1);
             """);
         var error = await sql.RefuseAsync("DROP STREAM a DELETE TOPIC;", 40001);
-        Assert.Contains("Found other data sources (B) using topic shared_topic", (string?)error["message"], StringComparison.Ordinal);
+        Assert.Contains("shared_topic cannot be deleted while it also holds B", (string?)error["message"], StringComparison.Ordinal);
         Assert.Equal(["[1]"], await sql.AskAsync("SELECT * FROM b;"));
         await sql.RunAsync("DROP STREAM a; DROP STREAM b DELETE TOPIC;");
     }

@@ -58,7 +58,7 @@ public sealed class Statements_of_a_file(MilenaFixture milena) : IClassFixture<M
         {
             if (Interlocked.Exchange(ref failures, 0) > 0)
             {
-                throw new RegistryException(50001, "Error in the backend data store");
+                throw new RegistryException(50001, "The registry's topic cannot be used");
             }
         });
         await sql.RunAsync("DESCRIBE numbers;");

@@ -77,7 +77,7 @@ public sealed class Trouble_on_one_node(MilenaFixture milena) : IClassFixture<Mi
         {
             if (Interlocked.Exchange(ref failures, 0) > 0)
             {
-                throw trouble == "memory" ? new InsufficientMemoryException() : new RegistryException(50001, "Error in the backend data store");
+                throw trouble == "memory" ? new InsufficientMemoryException() : new RegistryException(50001, "The registry's topic cannot be used");
             }
         });
         const string Schema = """{"type":"record","name":"Row","fields":[{"name":"n","type":"int"}]}""";

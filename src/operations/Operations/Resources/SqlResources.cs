@@ -203,7 +203,7 @@ internal sealed class SqlResources(ResourceServers servers)
             }
 
             // The rehearsal has neither the server's custom functions and settings, nor the registry's schemas.
-            if (dependsOnUnknown || error.StartsWith("Can't find any functions", StringComparison.Ordinal)
+            if (dependsOnUnknown || error.StartsWith("There is no function named", StringComparison.Ordinal)
                 || error.Contains("'ksql.", StringComparison.Ordinal)
                 || (definition.UsesRegistry && error.Contains("schema", StringComparison.OrdinalIgnoreCase)
                     && !error.Contains("upgrade", StringComparison.Ordinal)))

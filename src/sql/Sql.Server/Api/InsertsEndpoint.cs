@@ -32,7 +32,7 @@ internal static class InsertsEndpoint
             ?? throw new ApiException(ApiException.BadRequest, "The first line must name the target, as in {\"target\":\"orders\"}.");
         var target = TargetOf(first);
         var sink = node.Engine.Catalog.Sources.GetValueOrDefault(target)
-            ?? throw new ApiException(ApiException.BadStatement, $"Cannot insert values into an unknown stream/table: `{target}`");
+            ?? throw new ApiException(ApiException.BadStatement, $"There is no stream or table `{target}` to insert into.");
         var rights = context.Rights();
         rights.Require(Operation.Write, sink.Topic);
         var isArray = context.Request.Headers.Accept.ToString().Contains("application/json", StringComparison.OrdinalIgnoreCase);
@@ -67,7 +67,7 @@ internal static class InsertsEndpoint
         }
         catch (JsonException e)
         {
-            throw new ApiException(ApiException.BadRequest, "Invalid JSON in inserts stream", e);
+            throw new ApiException(ApiException.BadRequest, "A line of the request is not valid JSON.", e);
         }
 
         using (row)

@@ -47,12 +47,12 @@ internal static class QueryEndpoint
                 [Select { Expression: null }] when node.Readers.Running.Count >= node.Options.MaxReaders =>
                     throw new ApiException(
                         ApiException.TooManyReaders,
-                        $"Maximum number of push queries exceeded: {node.Options.MaxReaders} run on this node. "
-                            + "End one of them, or raise ksql.max.push.queries."),
+                        $"This node runs {node.Options.MaxReaders} push queries, which is its limit. End one of them, or raise "
+                            + "ksql.max.push.queries."),
                 [Select select] => await node.AskAsync(select, settings, rights, cancellation),
                 [_] => throw new ApiException(ApiException.BadRequest, "Only SELECT statements are taken here. Send others to /ksql."),
                 var statements =>
-                    throw new ApiException(ApiException.BadRequest, $"Expected exactly one KSQL statement; found {statements.Count} instead"),
+                    throw new ApiException(ApiException.BadRequest, $"A query request takes one statement, and this one has {statements.Count}."),
             };
         }
         catch (SqlException e)

@@ -113,7 +113,7 @@ internal static class ServerEndpoints
         var name = context.PathValue("property")!;
         return KnownSettings.Has(name)
             ? ApiJson.AnswerAsync(context, "true"u8.ToArray())
-            : throw new ApiException(ApiException.BadRequest, $"Not recognizable as ksql, streams, consumer, or producer property: '{name}'");
+            : throw new ApiException(ApiException.BadRequest, $"'{name}' is not a known property. SHOW PROPERTIES lists them.");
     }
 
     internal static Task AnswerAsync(HttpContext context, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) => ApiJson.AnswerAsync(

@@ -24,7 +24,7 @@ internal static class StatementsEndpoint
         if (request.CommandSequenceNumber is { } number && !await node.HasCarriedOutAsync(number, context.RequestAborted))
         {
             throw new ApiException(
-                ApiException.CatchUpTimeout, $"Timed out while waiting for a previous command to execute. command sequence number: {number}");
+                ApiException.CatchUpTimeout, $"This node has not applied command {number} yet, which the request waits for. Send the request again.");
         }
 
         var session = new Session(request.Settings, KsqlRequest.TextsOf(request.Variables));
@@ -144,7 +144,7 @@ internal static class StatementsEndpoint
             case Select or PrintTopic:
                 throw new ApiException(
                     ApiException.QueryEndpoint,
-                    "The following statement types should be issued to the websocket endpoint '/query':\n\t* PRINT\n\t* SELECT")
+                    "SELECT and PRINT return rows, which /ksql does not deliver. Send the statement to /query.")
                 {
                     Statement = statement.Text + ";"
                 };

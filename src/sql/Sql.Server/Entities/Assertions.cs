@@ -114,9 +114,9 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
             "REPLICAS" => topic.Replicas.FirstOrDefault(),
             _ => null,
         };
-        return actual is null ? $"Cannot assert unknown topic property: {property}"
+        return actual is null ? $"ASSERT TOPIC checks PARTITIONS and REPLICAS, and not {property}."
             : expected is long number && number == actual ? null
-            : $"Mismatched configuration for topic {topic.Name}: For config {property.ToLowerInvariant()}, expected {expected} got {actual}";
+            : $"The topic {topic.Name} has {property.ToLowerInvariant()} = {actual}, and the assertion says {expected}.";
     }
 
     /// <param name="findProblem">Returns null if the assertion holds.</param>

@@ -25,9 +25,10 @@ internal sealed class ConnectorAnswers(IConnectWorker worker)
         }
 
         // Names that differ in upper and lower case only would be hard to tell apart in statements.
-        if ((await TryAsync("Failed to check for existing connector", () => worker.ListAsync(cancellation)))
+        if ((await TryAsync("The connectors cannot be listed", () => worker.ListAsync(cancellation)))
             .Any(name => name.Equals(create.Name, StringComparison.OrdinalIgnoreCase)))
         {
+            // ksqlDB's Java client knows this warning by "already exists", and that of DROP CONNECTOR IF EXISTS by "not exist".
             var message = $"Connector {create.Name} already exists";
             return create.IfNotExists ? new WarningEntity(text, message) : throw new RefusedException(Conflict, message);
         }
@@ -105,7 +106,7 @@ internal sealed class ConnectorAnswers(IConnectWorker worker)
         catch (RefusedException e)
         {
             // Workers before Kafka 2.5 do not track topics, and later workers may have tracking disabled.
-            warnings = e.Status == NotFound ? [] : [new Warning($"Could not list related topics due to error: {e.Message}")];
+            warnings = e.Status == NotFound ? [] : [new Warning($"The connector's topics are not shown: {e.Message}")];
         }
 
         var sources = catalog.Sources.Values.Where(source => topics.Contains(source.Topic))

@@ -12,7 +12,7 @@ internal static class FunctionAnswers
     public static Entity Describe(string text, string name, FunctionCatalog functions)
     {
         var function = functions.Descriptions.FirstOrDefault(one => one.Name == name)
-            ?? throw new SqlException($"Can't find any functions with the name '{name}'");
+            ?? throw new SqlException($"There is no function named '{name}'. SHOW FUNCTIONS lists them.");
         return new FunctionDescriptionEntity(
             text,
             function.Name,

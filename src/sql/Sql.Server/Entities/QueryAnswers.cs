@@ -40,7 +40,7 @@ internal sealed class QueryAnswers(IQueryView queries)
         // Ignore case: the ids of push queries have lower-case letters, but unquoted names are converted to upper case.
         var (query, isPersistent) = All(catalog).FirstOrDefault(one => one.Query.Id.Equals(id, StringComparison.OrdinalIgnoreCase));
         var (descriptions, warnings) = query is null
-            ? throw new SqlException($"Query with id:{id} does not exist, use SHOW QUERIES to view the full set of queries.")
+            ? throw new SqlException($"No query has the id {id}. SHOW QUERIES lists the ids.")
             : await AddTasksAsync([Describe(query, isPersistent, settings)], cancellation);
         return new QueryDescriptionEntity(text, descriptions[0]) { Warnings = warnings };
     }
@@ -57,7 +57,7 @@ internal sealed class QueryAnswers(IQueryView queries)
             Select select => DescribePush(select, new Planner(catalog.Find, settings.Functions).Plan(select.Query, isForReader: true)),
             CreateAs create => DescribePersistent($"{(create.IsTable ? "CTAS" : "CSAS")}_{create.Name}", create, creation.Prepare(create)),
             InsertInto insert => DescribePersistent($"INSERTQUERY_{insert.Name}", insert, creation.Prepare(insert)),
-            _ => throw new SqlException("The provided statement does not run a ksql query"),
+            _ => throw new SqlException("EXPLAIN takes the id of a query, or a statement that has a SELECT."),
         });
     }
 

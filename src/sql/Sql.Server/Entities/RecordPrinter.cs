@@ -62,9 +62,9 @@ internal sealed class RecordPrinter
         private bool _hasData;
 
         /// <summary>The names of the possible formats. The last format is omitted, because it matches any bytes.</summary>
-        public string Names => !_hasData ? @"¯\_(ツ)_/¯ - no data processed"
+        public string Names => !_hasData ? "unknown (no data yet)"
             : _left.Count > 1 ? string.Join(" or ", _left.SkipLast(1).Select(format => format.Name))
-            : " does not match any supported format. It may be a STRING with encoding other than UTF8, or some other format.";
+            : "unknown (neither UTF-8 text nor another format that PRINT reads)";
 
         public async ValueTask LearnAsync(byte[]? data, CancellationToken cancellation)
         {

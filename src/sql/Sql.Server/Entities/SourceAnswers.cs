@@ -25,8 +25,7 @@ internal sealed class SourceAnswers(IQueryView queries, ITopicView topics)
     {
         var source = catalog.Sources.GetValueOrDefault(describe.Name)
             ?? throw new SqlException(
-                $"Could not find STREAM/TABLE '{describe.Name}' in the "
-                    + $"Metastore{(Similar(describe.Name, catalog) is { } names ? $"\nDid you mean {names}?" : "")}");
+                $"There is no stream or table '{describe.Name}'.{(Similar(describe.Name, catalog) is { } names ? $"\nDid you mean {names}?" : "")}");
         var (descriptions, warnings) = await DescribeAsync([source], describe.IsExtended, catalog, cancellation);
         return new SourceDescriptionEntity(text, descriptions[0]) { Warnings = warnings };
     }

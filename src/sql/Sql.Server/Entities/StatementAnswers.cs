@@ -49,7 +49,7 @@ internal sealed class StatementAnswers(
             case DefineVariable undefine:
                 return session.Variables.Remove(undefine.Name)
                     ? null
-                    : new WarningEntity(text, $"Cannot undefine variable '{undefine.Name}' which was never defined");
+                    : new WarningEntity(text, $"There is no variable '{undefine.Name}', so UNDEFINE did nothing.");
             case ShowSources { IsDescribed: false, IsExtended: false } show:
                 return SourceAnswers.List(text, show.IsTable, catalog);
             case ShowSources show:

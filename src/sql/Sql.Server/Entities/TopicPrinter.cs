@@ -90,7 +90,7 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
             .Select(other => $"\n\tprint {other.Name};")
             .ToList();
         return new SqlException(
-            $"Could not find topic '{name}', or the KSQL user does not have permissions to list the topic. "
-                + $"Topic names are case-sensitive.{(similar.Count == 0 ? "" : "\nDid you mean:" + string.Concat(similar))}");
+            $"There is no topic '{name}' that this user may see. Upper and lower case differ in the names of "
+                + $"topics.{(similar.Count == 0 ? "" : "\nDid you mean:" + string.Concat(similar))}");
     }
 }

@@ -156,7 +156,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     {
         if (_settings[SessionSettings.ReadOnly] == "on")
         {
-            throw PgErrors.Of(States.ReadOnly, $"cannot execute {what} in a read-only transaction");
+            throw PgErrors.Of(States.ReadOnly, $"{what} writes, and this transaction is read-only");
         }
     }
 

@@ -85,7 +85,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
 
         var user = startup.GetValueOrDefault("user") is { Length: > 0 } name
             ? name
-            : throw new FatalException(States.InvalidAuthorization, "no PostgreSQL user name specified in startup packet");
+            : throw new FatalException(States.InvalidAuthorization, "the connection names no user; give one, as with psql -U");
         var certificate = (_stream as SslStream)?.RemoteCertificate as X509Certificate2;
         var login = listener.Logins is { } logins ? await Login.AskAsync(logins, user, certificate, host, _stream, _output!, token) : null;
         closing.CancelAfter(Timeout.InfiniteTimeSpan);
@@ -167,7 +167,8 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
 
         if (listener.IsFull)
         {
-            throw new FatalException(States.TooManyConnections, "sorry, too many clients already");
+            throw new FatalException(States.TooManyConnections,
+                "this node has as many connections as it allows; close one, or connect to another node");
         }
 
         var parameters = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);

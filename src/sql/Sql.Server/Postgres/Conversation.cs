@@ -163,7 +163,7 @@ internal sealed class Conversation(ClientSession session, Output output, Func<Va
 
         var statement = Read(text) is [var (only, _)]
             ? only
-            : throw PgErrors.Of(PgErrors.SyntaxError, "cannot insert multiple commands into a prepared statement");
+            : throw PgErrors.Of(PgErrors.SyntaxError, "a prepared statement holds one statement; prepare each by itself");
         session.Add(name, await _planning.PrepareAsync(statement, types, name.Length + text.Length, cancellation));
         output.Send('1');
     }
@@ -175,7 +175,7 @@ internal sealed class Conversation(ClientSession session, Output output, Func<Va
         if (bytes.Length != prepared.Types.Count)
         {
             throw PgErrors.Of(
-                States.ProtocolViolation, $"bind message supplies {bytes.Length} parameters, but prepared statement requires {prepared.Types.Count}");
+                States.ProtocolViolation, $"the statement has {prepared.Types.Count} parameters, and Bind brings values for {bytes.Length}");
         }
 
         if (!Fit(given, bytes.Length))
@@ -189,7 +189,7 @@ internal sealed class Conversation(ClientSession session, Output output, Func<Va
             : PgText.Parse(Message.Decode(some.Span), prepared.Types[index], context)).ToList();
         var portal = await session.AddAsync(
             name, () => _planning.BindAsync(prepared.Statement, new Arguments(prepared.Types, values), formats, cancellation));
-        // The client may read the rows by the description that it got earlier.
+        // The client may read the rows by the description that it got earlier. Active Record matches on this text, and prepares again.
         var refusal = portal.Rows?.Columns is not { } columns ? null
             : prepared.Columns?.Select(IdentityOf).SequenceEqual(columns.Select(IdentityOf)) != true
                 ? PgErrors.Of(PgErrors.FeatureNotSupported, "cached plan must not change result type")
@@ -288,6 +288,8 @@ internal sealed class Conversation(ClientSession session, Output output, Func<Va
         catch (OperationCanceledException) when (!closing.IsCancellationRequested)
         {
             var isLate = running.IsCancellationRequested && !_isCanceled;
+
+            // One SQLSTATE stands for both causes, so applications on psycopg and other drivers tell them apart by this text.
             throw PgErrors.Of(States.Canceled, $"canceling statement due to {(isLate ? "statement timeout" : "user request")}");
         }
         finally

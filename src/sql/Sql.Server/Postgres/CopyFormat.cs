@@ -51,7 +51,7 @@ internal sealed class CopyFormat
         {
             null => usual,
             [var letter and < '\u0080' and not ('\r' or '\n')] => letter,
-            _ => throw PgErrors.Of(PgErrors.FeatureNotSupported, $"COPY {name} must be a single one-byte character, and no line break"),
+            _ => throw PgErrors.Of(PgErrors.FeatureNotSupported, $"the {name} of COPY takes one ASCII character other than a line break"),
         };
     }
 

@@ -150,11 +150,11 @@ internal sealed class Execution(ClientSession session, Planning planning, Output
                 await session.CloseAsync(null);
                 return "DISCARD ALL";
             case Begin begin:
-                Warn(session.IsInBlock, States.InTransaction, "there is already a transaction in progress");
+                Warn(session.IsInBlock, States.InTransaction, "BEGIN does nothing here: a transaction is open already");
                 session.IsInBlock = true;
                 return await ChangeSessionAsync(begin.Modes, cancellation);
             case Finish finish:
-                Warn(!session.IsInBlock, States.NoTransaction, "there is no transaction in progress");
+                Warn(!session.IsInBlock, States.NoTransaction, "no transaction is open, so there is none to end");
                 var commits = finish.Commits && !session.HasFailed;
                 await session.FinishAsync(commits, closing);
                 return commits ? "COMMIT" : "ROLLBACK";
@@ -198,7 +198,7 @@ internal sealed class Execution(ClientSession session, Planning planning, Output
     {
         if (!session.IsInBlock)
         {
-            throw PgErrors.Of(States.NoTransaction, $"{what} can only be used in transaction blocks");
+            throw PgErrors.Of(States.NoTransaction, $"{what} needs an open transaction; run BEGIN first");
         }
     }
 
@@ -206,7 +206,7 @@ internal sealed class Execution(ClientSession session, Planning planning, Output
     {
         if (session.IsInBlock)
         {
-            throw PgErrors.Of(States.InTransaction, $"{what} cannot run inside a transaction block");
+            throw PgErrors.Of(States.InTransaction, $"{what} is not possible while a transaction is open; run COMMIT or ROLLBACK first");
         }
     }
 }

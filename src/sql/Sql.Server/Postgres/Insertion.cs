@@ -103,7 +103,7 @@ internal sealed class Insertion(ClientSession session, Planning planning, PgStat
         {
             throw PgErrors.Of(
                 PgErrors.SyntaxError,
-                values > columns.Count ? "INSERT has more expressions than target columns" : "INSERT has more target columns than expressions");
+                values > columns.Count ? "the INSERT gives more values than it has columns" : "the INSERT gives fewer values than it has columns");
         }
 
         return insert.Columns.CountBy(name => name).FirstOrDefault(same => same.Value > 1).Key is { } twice
@@ -122,7 +122,7 @@ internal sealed class Insertion(ClientSession session, Planning planning, PgStat
         [
             .. insert.Rows.Select(row => row.Count == columns.Count
                 ? row.Zip(columns, (value, column) => compiler.Assign(compiler.Compile(value), column.Type)).ToArray()
-                : throw PgErrors.Of(PgErrors.SyntaxError, "VALUES lists must all be the same length")),
+                : throw PgErrors.Of(PgErrors.SyntaxError, "the rows of VALUES differ in their number of values")),
         ];
     }
 }

@@ -28,7 +28,7 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
 
         if (!hasSecrets)
         {
-            throw new FatalException(States.InvalidAuthorization, "connection requires a valid client certificate");
+            throw new FatalException(States.InvalidAuthorization, "this port admits only clients with a trusted certificate; set sslcert and sslkey");
         }
 
         var isToken = logins.TakesTokens && (!logins.TakesPasswords || user == PostgresLogins.TokenUser);
@@ -60,7 +60,7 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
             var first = await AnswerAsync();
             if (first.Text() != mechanism.Name)
             {
-                throw new FatalException(States.ProtocolViolation, "client selected an invalid SASL authentication mechanism");
+                throw new FatalException(States.ProtocolViolation, "the client chose a SASL mechanism that the server did not offer");
             }
 
             // Read before the exchange does: if the password changes in between, the login does not hold.

@@ -19,7 +19,7 @@ internal sealed class Planning(ClientSession session)
     {
         if (session.HasFailed && statement is not (Finish or RollbackTo or Empty))
         {
-            throw PgErrors.Of(States.FailedTransaction, "current transaction is aborted, commands ignored until end of transaction block");
+            throw PgErrors.Of(States.FailedTransaction, "an earlier statement of this transaction failed; run ROLLBACK before any other statement");
         }
     }
 
@@ -160,7 +160,7 @@ internal sealed class Planning(ClientSession session)
     {
         { Statement: Execute } => throw PgErrors.Of(PgErrors.FeatureNotSupported, "EXECUTE cannot run another EXECUTE"),
         var prepared when prepared.Types.Count == execute.Values.Count => prepared,
-        _ => throw PgErrors.Of(PgErrors.SyntaxError, $"wrong number of parameters for prepared statement \"{execute.Name}\""),
+        _ => throw PgErrors.Of(PgErrors.SyntaxError, $"EXECUTE needs one value for each parameter of \"{execute.Name}\""),
     };
 
     private List<Compiled> ValuesOf(Execute execute, PgContext context)

@@ -150,7 +150,7 @@ internal sealed partial record SessionSettings(
             case "session_authorization":
                 return value == Current[name]
                     ? value
-                    : throw PgErrors.Of(PgErrors.InsufficientPrivilege, "permission denied to set session authorization");
+                    : throw PgErrors.Of(PgErrors.InsufficientPrivilege, "a session cannot change its user; connect again as that user");
             case var _ when Fixed.TryGetValue(name, out var only):
                 return Plain(value) == Plain(only) || (name, Plain(value)) is ("DateStyle", "ISO") or ("client_encoding", "UNICODE" or "SQLASCII")
                     ? only

@@ -253,13 +253,13 @@ internal sealed class StatementReader : PgParser
         Skip("FORWARD", "NEXT");
         if (Array.Exists(["BACKWARD", "PRIOR", "FIRST", "LAST", "ABSOLUTE", "RELATIVE", "-"], Current.Is) && Peek().Kind != TokenKind.End)
         {
-            throw Refused(States.WrongState, "cursor can only scan forward");
+            throw Refused(States.WrongState, "a cursor cannot go back; declare it again to read earlier rows");
         }
 
         long? count = TryTake("ALL") ? null
             : Current.Kind != TokenKind.Integer ? 1
             : long.TryParse(Take().Text, CultureInfo.InvariantCulture, out var number) && (number > 0 || skips) ? number
-            : throw Refused(States.WrongState, "cursor can only scan forward");
+            : throw Refused(States.WrongState, "a cursor cannot go back; declare it again to read earlier rows");
         Skip("FROM", "IN");
         var (name, timeout) = (Name(), default(TimeSpan?));
         if (TryTake("WITH", "(", "TIMEOUT"))

@@ -3,7 +3,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>The messages that users get for applied statements, in ksqlDB's words.</summary>
+/// <summary>The messages that users get for applied statements.</summary>
 internal static class Messages
 {
     /// <param name="before">The catalog before the change.</param>
@@ -17,7 +17,7 @@ internal static class Messages
         PauseOrResume pause => pause.IsPaused ? "Query paused." : "Query resumed.",
         AlterColumns alter => $"{(alter.Source.IsTable ? "Table" : "Stream")} {alter.Source.Name} altered.",
         ChangeSetting setting => $"System property '{setting.Name}' was set to '{setting.Value}'.",
-        AddType add => $"Registered custom type with name '{add.Name}' and SQL type {add.Type}",
+        AddType add => $"Type '{add.Name}' created as {add.Type}",
         RemoveType remove => $"Dropped type '{remove.Name}'",
         _ => "Statement executed",
     };
@@ -38,11 +38,12 @@ internal static class Messages
         CreateAs create => Exists(create.Name, create.IsTable, catalog),
         DropSource drop => $"Source `{drop.Name}` does not exist.",
         DropType drop => $"Type '{drop.Name}' does not exist",
-        CreateType create => $"{create.Name} is already registered with type {catalog.Types[create.Name]}",
+        CreateType create => $"Type '{create.Name}' already exists as {catalog.Types[create.Name]}",
         _ => "Nothing was changed.",
     };
 
+    // ksqlDB's Java client knows the warning of IF NOT EXISTS by its beginning, "Cannot add".
     private static string Exists(string name, bool isTable, Catalog catalog) =>
-        $"Cannot add {(isTable ? "table" : "stream")} `{name}`: A {(catalog.Find(name).IsTable ? "table" : "stream")} with the same name "
-            + "already exists.";
+        $"Cannot add {(isTable ? "table" : "stream")} `{name}`: it already exists as a {(catalog.Find(name).IsTable ? "table" : "stream")}, which "
+            + "stays as it is.";
 }

@@ -90,8 +90,7 @@ internal static class QueryOptions
         if (denied.Count > 0)
         {
             throw new SqlException(
-                "One or more properties overrides set locally are prohibited by the KSQL server (use UNSET to reset their default value): "
-                    + $"[{string.Join(", ", denied)}]");
+                $"This server does not let a request set [{string.Join(", ", denied)}]. Remove them from the request, or UNSET them.");
         }
     }
 

@@ -200,8 +200,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         if (new SourceProperties(properties).Partitions is { } wanted && _host.PartitionsOf(topic) is { } found && found != wanted)
         {
             throw new SqlException(
-                $"A Kafka topic with the name '{topic}' already exists, with different partition/replica configuration than required. "
-                    + $"It has {found} partitions, and PARTITIONS says {wanted}.");
+                $"The topic '{topic}' exists with {found} partitions, and PARTITIONS says {wanted}. Remove PARTITIONS, or name another topic.");
         }
     }
 

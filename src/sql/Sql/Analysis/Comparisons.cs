@@ -14,8 +14,8 @@ internal static class Comparisons
         if (left.Type is null || right.Type is null)
         {
             throw new SqlException(
-                $"Comparison with NULL not supported: {left.Type?.ToString() ?? "NULL"} {sign} {right.Type?.ToString() ?? "NULL"}. "
-                    + "Use 'IS NULL' or 'IS NOT NULL' instead.");
+                $"{left.Type?.ToString() ?? "NULL"} {sign} {right.Type?.ToString() ?? "NULL"} is never true, because NULL has no value to compare. "
+                    + "Test for it with IS NULL or IS NOT NULL.");
         }
 
         var type = TypeFor(left.Type, right.Type);

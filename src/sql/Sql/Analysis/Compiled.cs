@@ -30,7 +30,7 @@ internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate
             return this with { Type = type };
         }
 
-        var cast = Casts.Find(Type, type, isExact) ?? throw new SqlException($"Cast of {Type} to {type} is not supported");
+        var cast = Casts.Find(Type, type, isExact) ?? throw new SqlException($"There is no cast from {Type} to {type}.");
         return new Compiled(type, row => Evaluate(row) is { } value ? cast(value) : null);
     }
 

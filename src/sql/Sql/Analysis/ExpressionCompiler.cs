@@ -58,7 +58,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         var compiled = Compile(expression);
         return compiled.Type == SqlType.Boolean
             ? compiled
-            : throw new SqlException($"Type error in {place}: Should evaluate to boolean but is {compiled.Type?.ToString() ?? "NULL"} instead.");
+            : throw new SqlException($"{place} needs a BOOLEAN condition, and this one has the type {compiled.Type?.ToString() ?? "NULL"}.");
     }
 
     private static SqlType? TypeOf(object? literal) => literal switch
@@ -93,7 +93,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         var fields = value.Type as StructType ?? throw new SqlException($"Expected STRUCT type, got: {value.Type}");
         var index = fields.Fields.ToList().FindIndex(field => field.Name == name);
         return index < 0
-            ? throw new SqlException($"Could not find field '{name}' in '{fields}'.")
+            ? throw new SqlException($"There is no field '{name}' in {fields}.")
             : new Compiled(fields.Fields[index].Type, row => ((object?[]?)value.Evaluate(row))?[index]);
     }
 
@@ -160,7 +160,8 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
             .ToList();
         var results =
             @case.Cases.Select(one => Compile(one.Then)).Append(@case.Else is null ? new Compiled(null, _ => null) : Compile(@case.Else)).ToList();
-        var type = CommonType(results, "CASE") ?? throw new SqlException("Invalid Case expression. All case branches have NULL type.");
+        var type = CommonType(results, "CASE") ?? throw new SqlException(
+            "This CASE has no type, because every result is NULL. CAST one result to the type that is meant.");
         results = [.. results.Select(result => result.As(type))];
         return new Compiled(type, row =>
         {
@@ -197,8 +198,8 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         {
             throw new SqlException(
                 items.Count == 0
-                    ? "Array constructor cannot be empty. Please supply at least one element."
-                    : "Cannot construct an array with all NULL elements. CAST a NULL to the type that is meant.");
+                    ? "ARRAY[] has no item to take its type from. Give it an item."
+                    : "This ARRAY has no type, because every item is NULL. CAST a NULL to the type that is meant.");
         }
 
         return new Compiled(new ArrayType(type), row => items.ConvertAll(item => item.Evaluate(row)));
@@ -212,8 +213,8 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         {
             throw new SqlException(
                 keys.Count == 0
-                    ? "Map constructor cannot be empty. Please supply at least one key value pair."
-                    : $"Cannot construct a map with all NULL {(key is null ? "keys" : "values")}. CAST a NULL to the type that is meant.");
+                    ? "MAP() has no entry to take its types from. Give it an entry, as in MAP('a' := 1)."
+                    : $"This MAP has no type, because every {(key is null ? "key" : "value")} is NULL. CAST a NULL to the type that is meant.");
         }
 
         return new Compiled(new MapType(key, value), row =>
@@ -236,7 +237,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     {
         if (fields.Fields.GroupBy(field => field.Name).FirstOrDefault(group => group.Count() > 1) is { } twice)
         {
-            throw new SqlException($"Duplicate field names found in STRUCT: {twice.Key}");
+            throw new SqlException($"The STRUCT names the field {twice.Key} twice. Rename one of them.");
         }
 
         var values = fields.Fields.Select(field => (field.Name, Value: Compile(field.Value).OrNull())).ToList();

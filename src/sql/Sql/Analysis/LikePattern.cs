@@ -15,7 +15,7 @@ internal static class LikePattern
     {
         if (value.Type != SqlType.String || pattern.Type != SqlType.String)
         {
-            throw new SqlException($"Like condition must be between strings, and not {value.Type} and {pattern.Type}.");
+            throw new SqlException($"LIKE compares two STRING values, and not {value.Type} and {pattern.Type}.");
         }
 
         // Cache the pattern and its regex in one object: threads share the cache, and must not pair a pattern with the regex of another.
@@ -47,7 +47,7 @@ internal static class LikePattern
             {
                 var sign when sign == escape => ++i < like.Length
                     ? Regex.Escape(like[i].ToString())
-                    : throw new FormatException("LIKE pattern must not end with escape character"),
+                    : throw new FormatException("The last character of the LIKE pattern escapes nothing. Double it to match the character itself."),
                 '%' => ".*",
                 // A character outside the Basic Multilingual Plane is a surrogate pair in .NET.
                 '_' => @"(?>[\uD800-\uDBFF][\uDC00-\uDFFF]|.)",

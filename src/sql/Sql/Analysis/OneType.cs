@@ -20,7 +20,7 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
     }
 
     private static SqlException Wrong(string text, SqlType type) =>
-        new($"invalid input syntax for type {(type is DecimalType ? "DECIMAL" : type)}: \"{text}\".");
+        new($"The text \"{text}\" cannot be read as {(type is DecimalType ? "DECIMAL" : type)}.");
 
     private static decimal? NumberIn(string text) =>
         decimal.TryParse(text.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
@@ -61,7 +61,7 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
             ?? (type is null && own is null
                 ? null
                 : throw new SqlException(
-                    $"operator does not exist: {type} = {own} ({ExpressionText.Of(value)}). Hint: You might need to add explicit type casts."));
+                    $"{ExpressionText.Of(value)} has the type {own}, which cannot be compared with {type}. CAST one side to the type of the other."));
     }
 
     private Compiled Convert(Expression value, SqlType type)

@@ -185,7 +185,7 @@ internal sealed partial class PgCompiler
     {
         if (left != right)
         {
-            throw PgErrors.Of(PgErrors.SyntaxError, "unequal number of entries in row expressions");
+            throw PgErrors.Of(PgErrors.SyntaxError, "the two rows differ in length; compare rows with the same number of values");
         }
     }
 
@@ -266,11 +266,12 @@ internal sealed partial class PgCompiler
         var (value, array) = (Compile(any.Value), Compile(any.Array));
         array = array.IsUntyped ? Cast(array, new ArrayType(PgTypes.Unlimited(Settled(value).Type!))) : array;
         var item = Slot(
-            PgTypes.ItemOf(array.Type) ?? throw PgErrors.Of(PgErrors.WrongObjectType, "op ANY/ALL (array) requires array on right side"), 1);
+            PgTypes.ItemOf(array.Type) ?? throw PgErrors.Of(PgErrors.WrongObjectType,
+                "ANY and ALL take an array or a subquery in their parentheses"), 1);
         var test = Operator(any.Operator, SlotFor(value, 0), item);
         if (test.Type != SqlType.Boolean)
         {
-            throw PgErrors.Of(PgErrors.WrongObjectType, "op ANY/ALL (array) requires operator to yield boolean");
+            throw PgErrors.Of(PgErrors.WrongObjectType, "ANY and ALL need a comparison before them, such as = or <");
         }
 
         if (array.IsConstant && any.Operator == (any.IsAll ? "<>" : "=") && value.Type is not StructType

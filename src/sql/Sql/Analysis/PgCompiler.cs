@@ -56,7 +56,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     public Compiled Condition(Expression expression, string place) =>
         Compile(expression) is var value && (value.IsUntyped || value.Type == SqlType.Boolean)
             ? Cast(value, SqlType.Boolean)
-            : throw PgErrors.Of(PgErrors.DatatypeMismatch, $"argument of {place} must be type boolean, not type {PgTypes.Display(value.Type)}");
+            : throw PgErrors.Of(PgErrors.DatatypeMismatch, $"{place} needs a boolean, and this value has the type {PgTypes.Display(value.Type)}");
 
     /// <summary>Casts as <c>::</c> does.</summary>
     /// <exception cref="SqlException">There is no such cast, or a literal is no value of the type.</exception>
@@ -81,7 +81,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     {
         var type = values.Where(value => !value.IsUntyped).Select(value => value.Type).OfType<SqlType>().DefaultIfEmpty(SqlType.String).Aggregate(
             (one, other) => PgCasts.Common(one, other) ?? throw PgErrors.Of(
-                PgErrors.DatatypeMismatch, $"{place} types {PgTypes.Display(one)} and {PgTypes.Display(other)} cannot be matched"));
+                PgErrors.DatatypeMismatch, $"{place} needs one type, and has {PgTypes.Display(one)} and {PgTypes.Display(other)}; cast one of them"));
         // A literal keeps its digits. NULL has none to keep.
         type = values.Any(value => value is { IsUntyped: true, Type: not null }) ? PgTypes.Unlimited(type) : type;
         return (type, [.. values.Select(value => Cast(value, type))]);
@@ -186,7 +186,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         return columns.Exists(column => column.Name == reference.Name)
                 ? PgErrors.Of(PgErrors.AmbiguousColumn, $"column reference \"{reference}\" is ambiguous")
             : reference.Source is not null && columns.Count == 0
-                ? PgErrors.Of(PgErrors.UndefinedTable, $"missing FROM-clause entry for table \"{reference.Source}\"")
+                ? PgErrors.Of(PgErrors.UndefinedTable, $"\"{reference.Source}\" is not a table or alias of this query; add it to FROM")
             : PgErrors.Of(
                 PgErrors.UndefinedColumn,
                 $"column {(reference.Source is null ? $"\"{reference}\"" : reference)} does not exist"
@@ -239,7 +239,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     {
         var (type, values) = items.Length > 0
             ? Unify(items, "ARRAY")
-            : throw PgErrors.Of(PgErrors.IndeterminateDatatype, "cannot determine type of empty array");
+            : throw PgErrors.Of(PgErrors.IndeterminateDatatype, "an empty array has no type; cast it, as in ARRAY[]::integer[]");
         return Array(values, type);
     }
 
@@ -263,7 +263,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     private static Compiled Field(Compiled value, string name) => value.Type is StructType row
         ? Field(value, PgJson.FieldOf(row, name))
         : throw PgErrors.Of(
-            PgErrors.WrongObjectType, $"column notation .{name} applied to type {PgTypes.Display(value.Type)}, which is not a composite type");
+            PgErrors.WrongObjectType, $"a value of type {PgTypes.Display(value.Type)} has no fields, so .{name} cannot be read");
 
     private static Compiled Field(Compiled value, int index) =>
         Strict(((StructType)value.Type!).Fields[index].Type, value, row => ((object?[])row)[index]);
@@ -303,5 +303,5 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
     private static SqlType ItemOf(Compiled array) => PgTypes.ItemOf(array.Type)
         ?? throw PgErrors.Of(
-            PgErrors.DatatypeMismatch, $"cannot subscript type {PgTypes.Display(array.Type)} because it does not support subscripting");
+            PgErrors.DatatypeMismatch, $"[] reads from an array, and this value has the type {PgTypes.Display(array.Type)}");
 }

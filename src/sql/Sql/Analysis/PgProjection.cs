@@ -35,7 +35,7 @@ internal static class PgProjection
             .Select(column => new ResultItem(column.Label ?? column.Name, new ColumnReference(column.Source, column.Name)))
             .ToList();
         return results.Count > 0 ? results
-            : source is null ? throw PgErrors.Of(PgErrors.SyntaxError, "SELECT * with no tables specified is not valid")
-            : throw PgErrors.Of(PgErrors.UndefinedTable, $"missing FROM-clause entry for table \"{source}\"");
+            : source is null ? throw PgErrors.Of(PgErrors.SyntaxError, "* stands for the columns of FROM, and this query has no FROM")
+            : throw PgErrors.Of(PgErrors.UndefinedTable, $"\"{source}\" is not a table or alias of this query; add it to FROM");
     }
 }

@@ -52,7 +52,7 @@ internal static class Projection
                 var columns = all.Where(column => item.Of is null || column.Source == item.Of).ToList();
                 if (columns.Count == 0)
                 {
-                    throw new SqlException($"'{item.Of}' is not a valid stream/table name or alias.");
+                    throw new SqlException($"{item.Of}.* names no source of this query. Use a name or alias from FROM.");
                 }
 
                 results.AddRange(

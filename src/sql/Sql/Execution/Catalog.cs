@@ -56,7 +56,7 @@ internal sealed record Catalog
         Sources.GetValueOrDefault(name)
             ?? throw new SqlException(
                 $"{name} does not exist.{(Sources.Keys.FirstOrDefault(one => one.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } similar
-                    ? $" Did you mean `{similar}`? Hint: wrap the source name in back-ticks to make it case-sensitive."
+                    ? $" Did you mean `{similar}`? A name keeps its case only in back-ticks."
                     : "")}");
 
     /// <summary>Whether a stream or table may be created.</summary>
@@ -68,7 +68,7 @@ internal sealed record Catalog
         var kind = isTable ? "table" : "stream";
         if (orReplace && (isReadOnly || Sources.GetValueOrDefault(name) is { IsReadOnly: true }))
         {
-            throw new SqlException($"Cannot add {kind} '{name}': CREATE OR REPLACE is not supported on source {kind}s.");
+            throw new SqlException($"CREATE OR REPLACE cannot be used for the SOURCE {kind} '{name}'. Drop it and create it again.");
         }
 
         if (!Sources.TryGetValue(name, out var there) || orReplace)
@@ -78,7 +78,9 @@ internal sealed record Catalog
 
         return ifNotExists
             ? false
-            : throw new SqlException($"Cannot add {kind} '{name}': A {(there.IsTable ? "table" : "stream")} with the same name already exists");
+            : throw new SqlException(
+                $"The name '{name}' is taken: a {(there.IsTable ? "table" : "stream")} already exists under it. Drop that, or give the new {kind} "
+                    + "another name.");
     }
 
     public Catalog With(Source source) => this with { Sources = new Dictionary<string, Source>(Sources) { [source.Name] = source } };

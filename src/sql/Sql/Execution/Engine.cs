@@ -196,8 +196,7 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         if (readers.Length + writers.Length > 0)
         {
             throw new SqlException(
-                $"Cannot drop {drop.Name}. The following queries read from this source: [{readers}]. The following queries write into this source: "
-                    + $"[{writers}]. You need to terminate them before dropping {drop.Name}.");
+                $"{drop.Name} is in use by INSERT INTO queries (reading: [{readers}], writing: [{writers}]). TERMINATE them, then drop it.");
         }
 
         if (Catalog.MadeFrom(drop.Name) is { Count: > 0 } made)
@@ -210,7 +209,8 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
             ", ",
             Sources.Where(source => source.Topic == topic && source.Name != drop.Name).Select(source => source.Name).Order(StringComparer.Ordinal));
         return drop.DeletesTopic && others.Length > 0
-            ? throw new SqlException($"Refusing to delete topic. Found other data sources ({others}) using topic {topic}")
+            ? throw new SqlException(
+                $"The topic {topic} cannot be deleted while it also holds {others}. Drop those first, or leave out DELETE TOPIC.")
             : drop;
     }
 
@@ -218,8 +218,7 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
 
     private static SqlException Needed(string name, IEnumerable<string> readers) =>
         new(
-            $"Cannot drop {name}. The following streams and/or tables read from this source: [{string.Join(", ", readers)}]. "
-                + $"You need to drop them before dropping {name}.");
+            $"{name} is the input of [{string.Join(", ", readers)}]. Drop those first.");
 
     private Change Checked(Change change)
     {
@@ -233,8 +232,7 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         {
             case RemoveSource remove when Find(remove.Name) is var source && source.IsTable != remove.IsTable:
                 throw new SqlException(
-                    $"Incompatible data source type is {(source.IsTable ? "TABLE" : "STREAM")}, but statement was DROP "
-                        + $"{(remove.IsTable ? "TABLE" : "STREAM")}");
+                    $"{remove.Name} is a {(source.IsTable ? "table" : "stream")}. Use DROP {(source.IsTable ? "TABLE" : "STREAM")}.");
             case RemoveSource remove
                 when Queries.Where(query => query.Sources.Any(source => source.Name == remove.Name))
                     .Select(query => query.Sink.Name)
@@ -243,13 +241,13 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
                     .ToList() is { Count: > 0 } readers:
                 throw Needed(remove.Name, readers);
             case RemoveSource { DeletesTopic: true } remove when Find(remove.Name).IsReadOnly:
-                throw new SqlException($"Cannot delete topic for read-only source: {remove.Name}");
+                throw new SqlException($"{remove.Name} was created as a read-only SOURCE, so its topic stays. Leave out DELETE TOPIC.");
             case PauseOrResume { Id: { } id } when !Queries.Any(query => query.Id == id):
                 throw new SqlException($"Unknown queryId: {id}");
             case EndQuery { Id: { } id } when !Queries.Any(query => query.Id == id):
                 throw new SqlException($"Unknown queryId: {id}");
             case AddType add when Catalog.Types.TryGetValue(add.Name, out var there):
-                throw new SqlException($"Cannot register custom type '{add.Name}' since it is already registered with type: {there}");
+                throw new SqlException($"The type '{add.Name}' already exists as {there}. Use DROP TYPE first, or another name.");
             case RemoveType remove when !Catalog.Types.ContainsKey(remove.Name):
                 throw new SqlException($"Type {remove.Name} does not exist.");
         }

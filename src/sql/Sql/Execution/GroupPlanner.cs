@@ -46,7 +46,7 @@ internal sealed class GroupPlanner
         {
             // Compile first: the user may have meant a function that does not exist, and should get that error.
             items.ForEach(item => compiler.Compile(item.Value));
-            throw new SqlException("GROUP BY requires aggregate functions in either the SELECT or HAVING clause.");
+            throw new SqlException("This GROUP BY computes nothing for its groups. Add an aggregate, such as COUNT(*), to SELECT or HAVING.");
         }
 
         _scope = new Scope(
@@ -176,22 +176,21 @@ internal sealed class GroupPlanner
 
         if (call.Arguments.SelectMany(argument => argument.All).OfType<Call>().Any(inner => _functions.HasAggregate(inner.Name)))
         {
-            throw new SqlException($"Aggregate functions can not be nested: {call.Name}");
+            throw new SqlException($"The aggregate {call.Name} is inside another aggregate. Compute the inner one in a query of its own.");
         }
 
         var arguments = call.Arguments.Select(compiler.Compile).ToArray();
         var aggregate = _functions.FindAggregate(call, arguments);
         if (_input.IsTable && aggregate.Remove is null)
         {
-            throw new SqlException($"The aggregation function(s) ({call.Name}) cannot be applied to a table source, only to a stream source.");
+            throw new SqlException($"{call.Name} cannot take back a row that a table updates or deletes. Use it on a stream.");
         }
 
         if (_input.Source.ValueFormat == "DELIMITED" && aggregate.State is ArrayType or MapType or StructType)
         {
             throw new SqlException(
-                "One of the functions used in the statement has an intermediate type that the value format can not handle. "
-                    + $"Please remove the function or change the format. {call.Name} keeps {aggregate.State} for each group, "
-                    + $"and {_input.Source.Name} is DELIMITED.");
+                $"{call.Name} keeps {aggregate.State} for each group, which DELIMITED, the format of {_input.Source.Name}, cannot store. Copy the "
+                    + "source into another format, such as JSON, and aggregate the copy.");
         }
 
         _aggregates.Add((text, aggregate, [.. arguments]));
@@ -209,7 +208,7 @@ internal sealed class GroupPlanner
 
         if (_input.IsTable)
         {
-            throw new SqlException("WINDOW clause is only supported for aggregate queries over STREAMs.");
+            throw new SqlException("A table has no windows to aggregate in. Remove WINDOW, or read from a stream.");
         }
 
         var calls = _items.SelectMany(item => item.Value.All).OfType<Call>().Where(call => _functions.HasAggregate(call.Name));
@@ -221,8 +220,7 @@ internal sealed class GroupPlanner
         if (wrong is not null)
         {
             throw new SqlException(
-                $"Window bounds column {wrong} can only be used in the SELECT clause of windowed aggregations and can not be passed to "
-                    + "aggregate functions.");
+                $"{wrong} is known only after rows are grouped into windows. Select it as a column, outside of any aggregate.");
         }
     }
 
@@ -307,7 +305,6 @@ internal sealed class GroupPlanner
             : IsBound(reference) ? new ColumnReference(null, reference.Name)
             : _input.Scope.TryFind(reference) is null ? throw new SqlException($"Column '{reference}' cannot be resolved.")
             : throw new SqlException(
-                $"Non-aggregate SELECT expression(s) not part of GROUP BY: {reference}. Either add the column to the GROUP BY or remove it "
-                    + "from the SELECT.");
+                $"{reference} may differ between the rows of a group. Name it in GROUP BY, or put it into an aggregate such as LATEST_BY_OFFSET.");
     });
 }

@@ -17,29 +17,29 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
         if (right.Input.IsTable && !right.IsKey)
         {
             throw new SqlException(left.Input.IsTable
-                ? $"Invalid join condition: table-table joins require to join on the primary key of the right input table. Got {condition}."
-                : $"Invalid join condition: stream-table joins require to join on the table's primary key. Got {condition}.");
+                ? $"The right table is looked up by its primary key, which {condition} does not name. Compare with that key, or swap the tables."
+                : $"A stream looks up a table by its primary key, which {condition} does not name. Compare with that key.");
         }
 
         if (isForeign && clause.Kind is "OUTER" or "RIGHT")
         {
             throw new SqlException(
                 clause.Kind == "OUTER"
-                    ? $"Invalid join type: full-outer join not supported for foreign-key table-table join. Got {Names}."
-                    : "RIGHT OUTER JOIN on a foreign key is not supported");
+                    ? $"A join by foreign key cannot be a FULL OUTER JOIN ({Names}). Use JOIN or LEFT JOIN."
+                    : $"A join by foreign key cannot be a RIGHT JOIN ({Names}). Use JOIN or LEFT JOIN.");
         }
 
         if (isForeign && left.Input is JoinedInput)
         {
             throw new SqlException(
-                $"Invalid join condition: foreign-key table-table joins are not supported as part of n-way joins. Got {condition}.");
+                $"{condition} joins by foreign key, which only the first join of a query can do. Put it first, or into a query of its own.");
         }
 
         if (left.On.Type != right.On.Type)
         {
             throw new SqlException(
-                $"Invalid join condition: types don't match. Got {ExpressionText.Of(left.Expression)}{{{left.On.Type}}} = "
-                    + $"{ExpressionText.Of(right.Expression)}{{{right.On.Type}}}.");
+                $"{ExpressionText.Of(left.Expression)} is {left.On.Type} and {ExpressionText.Of(right.Expression)} is {right.On.Type}, but a join "
+                    + "needs one type on both sides. CAST one of them.");
         }
     }
 
@@ -48,25 +48,26 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
         var (isLeftTable, isRightTable) = (left.Input.IsTable, right.Input.IsTable);
         if (isLeftTable && !isRightTable)
         {
-            throw new SqlException($"Invalid join order: table-stream joins are not supported; only stream-table joins. Got {Names}.");
+            throw new SqlException($"A table cannot be on the left of a stream ({Names}). Put the stream first.");
         }
 
         if (!isLeftTable && !isRightTable && clause.Before is null)
         {
-            throw new SqlException("Stream-Stream joins must have a WITHIN clause specified. None was provided.");
+            throw new SqlException("A join of two streams needs to know how far apart in time its rows may be. Add WITHIN, as in WITHIN 1 HOUR.");
         }
 
         if (isRightTable && clause.Before is not null)
         {
             throw new SqlException(
-                $"A window definition was provided for a {(isLeftTable ? "Table" : "Stream")}-Table join. These joins are not windowed. "
-                    + "Please drop the window definition (ie. the WITHIN clause) and try to execute your join again.");
+                $"WITHIN is for two streams, and this join of a {(isLeftTable ? "table" : "stream")} with a table uses the table's current rows. "
+                    + "Remove WITHIN.");
         }
 
         if (!isLeftTable && isRightTable && clause.Kind is "OUTER" or "RIGHT")
         {
             throw new SqlException(
-                $"Invalid join type: {(clause.Kind == "OUTER" ? "full-outer" : "right")} join not supported for stream-table join. Got {Names}.");
+                $"Only the stream's rows drive a join with a table, so it cannot be a {(clause.Kind == "OUTER" ? "FULL OUTER" : "RIGHT")} JOIN "
+                    + $"({Names}). Use JOIN or LEFT JOIN.");
         }
     }
 
@@ -78,8 +79,8 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
         {
             static string TextOf(WindowClause? window) => window?.Kind ?? "not";
             throw new SqlException(
-                $"Can not join windowed source to non-windowed source.\n`{NameOf(left)}` is {TextOf(one)} windowed\n"
-                    + $"`{NameOf(right)}` is {TextOf(other)} windowed");
+                $"Both sides of a join need windows in their keys, or neither: `{NameOf(left)}` is {TextOf(one)} windowed, and `{NameOf(right)}` is "
+                    + $"{TextOf(other)} windowed.");
         }
 
         if (one is null || other is null)
@@ -90,10 +91,8 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
         if (one.IsSession != other.IsSession)
         {
             throw new SqlException(
-                $"Incompatible windowed sources.\nLeft source: {one.Kind}\nRight source: {other.Kind}\n"
-                + "Session windowed sources can only be joined to other session windowed sources, and may still not result in expected "
-                + "behaviour as session bounds must be an exact match for the join to work\n"
-                + "Hopping and tumbling windowed sources can only be joined to other hopping and tumbling windowed sources");
+                $"Keys with {one.Kind} windows never equal keys with {other.Kind} windows. Join sessions with sessions, and windows of a fixed size "
+                    + "with each other.");
         }
 
         var isSame = (one.Kind, one.Size) == (other.Kind, other.Size) && left.Input.Source.KeyFormat == right.Input.Source.KeyFormat;

@@ -36,21 +36,20 @@ internal sealed class JoinedInput : Input
         (_left, _right, _clause, _name) = (left, right, clause, $"{prefix}Join");
         if (left.Sources.Any(source => source.Name == right.Source.Name))
         {
-            throw new SqlException($"Can not join '{right.Source.Name}' to '{right.Source.Name}': self joins are not yet supported.");
+            throw new SqlException($"'{right.Source.Name}' is on both sides of the join. Copy it with CREATE … AS SELECT, and join the copy.");
         }
 
         if (clause.On is not Binary { Operator: "=" } on)
         {
             throw new SqlException(clause.On is Binary { Operator: "AND" or "OR" }
-                ? $"Invalid join condition: joins on multiple conditions are not yet supported. Got {ExpressionText.Of(clause.On)}."
-                : $"Unsupported join expression: {ExpressionText.Of(clause.On)}. Joins need an equality between both sources, "
-                    + "such as ON a.id = b.id.");
+                ? $"ON takes a single equality, and not {ExpressionText.Of(clause.On)}. Move the other conditions to WHERE."
+                : $"ON takes an equality between both sources, such as a.id = b.id, and not {ExpressionText.Of(clause.On)}.");
         }
 
         var isFlipped = IsOf(on.Right, left) && IsOf(on.Left, right);
         if (!isFlipped && !(IsOf(on.Left, left) && IsOf(on.Right, right)))
         {
-            throw new SqlException($"Each side of the join must reference exactly one source and not the same source: {ExpressionText.Of(on)}.");
+            throw new SqlException($"ON needs the columns of one source before = and those of the other after it, unlike {ExpressionText.Of(on)}.");
         }
 
         _leftSide = new JoinSide(left, isFlipped ? on.Right : on.Left, $"{prefix}Left", functions);

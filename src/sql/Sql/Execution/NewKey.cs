@@ -17,7 +17,7 @@ internal sealed class NewKey
         _input = input;
         if (expressions.Count > 1 && expressions.Any(one => one is Literal { Value: null }))
         {
-            throw new SqlException("Cannot PARTITION BY multiple columns including NULL");
+            throw new SqlException("PARTITION BY NULL removes the key, so NULL cannot be one of several expressions. Use it alone, or leave it out.");
         }
 
         var compiler = new ExpressionCompiler(input.Scope, functions);

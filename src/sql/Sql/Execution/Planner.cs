@@ -54,7 +54,7 @@ internal sealed class Planner(
             : PlanStream(input, newKey, items, where, QueryRules.ColumnsOf(query, items));
         return planned.Values.Count > 0
             ? planned with { Names = names, KeyOfValue = keys }
-            : throw new SqlException("The projection contains no value columns.");
+            : throw new SqlException("The query selects only its key. Select a column for the value too, or copy the key with AS_VALUE.");
     }
 
     /// <summary>Evaluates an expression for a row. If that fails, only this value is null; the other columns are not affected.</summary>
@@ -123,7 +123,7 @@ internal sealed class Planner(
                 item.Name,
                 value.Type
                     ?? throw new SqlException(
-                        "Can't infer a type of null. Please explicitly cast it to a required type, e.g. CAST(null AS VARCHAR).")),
+                        "A selected NULL has no type for its column. Give it one, as in CAST(NULL AS STRING).")),
             value);
     })];
 
@@ -206,8 +206,8 @@ internal sealed class Planner(
             {
                 var (left, name) = (query.From.Known, right.Alias);
                 throw new SqlException(
-                    $"Can't join `{left}` with `{name}` since the number of partitions don't match. `{left}` partitions = {one}; `{name}` partitions "
-                        + $"= {other}. Please repartition either one so that the number of partitions match.");
+                    $"`{left}` has {one} partitions and `{name}` has {other}, but a join needs equal numbers. Copy one of them with CREATE … WITH "
+                        + "(PARTITIONS=…) AS SELECT, and join the copy.");
             }
 
             input = joined;

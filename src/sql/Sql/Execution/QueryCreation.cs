@@ -22,14 +22,14 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         if (query.IsTable != create.IsTable)
         {
             throw new SqlException(query.IsTable
-                ? "Invalid result type. Your SELECT query produces a TABLE. Please use CREATE TABLE AS SELECT statement instead."
-                : "Invalid result type. Your SELECT query produces a STREAM. Please use CREATE STREAM AS SELECT statement instead.");
+                ? "The result of this query is a table. Write CREATE TABLE in place of CREATE STREAM."
+                : "The result of this query is a stream. Write CREATE STREAM in place of CREATE TABLE.");
         }
 
         var properties = new SourceProperties(create.Properties);
         if (create.Query.PartitionBy is [Literal { Value: null }] && properties.KeyFormat is not (null or "NONE"))
         {
-            throw new SqlException("Key format specified for stream without key columns.");
+            throw new SqlException("The result has no key for a key format to apply to. Remove KEY_FORMAT, or add a key with PARTITION BY.");
         }
 
         var from = query.From.Source;
@@ -73,20 +73,21 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         var sink = catalog.Find(insert.Name);
         if (sink.Headers.Count > 0)
         {
-            throw new SqlException($"Cannot insert into {sink.Name} because it has header columns");
+            throw new SqlException($"{sink.Name} has HEADER columns, which INSERT INTO cannot fill.");
         }
 
         var query = new Planner(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams).Plan(insert.Query, sink);
         CheckTopics(query);
         if (sink.IsReadOnly)
         {
-            throw new SqlException($"Cannot insert into read-only {(sink.IsTable ? "table" : "stream")}: {sink.Name}");
+            throw new SqlException($"{sink.Name} was created as a read-only SOURCE {(sink.IsTable ? "table" : "stream")}, and takes no INSERT.");
         }
 
         if (sink.IsTable || query.IsTable)
         {
             throw new SqlException(
-                "INSERT INTO can only be used to insert into a stream. " + (sink.IsTable ? $"{sink.Name} is a table." : "The query gives a table."));
+                "INSERT INTO … SELECT adds the rows of a stream to a stream. "
+                    + (sink.IsTable ? $"{sink.Name} is a table." : "The query gives a table."));
         }
 
         if (!query.Keys.Concat(query.Values)
@@ -94,8 +95,8 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
             .SequenceEqual(sink.Keys.Concat(sink.Values).Select(column => (column.Name, column.Type))))
         {
             throw new SqlException(
-                $"Incompatible schema between results and sink. Result schema is {(sink with { Keys = query.Keys, Values = query.Values }).Schema}, "
-                    + $"but the sink schema is {sink.Schema}.");
+                $"The query's schema {(sink with { Keys = query.Keys, Values = query.Values }).Schema} differs from that of {sink.Name}: "
+                    + $"{sink.Schema}. Select the same columns with the same types.");
         }
 
         if ((query.Window?.Kind, query.Window?.Size) != (sink.Window?.Kind, sink.Window?.Size))
@@ -129,12 +130,13 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
 
         if (id is "" or "ALL" || !id.All(character => char.IsAsciiLetterOrDigit(character) || character == '_'))
         {
-            throw new SqlException($"Query IDs may contain only alphanumeric characters and '_', and ALL stands for every query. Got: '{id}'");
+            throw new SqlException($"'{id}' cannot be a QUERY_ID. Use letters, digits and '_', and not ALL, which stands for every query.");
         }
 
         if (Array.Exists(ReservedIds, prefix => id.StartsWith(prefix, StringComparison.Ordinal)))
         {
-            throw new SqlException($"Query IDs must not start with a reserved query ID prefix ({string.Join(", ", ReservedIds)}). Got '{id}'.");
+            throw new SqlException(
+                $"The QUERY_ID '{id}' begins like the ids that the server gives out ({string.Join(", ", ReservedIds)}). Choose another beginning.");
         }
     }
 
@@ -147,8 +149,8 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
                 .FirstOrDefault(topic => topic.DistinctBy(source => (source.Schema, source.KeyFormat, source.ValueFormat)).Count() > 1) is { } shared)
         {
             throw new SqlException(
-                $"Invalid topology: Topic {shared.Key} has already been registered by another source. "
-                    + $"{string.Join(" and ", shared.Select(source => source.Name))} read it with other columns.");
+                $"{string.Join(" and ", shared.Select(source => source.Name))} read the topic {shared.Key} with different columns, and a query reads "
+                    + "each topic in one way only. Copy one of them to another topic.");
         }
     }
 

@@ -38,7 +38,9 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
     ];
 
     public static SqlException NoPartitioningOfWindows() =>
-        new("Implicit repartitioning of windowed sources is not supported. See https://github.com/confluentinc/ksql/issues/4385.");
+        new(
+            "This query would have to move rows with windowed keys to other partitions, which is not supported. Join on the key as it is, with the "
+                + "same key format and number of partitions on both sides.");
 
     /// <exception cref="SqlException">Clauses or sources do not fit together.</exception>
     public void Check()
@@ -49,18 +51,18 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
         if (ofKafka.Count > 0 && (isAggregate || query.Joins.Count > 0))
         {
             throw new SqlException(
-                $"Source(s) {string.Join(", ", ofKafka)} are using the 'KAFKA' value format. "
-                    + $"This format does not yet support {(query.Joins.Count > 0 ? "JOIN" : "GROUP BY")}.");
+                $"{(query.Joins.Count > 0 ? "JOIN" : "GROUP BY")} cannot keep rows in the value format KAFKA, which {string.Join(", ", ofKafka)} "
+                    + "has. Copy the source into another format, such as JSON.");
         }
 
         if (query.Window is not null && !isAggregate)
         {
-            throw new SqlException("WINDOW clause requires a GROUP BY clause.");
+            throw new SqlException("WINDOW divides groups by time, and this query has none. Add GROUP BY.");
         }
 
         if (query.Emits == "FINAL" && query.Window is null)
         {
-            throw new SqlException("EMIT FINAL is only supported for windowed aggregations.");
+            throw new SqlException("EMIT FINAL waits for a window to close, and this query has none. Add WINDOW and GROUP BY, or use EMIT CHANGES.");
         }
 
         if (query.Having is not null && !isAggregate)
@@ -70,7 +72,7 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
 
         if (query.PartitionBy.Count > 0 && input.IsTable)
         {
-            throw new SqlException("PARTITION BY clause is only supported on STREAMs.");
+            throw new SqlException("A table keeps its primary key, so PARTITION BY needs a stream. Use GROUP BY to give a table another key.");
         }
 
         if (query.PartitionBy.Count > 0 && input.Window is not null)
@@ -86,7 +88,9 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
         if (table is not null && (isAggregate || input.IsTable))
         {
             throw new SqlException(
-                isAggregate ? "Table functions cannot be used with aggregations." : "Table source is not supported with table functions.");
+                isAggregate
+                    ? "A query cannot both aggregate and call a table function. Split it into two queries."
+                    : "A table function makes several rows with one key, which a table cannot hold. Read from a stream.");
         }
     }
 
@@ -96,12 +100,12 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
     {
         if (input.IsTable && input.Sources.Any(source => source.Window is not null))
         {
-            throw new SqlException("KSQL does not support persistent queries on windowed tables.");
+            throw new SqlException("A table with windows cannot be the input of a persistent query. Declare a stream on its topic, and read that.");
         }
 
         if (query.GroupBy.Count == 0 && Aggregate is { } call)
         {
-            throw new SqlException($"Use of aggregate functions requires a GROUP BY clause. Aggregate function(s): {call.Name}");
+            throw new SqlException($"The aggregate {call.Name} needs groups to work on. Add GROUP BY.");
         }
 
         foreach (var item in query.Items.Where(item => !item.IsAll))
@@ -112,8 +116,8 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
             if (IsOfEachRecord(name) || IsBound(name))
             {
                 throw new SqlException(name == (item.Value as ColumnReference)?.Name
-                    ? $"Reserved column name in select: `{name}`. Please remove or alias the column."
-                    : $"`{name}` is a reserved column name. You cannot use it as an alias for a column.");
+                    ? $"`{name}` is a system column, and a result cannot have a column of that name. Rename it with AS."
+                    : $"The alias `{name}` is the name of a system column. Choose another alias.");
             }
         }
     }

@@ -55,17 +55,17 @@ internal static class Replacement
             : (before.KeyFormat, before.ValueFormat) != (after.KeyFormat, after.ValueFormat)
                 ? ("formats", $"{before.KeyFormat} and {before.ValueFormat}", $"{after.KeyFormat} and {after.ValueFormat}")
             : before.TimeColumn != after.TimeColumn ? ("timestampColumn", before.TimeColumn ?? "none", after.TimeColumn ?? "none")
-            : !before.Keys.SequenceEqual(after.Keys) ? ("schema", before.Schema, $"{after.Schema}. (Key columns must be identical.)")
+            : !before.Keys.SequenceEqual(after.Keys) ? ("schema", before.Schema, $"{after.Schema}. (The key cannot change.)")
             : missing.Count > 0
                 ? (
                     "schema",
                     before.Schema,
-                    $"{after.Schema}. (The following columns are changed, missing or reordered: "
+                    $"{after.Schema}. (Columns can only be added at the end, and these do not stay as they are: "
                         + $"[{string.Join(", ", missing.Select(column => $"`{column.Name}` {column.Type}"))}])")
             : default;
         if (problem is var (what, from, to) && what is not null)
         {
-            throw new SqlException($"Cannot upgrade data source: DataSource '`{before.Name}`' has {what} = {from} which is not upgradeable to {to}");
+            throw new SqlException($"CREATE OR REPLACE cannot upgrade `{before.Name}`, because its {what} would change from {from} to {to}");
         }
     }
 

@@ -27,8 +27,7 @@ internal static class ResultKeys
             if (found.Count > 1)
             {
                 throw Twice(
-                    $"({NameOf(expression, input)}) more than once, aliased as: "
-                        + $"{string.Join(" and ", found.Select(item => item.Name).Order(StringComparer.Ordinal))}");
+                    $"({NameOf(expression, input)}) as {string.Join(" and ", found.Select(item => item.Name).Order(StringComparer.Ordinal))}");
             }
 
             keys.Add(found[0]);
@@ -38,9 +37,7 @@ internal static class ResultKeys
     }
 
     public static SqlException Twice(string which) => new(
-        $"The projection contains a key column {which}.\nEach key column must only be in the projection once. "
-            + "If you intended to copy the key into the value, then consider using the AS_VALUE function to indicate which key reference "
-            + "should be copied.");
+        $"The query selects the key {which}, but a result has each key column once. For a copy in the value, wrap the others in AS_VALUE.");
 
     /// <param name="wanted">The query must select one expression from each list.</param>
     /// <param name="what">What error messages call these expressions.</param>
@@ -59,8 +56,8 @@ internal static class ResultKeys
         var (isAll, plural) = (conjunction == "and", names.Count > 1 ? "s" : "");
         var list = names.Count > 1 ? $"{string.Join(", ", names.SkipLast(1))} {conjunction} {names[^1]}" : names[0];
         return new SqlException(
-            $"Key{(isAll ? plural : "")} missing from projection (ie, SELECT). The query must include the {what}{plural} {list} in its projection "
-                + $"(eg, SELECT {(isAll ? string.Join(", ", names) : names[0])}...).");
+            $"The result needs its key{(isAll ? plural : "")}, so SELECT has to name the {what}{plural} {list}, as in SELECT "
+                + $"{(isAll ? string.Join(", ", names) : names[0])}, …");
     }
 
     private static string NameOf(Expression expression, Input input) => input.Plain(expression) is ColumnReference column

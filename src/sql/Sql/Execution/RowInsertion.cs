@@ -26,7 +26,8 @@ internal static class RowInsertion
         if (columns.Count != insert.Values.Count)
         {
             throw new SqlException(
-                $"Expected a value for each column. Expected Columns: [{string.Join(", ", columns)}]. Got {insert.Values.Count} values.");
+                $"VALUES has {insert.Values.Count} values for the columns [{string.Join(", ", columns)}]. Give one for each, or list the columns "
+                    + "that are meant.");
         }
 
         var compiler = new ExpressionCompiler(new Scope([]), settings.Functions);
@@ -69,8 +70,8 @@ internal static class RowInsertion
         if (sink.IsTable && Array.Exists(keys, key => key is null))
         {
             throw new SqlException(
-                $"Failed to insert values into '{sink.Name}'. "
-                    + $"Value for primary key column(s) {string.Join(", ", sink.Keys.Select(column => $"`{column.Name}`"))} is required for tables");
+                $"A row of the table '{sink.Name}' needs its primary key. Give a value for "
+                    + $"{string.Join(", ", sink.Keys.Select(column => $"`{column.Name}`"))}.");
         }
 
         var time = (long?)valueOf(new Column(RowTimeName, SqlType.Bigint));
@@ -90,13 +91,13 @@ internal static class RowInsertion
     {
         if (sink.IsReadOnly)
         {
-            throw new SqlException($"Cannot insert values into read-only {(sink.IsTable ? "table" : "stream")}: {sink.Name}");
+            throw new SqlException($"{sink.Name} was created as a read-only SOURCE {(sink.IsTable ? "table" : "stream")}, and takes no INSERT.");
         }
 
         if (sink.Window is not null)
         {
             throw new SqlException(
-                $"Cannot insert values into windowed stream/table: {sink.Name}. The keys of its topic have windows, which a row cannot name.");
+                $"{sink.Name} takes no INSERT … VALUES: the keys of its topic have windows, which a row cannot name.");
         }
     }
 

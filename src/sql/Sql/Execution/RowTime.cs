@@ -23,7 +23,7 @@ internal sealed class RowTime
         _column = _isKey ? keys.IndexOf(name) : source.Values.Select(column => column.Name).ToList().IndexOf(name);
         if (_column < 0)
         {
-            throw new SqlException($"The TIMESTAMP column set in the WITH clause does not exist in the schema: '{name}'");
+            throw new SqlException($"TIMESTAMP names '{name}', and the schema has no such column.");
         }
 
         var type = (_isKey ? source.Keys : source.Values)[_column].Type;
@@ -31,16 +31,18 @@ internal sealed class RowTime
         {
             _pattern = PatternOf(
                 source.TimeFormat
-                    ?? throw new SqlException($"A String timestamp field has been specified without also specifying the TIMESTAMP_FORMAT: '{name}'"));
+                    ?? throw new SqlException(
+                        $"The TIMESTAMP column '{name}' is a STRING. Add TIMESTAMP_FORMAT to say how it is read, such as 'yyyy-MM-dd HH:mm:ss'."));
         }
         else if (type != SqlType.Bigint && type != SqlType.Timestamp)
         {
-            throw new SqlException($"Timestamp column, {name}, should be LONG(INT64), TIMESTAMP, or a String with a timestamp_format specified.");
+            throw new SqlException(
+                $"The type of '{name}' holds no time. TIMESTAMP takes a column of BIGINT or TIMESTAMP, or a STRING with TIMESTAMP_FORMAT.");
         }
         else if (source.TimeFormat is not null)
         {
             throw new SqlException(
-                $"'TIMESTAMP_FORMAT' set in the WITH clause can only be used when the timestamp column is of type STRING: '{name}'");
+                $"TIMESTAMP_FORMAT says how a text is read, and '{name}' is not a STRING. Remove TIMESTAMP_FORMAT.");
         }
     }
 

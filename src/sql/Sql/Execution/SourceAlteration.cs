@@ -15,18 +15,19 @@ internal static class SourceAlteration
         var kind = source.IsTable ? "TABLE" : "STREAM";
         if (source.IsTable != change.IsTable)
         {
-            throw new SqlException($"Incompatible data source type is {kind}, but statement was ALTER {(change.IsTable ? "TABLE" : "STREAM")}");
+            throw new SqlException($"{source.Name} is a {kind.ToLowerInvariant()}. Use ALTER {kind}.");
         }
 
         if (source.IsReadOnly)
         {
             throw new SqlException(
-                $"Cannot alter {kind.ToLowerInvariant()} '{source.Name}': ALTER operations are not supported on source {kind.ToLowerInvariant()}s.");
+                $"'{source.Name}' was created as a read-only SOURCE {kind.ToLowerInvariant()}, which ALTER cannot change. Drop it and create it "
+                    + "again.");
         }
 
         if (catalog.Queries.Any(query => query.CreatesSink && query.Sink.Name == source.Name))
         {
-            throw new SqlException("ALTER command is not supported for CREATE ... AS statements.");
+            throw new SqlException($"The columns of {source.Name} come from its query. Change them with CREATE OR REPLACE … AS SELECT.");
         }
 
         var names =
@@ -41,7 +42,7 @@ internal static class SourceAlteration
 
             if (!names.Add(name))
             {
-                throw new SqlException($"Cannot add column `{name}` to schema. A column with the same name already exists.");
+                throw new SqlException($"{source.Name} has a column `{name}` already. Give the new one another name.");
             }
         }
 

@@ -34,18 +34,17 @@ internal static class SourceCreation
         }
 
         var properties = new SourceProperties(create.Properties);
-        var topic = properties.Topic ?? throw new SqlException("Missing required property \"KAFKA_TOPIC\" which has no default value.");
+        var topic = properties.Topic ?? throw new SqlException("WITH names no topic. Add KAFKA_TOPIC='…'.");
         var keyFormat = properties.KeyFormat ?? settings.KeyFormat;
         var valueFormat = properties.ValueFormat ?? settings.ValueFormat
             ?? throw new SqlException(
-                "Statement is missing the 'VALUE_FORMAT' property from the WITH clause. "
-                    + "Either provide one or set a default via the 'ksql.persistence.default.format.value' config.");
+                "WITH does not say how values are written. Add VALUE_FORMAT, such as 'JSON', or set 'ksql.persistence.default.format.value'.");
         create = new ColumnInference(host.Schemas).Complete(create, properties, topic, keyFormat, valueFormat);
         // Restore the ids, because records are still written with these schemas.
         properties = new SourceProperties(create.Properties.Concat(ids).ToDictionary(StringComparer.OrdinalIgnoreCase));
         if (create.Columns.Count == 0)
         {
-            throw new SqlException("The statement does not define any columns.");
+            throw new SqlException("The statement has no columns. List them after the name, as in (id INT KEY, name STRING).");
         }
 
         Check(create);
@@ -64,7 +63,7 @@ internal static class SourceCreation
         });
         if (source is { Window: not null, Keys.Count: 0 })
         {
-            throw new SqlException("Windowed sources require a key column.");
+            throw new SqlException("WINDOW_TYPE describes the window in a key, and no column is a key. Mark one as KEY or PRIMARY KEY.");
         }
 
         if (!isOld)
@@ -78,8 +77,7 @@ internal static class SourceCreation
         {
             host.CreateTopic(topic, properties.Partitions
                 ?? throw new SqlException(
-                    $"Topic '{topic}' does not exist. If you want to create a new topic for the stream/table please re-run the statement providing "
-                        + "the required 'PARTITIONS' configuration in the WITH clause (and optionally 'REPLICAS')."),
+                    $"Topic '{topic}' does not exist. Check its name, or add PARTITIONS to WITH to have it created."),
                 properties.Replicas,
                 properties.TopicSettings(source));
         }
@@ -97,7 +95,7 @@ internal static class SourceCreation
     {
         if (OfEachRecord.Contains(column))
         {
-            throw new SqlException($"'{column}' is a reserved column name. You cannot use it as a name for a column.");
+            throw new SqlException($"'{column}' is the name of a system column. Give the column another name.");
         }
     }
 
@@ -119,24 +117,21 @@ internal static class SourceCreation
             if (column.Type != type)
             {
                 throw new SqlException(
-                    $"Invalid type for {(column.Header is null ? "HEADERS" : $"HEADER('{column.Header}')")} column: expected {type}, "
-                        + $"got {column.Type}");
+                    $"A {(column.Header is null ? "HEADERS" : $"HEADER('{column.Header}')")} column has the type {type}, and not {column.Type}.");
             }
         }
 
         var keys = create.Columns.Where(column => column.Kind == ColumnKind.Key).ToList();
         if (create.IsTable && keys.Count == 0)
         {
-            throw new SqlException("Tables require a PRIMARY KEY. Please define the PRIMARY KEY.");
+            throw new SqlException("A table finds its rows by key, and this one has none. Mark a column as PRIMARY KEY.");
         }
 
         if (keys.Find(column => column.Header is null == create.IsTable) is { } wrong)
         {
             throw new SqlException(create.IsTable
-                ? $"Column `{wrong.Name}` is a 'KEY' column: please use 'PRIMARY KEY' for tables. Tables have PRIMARY KEYs, which are unique and NON "
-                    + "NULL. Streams have KEYs, which have no uniqueness or NON NULL constraints."
-                : $"Column `{wrong.Name}` is a 'PRIMARY KEY' column: please use 'KEY' for streams. Tables have PRIMARY KEYs, which are unique and "
-                    + "NON NULL. Streams have KEYs, which have no uniqueness or NON NULL constraints.");
+                ? $"A table has one row for each key. Mark `{wrong.Name}` as PRIMARY KEY in place of KEY."
+                : $"A stream may have many rows with one key. Mark `{wrong.Name}` as KEY in place of PRIMARY KEY.");
         }
     }
 

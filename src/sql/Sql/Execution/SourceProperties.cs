@@ -23,14 +23,14 @@ internal sealed class SourceProperties
         _given = given;
         if (given.Keys.FirstOrDefault(name => !Known.Contains(name)) is { } unknown)
         {
-            throw new SqlException($"Invalid config variable(s) in the WITH clause: {unknown.ToUpperInvariant()}");
+            throw new SqlException($"{unknown.ToUpperInvariant()} is not a property that WITH takes in this statement.");
         }
 
         if (Text("FORMAT") is not null && (Text("KEY_FORMAT") ?? Text("VALUE_FORMAT")) is not null)
         {
             throw new SqlException(
-                $"Cannot supply both '{(Text("KEY_FORMAT") is null ? "VALUE_FORMAT" : "KEY_FORMAT")}' and 'FORMAT' properties, as 'FORMAT' sets both "
-                    + "key and value formats.");
+                $"FORMAT already stands for {(Text("KEY_FORMAT") is null ? "VALUE_FORMAT" : "KEY_FORMAT")}. Give either FORMAT, or KEY_FORMAT and "
+                    + "VALUE_FORMAT.");
         }
     }
 
@@ -67,7 +67,7 @@ internal sealed class SourceProperties
         if (Text("RETENTION_MS") is { } retention)
         {
             settings["retention.ms"] = source.IsTable && source.Window is null
-                ? throw new SqlException("Invalid config variable in the WITH clause: RETENTION_MS. Non-windowed tables do not support retention.")
+                ? throw new SqlException("A table without windows keeps each row until it is deleted. Remove RETENTION_MS.")
                 : long.TryParse(retention, CultureInfo.InvariantCulture, out _) ? retention
                 : throw new SqlException($"Invalid value {retention} for configuration RETENTION_MS: Not a number of type LONG");
         }
@@ -88,13 +88,13 @@ internal sealed class SourceProperties
             if (kind == "SESSION")
             {
                 return Text("WINDOW_SIZE") is not null
-                    ? throw new SqlException("'WINDOW_SIZE' should not be set for SESSION windows.")
+                    ? throw new SqlException("A session has no fixed length. Remove WINDOW_SIZE.")
                     : new WindowClause(kind, TimeSpan.Zero, TimeSpan.Zero, null, null);
             }
 
             var parts = (Text("WINDOW_SIZE")
                     ?? throw new SqlException(
-                        $"{kind} windows require 'WINDOW_SIZE' to be provided in the WITH clause. For example: 'WINDOW_SIZE'='10 SECONDS'"))
+                        $"{kind} windows have a length that their keys do not hold. Add it, as in WINDOW_SIZE='1 HOUR'."))
                 .Split(' ', StringSplitOptions.RemoveEmptyEntries);
             var size = parts is [var number, var unit] && int.TryParse(number, CultureInfo.InvariantCulture, out var count)
                 ? unit.ToUpperInvariant().TrimEnd('S') switch
@@ -109,7 +109,7 @@ internal sealed class SourceProperties
                 : TimeSpan.Zero;
             return size > TimeSpan.Zero
                 ? new WindowClause(kind, size, size, null, null)
-                : throw new SqlException("Error in WITH clause property 'WINDOW_SIZE': expected a duration such as '10 SECONDS'.");
+                : throw new SqlException("WINDOW_SIZE takes a duration such as '10 SECONDS'.");
         }
     }
 

@@ -22,12 +22,14 @@ internal sealed class DelimitedFormat : RowFormat
             "SPACE" => ' ',
             "TAB" => '\t',
             { Length: 1 } => delimiter[0],
-            _ => throw new SqlException($"Invalid delimiter value: '{delimiter}'. Delimiter must be a single character or TAB,SPACE"),
+            _ => throw new SqlException($"'{delimiter}' cannot separate fields. Give one character, or the word TAB or SPACE."),
         };
         var wrong = columns.FirstOrDefault(column => column.Type is ArrayType or MapType or StructType);
         if (wrong is not null)
         {
-            throw new SqlException($"The 'DELIMITED' format does not support type '{wrong.Type.ToString().Split('<')[0]}', column: `{wrong.Name}`");
+            throw new SqlException(
+                $"DELIMITED has no way to write the {wrong.Type.ToString().Split('<')[0]} in `{wrong.Name}`. Choose a format with nested values, "
+                    + "such as JSON.");
         }
 
         _casts = [.. columns.Select(column => CastFor(column.Type))];

@@ -33,7 +33,7 @@ internal sealed class JsonFormat : RowFormat
                 columns.Count(other => other.Name.Equals(column.Name, StringComparison.OrdinalIgnoreCase)) == 1))];
         foreach (var column in columns)
         {
-            CheckMaps(column.Type, "JSON only supports MAP types with STRING keys");
+            CheckMaps(column.Type, "A MAP in JSON needs keys of the type STRING");
         }
     }
 
@@ -88,7 +88,7 @@ internal sealed class JsonFormat : RowFormat
 
         if (reader.TokenType != JsonTokenType.StartObject)
         {
-            throw new FormatException($"Can't convert type. sourceType: {reader.TokenType}, requiredType: STRUCT");
+            throw new FormatException($"A JSON {reader.TokenType} cannot be read as STRUCT.");
         }
 
         // A field with exactly the column's name takes precedence over a field that differs in case.

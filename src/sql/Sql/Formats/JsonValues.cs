@@ -270,5 +270,5 @@ internal static class JsonValues
     private static JsonElement Expect(JsonElement json, JsonValueKind kind, SqlType type) => json.ValueKind == kind ? json : throw Wrong(json, type);
 
     private static FormatException Wrong(JsonElement json, SqlType type) =>
-        new($"Can't convert type. sourceType: {json.ValueKind}, requiredType: {type}");
+        new($"A JSON {json.ValueKind} cannot be read as {type}.");
 }

@@ -17,15 +17,15 @@ internal sealed class KafkaFormat : RowFormat
         if (columns.Count > 1)
         {
             throw new SqlException(
-                "The 'KAFKA' format only supports a single field. "
-                    + $"Got: {string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"))}. "
-                    + "Choose another one, as in WITH (KEY_FORMAT='JSON').");
+                "The format KAFKA holds one column, and here are several: "
+                    + $"{string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"))}. Choose another one, as in WITH "
+                    + "(KEY_FORMAT='JSON').");
         }
 
         _type = columns.Count == 0 ? SqlType.Bytes : columns[0].Type;
         if (_type != SqlType.Integer && _type != SqlType.Bigint && _type != SqlType.Double && _type != SqlType.String && _type != SqlType.Bytes)
         {
-            throw new SqlException($"The 'KAFKA' format does not support type '{_type}', column: `{columns[0].Name}`");
+            throw new SqlException($"The format KAFKA has no way to write the {_type} in `{columns[0].Name}`. Choose another one, such as JSON.");
         }
     }
 

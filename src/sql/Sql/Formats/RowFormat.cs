@@ -30,14 +30,14 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
     public static RowFormat Create(string format, IReadOnlyList<Column> columns, bool isWrapped, string delimiter, SchemaPlace place) => format switch
     {
         not ("AVRO" or "PROTOBUF" or "JSON_SR") when place.Settings.Name is not null =>
-            throw new SqlException($"{format} does not support the following configs: [fullSchemaName]"),
+            throw new SqlException($"{format} has no named schemas. Remove KEY_SCHEMA_FULL_NAME or VALUE_SCHEMA_FULL_NAME."),
         "JSON" => new JsonFormat(columns, isWrapped),
         "KAFKA" => new KafkaFormat(columns),
         "DELIMITED" => new DelimitedFormat(columns, delimiter, place.IsKey),
         "NONE" => columns.Count == 0
             ? new NoFormat()
             : throw new SqlException(
-                "The 'NONE' format can only be used when no columns are defined. Got: "
+                "The format NONE holds no data, so it cannot have the columns "
                     + string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"))),
         "AVRO" or "PROTOBUF" or "PROTOBUF_NOSR" or "JSON_SR" => new SchemaBasedFormat(format, columns, isWrapped, place),
         _ => throw new SqlException($"Unknown format: {format}"),
@@ -52,12 +52,12 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
     {
         if (format == "NONE" || (format is "DELIMITED" or "KAFKA" && isWrapped) || (format == "PROTOBUF" && !isWrapped))
         {
-            throw new SqlException($"Format '{format}' does not support 'WRAP_SINGLE_VALUE' set to '{(isWrapped ? "true" : "false")}'.");
+            throw new SqlException($"{format} cannot write a single value {(isWrapped ? "inside" : "without")} a record. Remove WRAP_SINGLE_VALUE.");
         }
 
         if (columns != 1)
         {
-            throw new SqlException("'WRAP_SINGLE_VALUE' is only valid for single-field value schemas");
+            throw new SqlException("WRAP_SINGLE_VALUE applies to a value schema of exactly one column. Remove it.");
         }
     }
 
@@ -103,8 +103,8 @@ internal sealed class KeyFormat(RowFormat rows, WindowClause? window = null) : I
         if (columns.FirstOrDefault(column => HasMap(column.Type)) is { } wrong)
         {
             throw new SqlException(
-                "Map keys, including types that contain maps, are not supported as they may lead to unexpected behavior due to inconsistent "
-                    + $"serialization. Key column name: `{wrong.Name}`. Column type: {wrong.Type}.");
+                $"The key `{wrong.Name}` has a MAP in its type {wrong.Type}. Equal maps can be written as different bytes, so they cannot be keys: "
+                    + "use a STRUCT.");
         }
     }
 

@@ -157,8 +157,8 @@ internal sealed class FunctionCatalog
 
     /// <summary>The error for arguments that match no overload. It lists the valid signatures.</summary>
     public static SqlException Refusal(string name, IEnumerable<SqlType?> arguments, IEnumerable<Signature> forms) => new(
-        $"Function '{name}' does not accept parameters ({string.Join(", ", arguments.Select(type => type?.ToString() ?? "NULL"))}). "
-            + $"Valid alternatives are: {string.Join("; ", forms.Select(form => form.TextOf(name)))}");
+        $"{name} has no form that takes ({string.Join(", ", arguments.Select(type => type?.ToString() ?? "NULL"))}). Its forms are: "
+            + $"{string.Join("; ", forms.Select(form => form.TextOf(name)))}");
 
     private static FunctionCatalog Create()
     {
@@ -184,7 +184,7 @@ internal sealed class FunctionCatalog
     }
 
     private SqlException Unknown(string name) =>
-        new($"Can't find any functions with the name '{name}'.{MissingSql.ForFunction(name) ?? Suggest(name)}");
+        new($"There is no function named '{name}'.{MissingSql.ForFunction(name) ?? Suggest(name)}");
 
     private string Suggest(string name) =>
         _byName.Keys.FirstOrDefault(known =>

@@ -158,8 +158,7 @@ internal static class NumberFunctions
                 || known.DistinctBy(type => type.IsNumber ? type is DecimalType ? "DECIMAL" : type.ToString() : "").Count() == 1)
             ? null
             : throw new SqlException(
-                $"Function '{name}' cannot be resolved due to ambiguous method parameters "
-                    + $"({string.Join(", ", types.Select(type => type?.ToString() ?? "null"))}). CAST them to one type.");
+                $"Several forms of {name} fit ({string.Join(", ", types.Select(type => type?.ToString() ?? "null"))}). CAST them to one type.");
     }
 
     private static List<object?> Series(long from, long to, int? given, Func<long, object> convert)

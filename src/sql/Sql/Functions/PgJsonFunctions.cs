@@ -78,7 +78,7 @@ internal static class PgJsonFunctions
     {
         if (values.Length % 2 == 1)
         {
-            throw PgErrors.Of(PgErrors.InvalidParameterValue, "argument list must have even number of elements");
+            throw PgErrors.Of(PgErrors.InvalidParameterValue, "the arguments are pairs of a key and a value, and the last key has no value");
         }
 
         var fields = Enumerable.Range(0, values.Length / 2).Select(pair => (

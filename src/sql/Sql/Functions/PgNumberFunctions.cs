@@ -120,7 +120,7 @@ internal static class PgNumberFunctions
 
     private static double Root(double number) => number >= 0 ? Math.Sqrt(number) : throw NoRoot();
 
-    private static SqlException NoRoot() => PgErrors.Of(PgErrors.InvalidArgumentForPower, "cannot take square root of a negative number");
+    private static SqlException NoRoot() => PgErrors.Of(PgErrors.InvalidArgumentForPower, "a number below zero has no square root");
 
     private static T Positive<T>(T number, int sign) => sign > 0
         ? number
@@ -133,8 +133,8 @@ internal static class PgNumberFunctions
             throw PgErrors.Of(
                 PgErrors.InvalidArgumentForPower,
                 sign == 0
-                    ? "zero raised to a negative power is undefined"
-                    : "a negative number raised to a non-integer power yields a complex result");
+                    ? "a negative power of zero divides by zero"
+                    : "a number below zero can only be raised to a whole power");
         }
     }
 
@@ -142,7 +142,7 @@ internal static class PgNumberFunctions
     {
         if (count <= 0 || Decimals.Compare(low, high) == 0)
         {
-            throw PgErrors.Of("2201G", "count must be greater than zero, and the bounds must differ");
+            throw PgErrors.Of("2201G", "width_bucket needs at least one bucket, and two different bounds");
         }
 
         var before = PgNumbers.Quotient(PgNumbers.Multiply(PgNumbers.Subtract(value, low), count), PgNumbers.Subtract(high, low), 0, Rounding.Floor);

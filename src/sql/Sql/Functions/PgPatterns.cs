@@ -141,7 +141,8 @@ internal static class PgPatterns
         return result.Append(")$").ToString();
     }
 
-    private static SqlException EndsWithEscape() => PgErrors.Of(PgErrors.InvalidEscapeSequence, "LIKE pattern must not end with escape character");
+    private static SqlException EndsWithEscape() => PgErrors.Of(PgErrors.InvalidEscapeSequence,
+        "the last character of the LIKE pattern escapes nothing; double it to match the character itself");
 
     private static char? EscapeOf(string escape) =>
         escape switch { [] => null, [var sign] => sign, _ => throw PgErrors.Of(PgErrors.InvalidEscapeSequence, "invalid escape string") };

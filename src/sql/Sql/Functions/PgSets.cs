@@ -28,7 +28,7 @@ internal static class PgSets
             result: types => new StructType([("x", PgTypes.ItemOf(types[0])!), ("n", SqlType.Integer)]));
     }
 
-    private static SqlException NoStep() => PgErrors.Of(PgErrors.InvalidParameterValue, "step size cannot equal zero");
+    private static SqlException NoStep() => PgErrors.Of(PgErrors.InvalidParameterValue, "a series with the step 0 would never end");
 
     private static IEnumerable<long> Whole(object?[] values)
     {

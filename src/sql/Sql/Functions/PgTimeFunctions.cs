@@ -72,7 +72,8 @@ internal static class PgTimeFunctions
 
     private static Interval Offset(Interval east) => east is { Months: 0, Days: 0 }
         ? east
-        : throw PgErrors.Of(PgErrors.InvalidParameterValue, $"interval time zone \"{east}\" must not include months or days");
+        : throw PgErrors.Of(PgErrors.InvalidParameterValue,
+            $"the offset \"{east}\" has days or months; a time zone takes hours, minutes and seconds");
 
     private static object OfEpoch(double seconds) => double.IsInfinity(seconds) ? PgTimes.Timestamp(seconds > 0 ? long.MaxValue : long.MinValue)
         : Math.Abs(seconds) < 9.2e12 ? PgTimes.Timestamp(((long)seconds * PgTimes.Second) + (long)Math.Round(seconds % 1 * PgTimes.Second))
@@ -93,9 +94,9 @@ internal static class PgTimeFunctions
     private static object Bin(Interval stride, object time, object origin)
     {
         var size = stride.Months != 0
-            ? throw PgErrors.Of(PgErrors.FeatureNotSupported, "timestamps cannot be binned into intervals containing months or years")
+            ? throw PgErrors.Of(PgErrors.FeatureNotSupported, "date_bin needs a stride of fixed length; for months and years use date_trunc")
             : stride.Span > 0 ? checked((long)stride.Span)
-            : throw PgErrors.Of(PgErrors.DatetimeFieldOverflow, "stride must be greater than zero");
+            : throw PgErrors.Of(PgErrors.DatetimeFieldOverflow, "date_bin needs a positive stride");
         var (micros, start) = (PgTimes.MicrosOf(time), PgTimes.MicrosOf(origin));
         return PgTimes.IsInfinite(micros) ? time
             : PgTimes.IsInfinite(start) ? throw PgTimes.OutOfRange("origin")

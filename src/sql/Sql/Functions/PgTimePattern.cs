@@ -73,12 +73,12 @@ internal static partial class PgTimePattern
         var hour = fields.ContainsKey("HH12") || fields.ContainsKey("PM") ? (Field("HH12", Field("HH24")) % 12) + Field("PM") : Field("HH24");
         if (Field("HH12", 1) is < 1 or > 12)
         {
-            throw PgErrors.Of(PgErrors.InvalidDatetimeFormat, $"hour \"{Field("HH12")}\" is invalid for the 12-hour clock; HH24 reads all hours");
+            throw PgErrors.Of(PgErrors.InvalidDatetimeFormat, $"HH12 reads the hours 1 to 12, and not \"{Field("HH12")}\"; HH24 reads all hours");
         }
 
         if (hour > 23 || Field("MI") > 59 || Field("SS") > 59 || Field("DDD") > 366 || Field("US") >= PgTimes.Second)
         {
-            throw PgErrors.Of(PgErrors.DatetimeFieldOverflow, $"date/time field value out of range: \"{text}\"");
+            throw PgErrors.Of(PgErrors.DatetimeFieldOverflow, $"\"{text}\" names a date or time that does not exist");
         }
 
         var days = PgTimes.DateOf(Field("YYYY"), Field("MM", 1), Field("DD", 1)) + (fields.ContainsKey("DD") ? 0 : Field("DDD", 1) - 1);
@@ -113,7 +113,7 @@ internal static partial class PgTimePattern
             "DDD" or "MS" => 3,
             "US" => 6,
             "YY" or "MM" or "DD" or "HH24" or "HH12" or "HH" or "MI" or "SS" or "TZH" or "TZM" => 2,
-            _ => throw PgErrors.Of(PgErrors.FeatureNotSupported, $"formatting field \"{key}\" is only supported in to_char"),
+            _ => throw PgErrors.Of(PgErrors.FeatureNotSupported, $"the pattern \"{key}\" can be written by to_char, but not read"),
         };
         var digits = string.Concat(text.Skip(at + signs).Take(isTight ? width : 9).TakeWhile(char.IsAsciiDigit));
         var number = digits.Length > 0

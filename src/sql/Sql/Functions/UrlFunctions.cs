@@ -50,7 +50,7 @@ internal static partial class UrlFunctions
     /// <exception cref="FormatException">The string is not a valid URL.</exception>
     private static Match Parse(object? text) => Url().Match((string)text!) is { Success: true } url && HasOrder(url)
         ? url
-        : throw new FormatException($"URL input has invalid syntax: {text}");
+        : throw new FormatException($"'{text}' is not a URL.");
 
     /// <summary>Checks what the regex does not: the first colon must end the scheme, and brackets may only enclose an IPv6 address.</summary>
     private static bool HasOrder(Match url) =>

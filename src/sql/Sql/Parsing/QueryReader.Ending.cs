@@ -27,7 +27,7 @@ internal partial class QueryReader
     protected Query EndlessQuery(string statement)
     {
         var query = Query();
-        return query.Limit is null ? query : throw new SqlException($"{statement} statements don't support LIMIT clause.");
+        return query.Limit is null ? query : throw new SqlException($"The query of {statement} has no end, so it takes no LIMIT.");
     }
 
     protected override QueryExpression SubQuery()

@@ -196,7 +196,7 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         }
 
         Take();
-        var group = Current.Is(")") ? throw Wrong($"{clause} requires at least one expression") : List(Expression);
+        var group = Current.Is(")") ? throw Wrong($"{clause} has nothing in its parentheses") : List(Expression);
         Expect(")");
         return group;
     }

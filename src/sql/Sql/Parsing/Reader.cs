@@ -9,10 +9,11 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
 {
     private static readonly HashSet<string> Reserved =
     [
-        "SELECT", "FROM", "AS", "ALL", "DISTINCT", "WHERE", "WITHIN", "WINDOW", "GROUP", "BY", "HAVING", "LIMIT", "AT", "OR", "AND", "IN", "NOT",
-        "EXISTS", "BETWEEN", "LIKE", "IS", "NULL", "TRUE", "FALSE", "CASE", "WHEN", "THEN", "ELSE", "END", "JOIN", "FULL", "OUTER", "INNER", "LEFT",
-        "RIGHT", "ON", "WITH", "VALUES", "CREATE", "TABLE", "INSERT", "INTO", "DESCRIBE", "CAST", "LIST", "DROP", "TOPIC", "STREAM", "STREAMS",
-        "PRINT", "QUERIES", "TERMINATE", "DELETE", "BEGINNING", "UNSET", "RUN", "SCRIPT", "CONNECTOR", "CONNECTORS", "PROPERTIES", "LOAD", "RENAME",
+        "ALL", "AND", "AS", "AT", "BEGINNING", "BETWEEN", "BY", "CASE", "CAST", "CONNECTOR", "CONNECTORS", "CREATE", "DELETE", "DESCRIBE",
+        "DISTINCT", "DROP", "ELSE", "END", "EXISTS", "FALSE", "FROM", "FULL", "GROUP", "HAVING", "IN", "INNER", "INSERT", "INTO", "IS", "JOIN",
+        "LEFT", "LIKE", "LIMIT", "LIST", "LOAD", "NOT", "NULL", "ON", "OR", "OUTER", "PRINT", "PROPERTIES", "QUERIES", "RENAME", "RIGHT", "RUN",
+        "SCRIPT", "SELECT", "STREAM", "STREAMS", "TABLE", "TERMINATE", "THEN", "TOPIC", "TRUE", "UNSET", "VALUES", "WHEN", "WHERE", "WINDOW",
+        "WITH", "WITHIN",
     ];
 
     /// <summary>The error at the current token. If the token belongs to SQL that is missing, the error says that instead.</summary>

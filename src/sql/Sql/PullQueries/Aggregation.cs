@@ -19,7 +19,8 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
     {
         if (call.Parts.SelectMany(part => part.All).Any(functions.IsAggregate))
         {
-            throw PgErrors.Of(PgErrors.GroupingError, $"Aggregate functions can not be nested: {call.Name}");
+            throw PgErrors.Of(PgErrors.GroupingError,
+                $"The aggregate {call.Name} is inside another aggregate. Compute the inner one in a query of its own.");
         }
 
         var compiler = new ExpressionCompiler(scope, functions);
@@ -55,7 +56,7 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         var texts = call.Arguments.Select(scope.TextOf).ToList();
         if (call.IsDistinct && call.OrderBy.Any(one => !texts.Contains(scope.TextOf(one.Value))))
         {
-            throw PgErrors.Of(PgErrors.InvalidColumnReference, "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list");
+            throw PgErrors.Of(PgErrors.InvalidColumnReference, "with DISTINCT, an aggregate can be ordered only by its own arguments");
         }
 
         var count = Arguments.Length;

@@ -40,7 +40,7 @@ internal sealed class FromPlanner(QueryPlanner queries, Surroundings around, Fun
             case ColumnReference column when !scope.Has(column):
                 return within.Outer?.Find(column) ?? WholeRow(column, scope)
                     ?? (column.Name is "ROWPARTITION" or "ROWOFFSET"
-                        ? throw new SqlException($"Pull queries don't support the following columns in {clause} clauses: `{column.Name}`")
+                        ? throw new SqlException($"`{column.Name}` cannot be used in the {clause} of a pull query.")
                         : part);
             default:
                 return null;

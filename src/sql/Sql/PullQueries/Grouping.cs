@@ -84,9 +84,9 @@ internal sealed class Grouping
             throw PgErrors.Of(
                 PgErrors.GroupingError,
                 _isPostgres
-                    ? $"column \"{reference}\" must appear in the GROUP BY clause or be used in an aggregate function"
-                    : $"Non-aggregate SELECT expression(s) not part of GROUP BY: {reference}. Either add the column to the GROUP BY or remove it "
-                        + "from the SELECT.");
+                    ? $"\"{reference}\" may differ between the rows of a group; name it in GROUP BY, or put it into an aggregate"
+                    : $"{reference} may differ between the rows of a group. Name it in GROUP BY, or put it into an aggregate such as "
+                        + "LATEST_BY_OFFSET.");
         }
 
         return _isPostgres && part is Call { Name: "GROUPING" } call ? LeftOut(call) : null;
@@ -121,7 +121,7 @@ internal sealed class Grouping
         var groups = call.Arguments.Select(argument => _texts.IndexOf(_input.Scope.TextOf(argument))).ToList();
         if (groups.Count is 0 or > 31 || groups.Contains(-1))
         {
-            throw PgErrors.Of(PgErrors.GroupingError, "arguments to GROUPING must be 1 to 31 grouping expressions of the associated query level");
+            throw PgErrors.Of(PgErrors.GroupingError, "GROUPING takes 1 to 31 expressions from the GROUP BY of its own query");
         }
 
         var masks = _sets?.Select(set => groups.Aggregate(0, (mask, group) => (mask * 2) + (set[group] ? 0 : 1))).ToArray() ?? [0];

@@ -72,7 +72,7 @@ internal sealed class PgAggregates
         {
             throw call.IsWithinGroup
                 ? NoOrderedSet(call)
-                : PgErrors.Of(PgErrors.WrongObjectType, $"WITHIN GROUP is required for ordered-set aggregate {call.Name.ToLowerInvariant()}");
+                : PgErrors.Of(PgErrors.WrongObjectType, $"{call.Name.ToLowerInvariant()} works on sorted values; add WITHIN GROUP (ORDER BY …)");
         }
 
         var bound = new PgAggregates(call, compiler, context);
@@ -80,7 +80,7 @@ internal sealed class PgAggregates
     }
 
     public static SqlException NoOrderedSet(Call call) =>
-        PgErrors.Of(PgErrors.WrongObjectType, $"{call.Name.ToLowerInvariant()} is not an ordered-set aggregate, so it cannot have WITHIN GROUP");
+        PgErrors.Of(PgErrors.WrongObjectType, $"{call.Name.ToLowerInvariant()} takes no WITHIN GROUP; an ORDER BY goes inside its parentheses");
 
     private static bool IsWhole(SqlType? type) => type is not null && PgTypes.IsInteger(type);
 
@@ -172,7 +172,7 @@ internal sealed class PgAggregates
         type,
         [JsonOf(_compiler.Cast(_arguments[0], SqlType.String)), JsonOf(_arguments[1])],
         rows => rows.Any(row => row[0] is null)
-            ? throw PgErrors.Of(PgErrors.NullValueNotAllowed, "field name must not be null")
+            ? throw PgErrors.Of(PgErrors.NullValueNotAllowed, "a key of the JSON object is null; filter such rows out")
             : AsJson($"{{ {string.Join(", ", rows.Select(row => $"{row[0]} : {row[1] ?? "null"}"))} }}", type));
 
     private Aggregation? Spread(bool isSample, bool isRoot)
@@ -245,7 +245,7 @@ internal sealed class PgAggregates
             if (fraction is not (>= 0 and <= 1))
             {
                 throw PgErrors.Of(
-                    PgErrors.NumericValueOutOfRange, FormattableString.Invariant($"percentile value {fraction} is not between 0 and 1"));
+                    PgErrors.NumericValueOutOfRange, FormattableString.Invariant($"a percentile is a fraction from 0 to 1, and not {fraction}"));
             }
 
             var place = isContinuous ? fraction * (sorted.Count - 1) : Math.Max(0, Math.Ceiling(fraction * sorted.Count) - 1);

@@ -32,13 +32,13 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
             && sourceOf(select!.From) is { IsTable: true, IsReadOnly: false } table && !isFilledHere(table))
         {
             throw new SqlException(
-                $"The `{table.Name}` table isn't queryable. To derive a queryable table, you can do 'CREATE TABLE QUERYABLE_{table.Name} AS SELECT * "
-                    + $"FROM {table.Name}'.");
+                $"No query keeps the rows of `{table.Name}`, so they cannot be looked up. Run CREATE TABLE QUERYABLE_{table.Name} AS SELECT * FROM "
+                    + $"{table.Name}; and ask that table.");
         }
 
         if (query.Limit is not null && Run.IsOff(functions.Settings, Limits))
         {
-            throw new SqlException($"LIMIT clause in pull queries is currently disabled. You can enable them by setting {Limits}=true.");
+            throw new SqlException($"{Limits} is false, so a pull query takes no LIMIT. Remove LIMIT, or set it to true.");
         }
 
         var result = Plan(query, new Surroundings(ImmutableDictionary<string, SharedRows>.Empty, null));

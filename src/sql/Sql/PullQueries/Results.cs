@@ -36,7 +36,7 @@ internal sealed class Results
             || All.Any(HasAggregate);
         if (query.Window is not null && query.GroupBy.Count == 0 && !All.Any(HasAggregate))
         {
-            throw new SqlException("WINDOW clause requires a GROUP BY clause.");
+            throw new SqlException("WINDOW divides groups by time, and this query has none. Add GROUP BY.");
         }
     }
 
@@ -62,8 +62,8 @@ internal sealed class Results
             .FirstOrDefault(call => call.Over is not null || functions.IsAggregate(call)) is { } wrong)
         {
             throw wrong.Over is null
-                ? PgErrors.Of(PgErrors.GroupingError, $"aggregate functions are not allowed in {clause}")
-                : PgErrors.Of(PgErrors.WindowingError, $"window functions are not allowed in {clause}");
+                ? PgErrors.Of(PgErrors.GroupingError, $"{clause} cannot hold an aggregate; compute it in a subquery, or filter with HAVING")
+                : PgErrors.Of(PgErrors.WindowingError, $"{clause} cannot hold a window function; compute it in a subquery");
         }
     }
 

@@ -15,7 +15,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, Surroundings around, F
     {
         if (query.PartitionBy.Count > 0)
         {
-            throw new SqlException("Pull queries don't support PARTITION BY clauses.");
+            throw new SqlException("A pull query writes no topic for PARTITION BY to divide. Remove it.");
         }
 
         functions.CheckNames(QueryRules.ExpressionsOf(query));
@@ -64,7 +64,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, Surroundings around, F
         var missing = on.FindAll(one => !leading.Exists(sort => sort.Column == one.Column));
         if (missing.Count > 0 && leading.Count < sorts.Count)
         {
-            throw PgErrors.Of(PgErrors.InvalidColumnReference, "SELECT DISTINCT ON expressions must match initial ORDER BY expressions");
+            throw PgErrors.Of(PgErrors.InvalidColumnReference, "ORDER BY has to begin with the expressions of DISTINCT ON");
         }
 
         sorts.AddRange(missing);

@@ -100,8 +100,7 @@ internal sealed class SourceRows
         var keys = finder.Find(_isFilledHere);
         return keys is null && _source.IsTable && Run.IsOff(_functions.Settings, TableScans) && !finder.NamesKeys()
             ? throw new SqlException(
-                $"Query requires table scan to be enabled. Table scans can be enabled by setting {TableScans}=true. "
-                    + "Without them, WHERE has to name the keys that are wanted.")
+                $"This query would read the whole table, and {TableScans} is false. Name the keys in WHERE, or set it to true.")
             : keys;
     }
 

@@ -21,7 +21,7 @@ internal sealed class WindowFrame
         var frame = over.Frame ?? Usual;
         if (frame.Unit == FrameUnit.Groups && over.OrderBy.Count == 0)
         {
-            throw PgErrors.Of(PgErrors.WindowingError, "GROUPS mode requires an ORDER BY clause");
+            throw PgErrors.Of(PgErrors.WindowingError, "a GROUPS frame counts rows that sort alike; add ORDER BY to the window");
         }
 
         (_start, _end) = (Bound(over, frame.Unit, frame.Start, 0, compiler), Bound(over, frame.Unit, frame.End, 1, compiler));
@@ -44,7 +44,8 @@ internal sealed class WindowFrame
 
         if (bound.Offset is not null && Names.ColumnsOf(bound.Offset).Count > 0)
         {
-            throw PgErrors.Of(PgErrors.InvalidColumnReference, $"argument of {unit.ToString().ToUpperInvariant()} must not contain variables");
+            throw PgErrors.Of(PgErrors.InvalidColumnReference,
+                $"the offset of a {unit.ToString().ToUpperInvariant()} frame is the same for all rows, so it cannot name a column");
         }
 
         var offset = compiler.Compile(bound.Offset ?? new Literal(0));
@@ -65,7 +66,7 @@ internal sealed class WindowFrame
     {
         if (over.OrderBy is not [var by])
         {
-            throw PgErrors.Of(PgErrors.WindowingError, "RANGE with offset PRECEDING/FOLLOWING requires exactly one ORDER BY column");
+            throw PgErrors.Of(PgErrors.WindowingError, "a RANGE frame measures its offset along one column; order the window by exactly one");
         }
 
         // As numerics, whole numbers cannot overflow.
@@ -76,7 +77,7 @@ internal sealed class WindowFrame
         {
             throw PgErrors.Of(
                 PgErrors.FeatureNotSupported,
-                $"RANGE with offset PRECEDING/FOLLOWING is not supported for column type {PgTypes.Display(key.Type ?? SqlType.String)}");
+                $"a RANGE frame cannot measure an offset in values of type {PgTypes.Display(key.Type ?? SqlType.String)}; use ROWS or GROUPS");
         }
 
         key = isWhole ? compiler.Cast(key, PgTypes.Numeric) : key;

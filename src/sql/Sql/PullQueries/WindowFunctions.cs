@@ -28,7 +28,7 @@ internal static class WindowFunctions
 
         if (call.Filter is not null)
         {
-            throw PgErrors.Of(PgErrors.FeatureNotSupported, "FILTER is not implemented for non-aggregate window functions");
+            throw PgErrors.Of(PgErrors.FeatureNotSupported, "FILTER works with aggregates only; remove it from this window function");
         }
 
         var arguments = call.Arguments.Where(argument => argument is not Star).Select(compiler.Compile).ToList();
@@ -50,7 +50,7 @@ internal static class WindowFunctions
             ("NTH_VALUE", 2) when Number(1) is var nth =>
                 InFrame(arguments[0], frame, (start, _, row) => start + Positive(nth, row, "nth_value", "22016") - 1L),
             _ when PgFunctions.All.Has(call.Name) => throw PgErrors.Of(
-                PgErrors.WrongObjectType, $"OVER specified, but {call.Name.ToLowerInvariant()} is not a window function nor an aggregate function"),
+                PgErrors.WrongObjectType, $"{call.Name.ToLowerInvariant()} works on a single row, so it takes no OVER"),
             _ => throw PgCompiler.NoFunction(call.Name, arguments),
         };
     }

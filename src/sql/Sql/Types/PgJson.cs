@@ -105,7 +105,7 @@ internal static class PgJson
         var names = row.Fields.Select(field => field.Name).ToList();
         return (names.Contains(name) ? names.IndexOf(name) : names.FindIndex(one => PgNames.Shown(one) == name)) is >= 0 and var index
             ? index
-            : throw PgErrors.Of(PgErrors.UndefinedColumn, $"could not identify column \"{name}\" in record data type");
+            : throw PgErrors.Of(PgErrors.UndefinedColumn, $"the record has no field \"{name}\"");
     }
 
     /// <param name="items">As JSON.</param>

@@ -108,7 +108,7 @@ internal static class PgText
         }
 
         throw BigInteger.TryParse(digits[..Math.Min(digits.Length, 100)], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _)
-            ? PgErrors.Of(PgErrors.NumericValueOutOfRange, $"value \"{text}\" is out of range for type {PgTypes.Display(type)}")
+            ? PgErrors.Of(PgErrors.NumericValueOutOfRange, $"{PgTypes.Display(type)} cannot hold \"{text}\": it is out of range")
             : Invalid(text, type);
     }
 
@@ -147,7 +147,7 @@ internal static class PgText
         number = type == PgTypes.Real ? (float)number : number;
         return double.IsFinite(number) && (number != 0 || !text.Split('e', 'E')[0].AsSpan().ContainsAnyInRange('1', '9'))
             ? number
-            : throw PgErrors.Of(PgErrors.NumericValueOutOfRange, $"\"{text}\" is out of range for type {PgTypes.Display(type)}");
+            : throw PgErrors.Of(PgErrors.NumericValueOutOfRange, $"{PgTypes.Display(type)} cannot hold \"{text}\": it is out of range");
     }
 
     private static byte[] Bytes(string text)

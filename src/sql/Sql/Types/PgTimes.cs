@@ -77,7 +77,7 @@ internal static class PgTimes
     {
         if (month is < 1 or > 12 || day < 1 || day > DaysIn(year, month))
         {
-            throw PgErrors.Of(PgErrors.DatetimeFieldOverflow, $"date field value out of range: {year}-{month:00}-{day:00}");
+            throw PgErrors.Of(PgErrors.DatetimeFieldOverflow, $"the calendar has no day {year}-{month:00}-{day:00}");
         }
 
         var (eras, rest) = Math.DivRem(year - 2000, EraYears);

@@ -72,7 +72,7 @@ public sealed class Answers_about_streams_and_queries
     {
         _asking.Run("CREATE STREAM `Parts` (a INT) WITH (KAFKA_TOPIC='parts', VALUE_FORMAT='JSON', PARTITIONS=1)");
         Assert.Equal(
-            "Could not find STREAM/TABLE 'PARTS' in the Metastore\nDid you mean \"Parts\" (STREAM)?",
+            "There is no stream or table 'PARTS'.\nDid you mean \"Parts\" (STREAM)?",
             (await Assert.ThrowsAsync<SqlException>(() => _asking.EntityAsync("DESCRIBE parts"))).Message);
     }
 
@@ -91,7 +91,7 @@ public sealed class Answers_about_streams_and_queries
             " > [ SINK ] | Schema: `COLOUR` STRING KEY, `N` BIGINT\n\t\t > [ PROJECT ] | Schema: `COLOUR` STRING KEY, `N` BIGINT\n\t\t\t\t > [ AGGREGATE ]\n\t\t\t\t\t\t > [ GROUP_BY ]\n\t\t\t\t\t\t\t\t > [ SOURCE ] | Schema: ",
             query.ExecutionPlan[..query.ExecutionPlan.IndexOf("`ID`", StringComparison.Ordinal)]);
         Assert.Equal(
-            "Query with id:CSAS_NO_1 does not exist, use SHOW QUERIES to view the full set of queries.",
+            "No query has the id CSAS_NO_1. SHOW QUERIES lists the ids.",
             (await Assert.ThrowsAsync<SqlException>(() => _asking.EntityAsync("EXPLAIN csas_no_1"))).Message);
     }
 

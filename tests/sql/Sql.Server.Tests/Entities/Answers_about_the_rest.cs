@@ -48,7 +48,7 @@ public sealed class Answers_about_the_rest
             + """{"arguments":[{"name":"bytes","type":"BYTES","description":"","isVariadic":false}],"returnType":"INTEGER","description":"","argumentTypes":["BYTES"]}],"type":"SCALAR"}""",
             await _asking.JsonAsync("DESCRIBE FUNCTION len"));
         Assert.Equal(
-            "Can't find any functions with the name 'NOPE'",
+            "There is no function named 'NOPE'. SHOW FUNCTIONS lists them.",
             (await Assert.ThrowsAsync<SqlException>(() => _asking.EntityAsync("DESCRIBE FUNCTION nope"))).Message);
     }
 
@@ -91,7 +91,7 @@ public sealed class Answers_about_the_rest
         await FailsAsync("ASSERT NOT EXISTS TOPIC Orders TIMEOUT 0 SECONDS", "Topic Orders exists");
         await FailsAsync(
             "ASSERT TOPIC Orders WITH (partitions=4, colour='red') TIMEOUT 0 SECONDS",
-            "Mismatched configuration for topic Orders: For config partitions, expected 4 got 3\nCannot assert unknown topic property: COLOUR");
+            "The topic Orders has partitions = 3, and the assertion says 4.\nASSERT TOPIC checks PARTITIONS and REPLICAS, and not COLOUR.");
     }
 
     [Fact]

@@ -27,7 +27,7 @@ public sealed class Printed_topics
     {
         Assert.Equal(
             [
-                @"Key format: ¯\_(ツ)_/¯ - no data processed",
+                "Key format: unknown (no data yet)",
                 "Value format: JSON or KAFKA_STRING",
                 "rowtime: N/A, key: <null>, value: 12, partition: 0",
                 "Value format: KAFKA_STRING",
@@ -50,7 +50,7 @@ public sealed class Printed_topics
     [Fact]
     public async Task Show_any_bytes() =>
         Assert.Equal(
-            (" does not match any supported format. It may be a STRING with encoding other than UTF8, or some other format.", @"\xFFa\x5C"),
+            ("unknown (neither UTF-8 text nor another format that PRINT reads)", @"\xFFa\x5C"),
             await KeyAsync([0xff, (byte)'a', (byte)'\\']));
 
     [Theory]

@@ -23,6 +23,7 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
     public async Task CreateAsync()
     {
         var service = (await sql.GetServerInfoAsync()).ServiceId;
+        // ksql-migrations reads and writes these columns by name, so both tools can work on one history.
         await sql.ExecuteAsync($"""
             CREATE STREAM {_stream} (version_key STRING KEY, version STRING, name STRING, state STRING, checksum STRING, started_on STRING, completed_on STRING, previous STRING, error_reason STRING)
             WITH (KAFKA_TOPIC={project.StreamTopic ?? $"{service}ksql_{project.Stream}"}, VALUE_FORMAT='JSON', PARTITIONS=1, REPLICAS={project.Replicas});

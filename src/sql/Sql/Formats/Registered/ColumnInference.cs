@@ -60,8 +60,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         if (changed.Count > 0)
         {
             throw new SqlException(
-                $"The following {place.Part} columns are changed, missing or reordered: [{Names(changed)}]. "
-                    + $"Schema from schema registry is [{Names(registered)}]");
+                $"The registered {place.Part} schema has the columns [{Names(registered)}], and the statement does not have these in the same place "
+                    + $"and form: [{Names(changed)}].");
         }
     }
 
@@ -74,7 +74,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         if (!HasSchemas(format))
         {
             var part = place.Part.ToUpperInvariant();
-            throw new SqlException($"{part}_FORMAT should support schema inference when {part}_SCHEMA_ID is provided. Current format is {format}.");
+            throw new SqlException(
+                $"{part}_SCHEMA_ID names a registered schema, which {format} does not use. Remove it, or choose a {part}_FORMAT such as AVRO.");
         }
     }
 
@@ -86,7 +87,7 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
             CheckFormat(place, format);
             if (hasColumns)
             {
-                throw new SqlException($"Table elements and {part}_SCHEMA_ID cannot both exist for create statement.");
+                throw new SqlException($"{part}_SCHEMA_ID brings its own columns. Remove either it or the statement's columns.");
             }
         }
         else if (hasColumns || !HasSchemas(format))
@@ -98,8 +99,7 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         if (place.Settings.Name is null && registered is ProtobufSchema { MessageNames: { Count: > 1 } names })
         {
             throw new SqlException(
-                $"{(place.IsKey ? "Key" : "Value")} schema has multiple schema definitions: {string.Join(", ", names)}. "
-                    + $"Please specify a schema full name in the WITH clause using {part}_SCHEMA_FULL_NAME.");
+                $"The {place.Part} schema defines several messages: {string.Join(", ", names)}. Choose one with {part}_SCHEMA_FULL_NAME.");
         }
 
         if (place.Settings.Id is not null)
@@ -111,7 +111,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         return !place.IsKey || columns.Count == 1
             ? columns
             : throw new SqlException(
-                $"The key schema for topic: {place.Topic} contains multiple columns, which is not supported by ksqlDB at this time.");
+                $"The key schema of the topic {place.Topic} has several fields, and only one can be taken as a key column. List the key columns in "
+                    + "the statement.");
     }
 
     private static ParsedSchema Find(SchemaPlace place, string format)
@@ -125,19 +126,19 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         catch (RegistryException e) when (e.ErrorCode is >= 40400 and < 40500)
         {
             throw new SqlException(place.Settings.Id is { } id
-                ? $"Schema for message {place.Part}s on schema id '{id}' does not exist in the Schema Registry."
-                : $"Schema for message {place.Part}s on topic '{place.Topic}' does not exist in the Schema Registry. Subject: {place.Subject}. "
-                    + "Register one, or name the columns in the statement.");
+                ? $"The registry has no schema with the id {id}, which is named for the {place.Part}s."
+                : $"The registry has no schema for the {place.Part}s of '{place.Topic}' under the subject {place.Subject}. Register one, or name the "
+                    + "columns in the statement.");
         }
         catch (RegistryException e)
         {
-            throw new SqlException($"Schema registry fetch for topic {place.Part} request failed for topic: {place.Topic}. {e.Message}", e);
+            throw new SqlException($"The {place.Part} schema of the topic {place.Topic} cannot be fetched from the registry: {e.Message}", e);
         }
 
         var (expected, actual) = (SchemaBasedFormat.FormatOf(format), registered.Schema.Format);
         return actual == expected ? registered.Schema : throw new SqlException(
-            $"{(place.IsKey ? "Key" : "Value")} schema is not in the expected format. You may want to set {place.Part.ToUpperInvariant()}_FORMAT to "
-                + $"'{(actual == SchemaFormat.Json ? "JSON_SR" : actual.ToString().ToUpperInvariant())}'.");
+            $"The registered {place.Part} schema is of another kind than the statement says. Write "
+                + $"{place.Part.ToUpperInvariant()}_FORMAT='{(actual == SchemaFormat.Json ? "JSON_SR" : actual.ToString().ToUpperInvariant())}'.");
     }
 
     /// <param name="isBare">Whether the data is the value of a single column.</param>
@@ -152,7 +153,7 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         catch (FormatException e)
         {
             throw new SqlException(
-                $"Unable to verify if the {place.Part} schema for topic: {place.Topic} is compatible with ksqlDB. Reason: {e.Message}");
+                $"The {place.Part} schema of the topic {place.Topic} cannot be turned into columns: {e.Message}");
         }
 
         return (isBare, type) switch
@@ -160,9 +161,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
             (true, not null) => [new Column(place.IsKey ? "ROWKEY" : "ROWVAL", type)],
             (false, StructType { Fields.Count: > 0 } row) => [.. row.Fields.Select(field => new Column(field.Name, field.Type))],
             (false, not (null or StructType)) => throw new SqlException(
-                "Schema returned from schema registry is anonymous type. To use this schema with ksqlDB, set 'WRAP_SINGLE_VALUE=false' in the WITH "
-                    + "clause properties."),
-            _ => throw new SqlException("Schema does not include any columns with types that ksqlDB supports."),
+                "The registered schema describes a bare value, and not a record with fields. Add WRAP_SINGLE_VALUE=false to read it as one column."),
+            _ => throw new SqlException("No field of the registered schema has a type that a column can have."),
         };
     }
 

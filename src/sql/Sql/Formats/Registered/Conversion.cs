@@ -23,7 +23,7 @@ internal static class Conversion
             value => Convert.ToString(value, System.Globalization.CultureInfo.InvariantCulture),
         _ when to == SqlType.String && (from == SqlType.Double || from == SqlType.Boolean) => value => Values.TextOf(value, from),
         (FloatType, _) when to == SqlType.String => value => JsonValues.TextOf((float)value),
-        _ => throw new FormatException($"Cannot deserialize type {from} as type {to}."),
+        _ => throw new FormatException($"A value of type {from} cannot be read as {to}."),
     };
 
     private static bool IsInt(SqlType type) => type == SqlType.Integer || type == SqlType.Date || type == SqlType.Time;

@@ -35,9 +35,9 @@ internal sealed class SchemaBasedFormat : RowFormat
         _type = IsBare ? columns[0].Type : new StructType([.. columns.Select(column => (column.Name, column.Type))]);
         CheckMaps(_type, _format switch
         {
-            SchemaFormat.Avro => "Avro only supports MAPs with STRING keys",
-            SchemaFormat.Json => "JSON only supports MAP types with STRING keys",
-            _ => "PROTOBUF format only supports MAP types with STRING keys.",
+            SchemaFormat.Avro => "A MAP in Avro needs keys of the type STRING",
+            SchemaFormat.Json => "A MAP in JSON needs keys of the type STRING",
+            _ => "A MAP in Protobuf needs keys of the type STRING",
         });
         try
         {
@@ -83,7 +83,7 @@ internal sealed class SchemaBasedFormat : RowFormat
         }
         catch (RegistryException e)
         {
-            throw new SqlException($"Could not register schema for topic: {e.Message}", e);
+            throw new SqlException($"The schema of the topic was not registered: {e.Message}", e);
         }
     }
 
