@@ -18,7 +18,7 @@ public class DataException(string message, Exception? inner = null) : ConnectExc
 /// <summary>A setting is wrong.</summary>
 public class ConfigException(string message, Exception? inner = null) : ConnectException(message, inner)
 {
-    /// <summary>Says in Kafka's words that a setting's value is wrong. The message shows the value, so pass no secret as text.</summary>
+    /// <summary>Says that a setting's value is wrong. The message shows the value, so pass no secret as text.</summary>
     public ConfigException(string name, object? value, string reason)
         : this($"Invalid value {value ?? "null"} for configuration {name}: {reason}")
     {

@@ -37,7 +37,7 @@ public sealed record ConnectOptions
 
         return settings.GetValueOrDefault(Runtime.OffsetFile.Setting) is { Length: > 0 } file
             ? Of(settings) with { OffsetFile = file }
-            : throw new Api.ConfigException($"Missing required configuration \"{Runtime.OffsetFile.Setting}\" which has no default value.");
+            : throw new Api.ConfigException($"The required setting \"{Runtime.OffsetFile.Setting}\" is missing.");
     }
 
     /// <summary>

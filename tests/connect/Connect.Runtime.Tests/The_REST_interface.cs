@@ -134,7 +134,7 @@ public sealed class The_REST_interface(ConnectInTest connect) : IClassFixture<Co
 
     [Theory]
     [InlineData("""{"name":"wrong","config":{"connector.class":"Nonsense"}}""", 400, "CountingSource")]
-    [InlineData("""{"name":"wrong","config":{"connector.class":"CountingSource"}}""", 400, "Missing required configuration \"topic\"")]
+    [InlineData("""{"name":"wrong","config":{"connector.class":"CountingSource"}}""", 400, "required setting \"topic\"")]
     [InlineData(
         """{"name":"wrong","config":{"connector.class":"CountingSource","topic":"a","transforms":"t","transforms.t.type":"Nonsense"}}""",
         400,
@@ -142,7 +142,7 @@ public sealed class The_REST_interface(ConnectInTest connect) : IClassFixture<Co
     [InlineData("""{"name":"wrong","config":{"connector.class":"CountingSource","topic":"a","value.converter":"Nonsense"}}""", 400, "JsonConverter")]
     [InlineData("""{"name":"wrong","config":{"connector.class":"CountingSource","topic":"a","producer.override.acks":"x"}}""", 400, "override.acks")]
     [InlineData("""{"name":"wrong","config":{"connector.class":"KeepingSink"}}""", 400, "topics.regex")]
-    [InlineData("""{"name":"wrong","config":{"connector.class":"KeepingSink","topics":"a","topics.regex":"b"}}""", 400, "mutually exclusive")]
+    [InlineData("""{"name":"wrong","config":{"connector.class":"KeepingSink","topics":"a","topics.regex":"b"}}""", 400, "Remove one")]
     [InlineData(
         """{"name":"wrong","config":{"connector.class":"KeepingSink","topics":"a","errors.deadletterqueue.topic.name":"a"}}""", 400,
         "errors.deadletterqueue.topic.name")]

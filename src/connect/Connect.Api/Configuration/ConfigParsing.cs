@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Milena.Connect.Api;
 
-/// <summary>Parses one setting. The error messages are Kafka's, because users search for them.</summary>
+/// <summary>Parses one setting.</summary>
 internal static class ConfigParsing
 {
     /// <exception cref="ConfigException">It is missing or wrong.</exception>
@@ -11,7 +11,7 @@ internal static class ConfigParsing
         text ??= key.Default;
         if (text is null)
         {
-            return key.IsRequired ? throw new ConfigException($"Missing required configuration \"{key.Name}\" which has no default value.") : null;
+            return key.IsRequired ? throw new ConfigException($"The required setting \"{key.Name}\" is missing.") : null;
         }
 
         var value = Read(key, key.Type == ConfigType.Password ? text : text.Trim());
@@ -35,7 +35,7 @@ internal static class ConfigParsing
     {
         return key.Type switch
         {
-            ConfigType.Boolean => bool.TryParse(text, out var value) ? value : throw Wrong("Expected value to be either true or false"),
+            ConfigType.Boolean => bool.TryParse(text, out var value) ? value : throw Wrong("Write true or false"),
             ConfigType.Int =>
                 int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value : throw NoNumber(),
             ConfigType.Short =>

@@ -54,7 +54,7 @@ public sealed class ConfigValues
             ? throw new ArgumentException($"The setting '{name}' is not defined.", nameof(name))
             : _values.GetValueOrDefault(name);
 
-    private static ConfigException Missing(string name) => new($"Missing required configuration \"{name}\" which has no default value.");
+    private static ConfigException Missing(string name) => new($"The required setting \"{name}\" is missing.");
 }
 
 /// <summary>A secret: no log and no answer shows it.</summary>

@@ -12,14 +12,16 @@ public sealed class ByteArrayConverter : PlainConverter
     {
         if (data.Schema is { Type: not SchemaType.Bytes } schema)
         {
-            throw new DataException($"Invalid schema type for ByteArrayConverter: {schema.Type.ToString().ToUpperInvariant()}");
+            throw new DataException(
+                $"ByteArrayConverter writes only bytes, and the schema is {schema.Type.ToString().ToUpperInvariant()}. Choose another converter.");
         }
 
         return data.Value switch
         {
             null => null,
             byte[] bytes => bytes,
-            var other => throw new DataException($"ByteArrayConverter is not compatible with objects of type {other.GetType().Name}"),
+            var other => throw new DataException(
+                $"ByteArrayConverter writes only bytes, and the value is a {other.GetType().Name}. Choose another converter."),
         };
     }
 

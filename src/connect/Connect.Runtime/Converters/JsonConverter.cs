@@ -147,8 +147,8 @@ public sealed class JsonConverter : PlainConverter
                 || !root.TryGetProperty(PayloadProperty, out var payload))
             {
                 throw new DataException(
-                    "JsonConverter with schemas.enable requires \"schema\" and \"payload\" fields and may not contain additional fields. "
-                    + "If you are trying to deserialize plain JSON data, set schemas.enable=false in your converter configuration.");
+                    "With schemas.enable=true, a record is a JSON object of exactly \"schema\" and \"payload\", and this one is not. To read plain "
+                        + "JSON, give the converter schemas.enable=false.");
             }
 
             var schema = _read.GetOrAdd(written.GetRawText(), ReadSchema);
@@ -157,7 +157,7 @@ public sealed class JsonConverter : PlainConverter
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             var cure = _isKey ? " For keys that are plain text, set key.converter=org.apache.kafka.connect.storage.StringConverter." : "";
-            throw new DataException($"Converting byte[] to Kafka Connect data failed due to serialization error: {e.Message}{cure}", e);
+            throw new DataException($"The bytes are not JSON: {e.Message}{cure}", e);
         }
     }
 

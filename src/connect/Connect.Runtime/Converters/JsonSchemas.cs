@@ -102,7 +102,7 @@ internal static class JsonSchemas
 
         if (json.ValueKind != JsonValueKind.Object || Text(json, "type") is not { } type)
         {
-            throw new DataException("Schema must contain 'type' field");
+            throw new DataException("A schema has no \"type\".");
         }
 
         var schema = new Schema(ByName.TryGetValue(type, out var known) ? known : throw new DataException($"Unknown schema type: {type}"))
@@ -118,11 +118,11 @@ internal static class JsonSchemas
         };
         schema = schema.Type switch
         {
-            SchemaType.Array => schema with { ValueSchema = Inner("items", "Array schema did not specify the element type") },
+            SchemaType.Array => schema with { ValueSchema = Inner("items", "The schema of an array has no \"items\".") },
             SchemaType.Map => schema with
             {
-                KeySchema = Inner("keys", "Map schema did not specify the key type"),
-                ValueSchema = Inner("values", "Map schema did not specify the value type")
+                KeySchema = Inner("keys", "The schema of a map has no \"keys\"."),
+                ValueSchema = Inner("values", "The schema of a map has no \"values\".")
             },
             SchemaType.Struct => schema with { Fields = ReadFields(json, values) },
             _ => schema,
@@ -152,14 +152,14 @@ internal static class JsonSchemas
     {
         if (!json.TryGetProperty("fields", out var fields) || fields.ValueKind != JsonValueKind.Array)
         {
-            throw new DataException("Struct schema's \"fields\" argument is not an array.");
+            throw new DataException("The schema of a struct needs a list in \"fields\".");
         }
 
         return
         [
             .. fields.EnumerateArray().Select(field => new Field(
                 (field.ValueKind == JsonValueKind.Object ? Text(field, "field") : null)
-                    ?? throw new DataException("Struct schema's field name not specified properly"),
+                    ?? throw new DataException("A field in the schema of a struct needs its name as a text in \"field\"."),
                 Read(field, values)!)),
         ];
     }
@@ -171,7 +171,7 @@ internal static class JsonSchemas
                     one => one.Name,
                     one => one.Value.ValueKind == JsonValueKind.String
                         ? one.Value.GetString()!
-                        : throw new DataException("Schema parameters must have string values."))
+                        : throw new DataException("A value in the \"parameters\" of a schema is not a text."))
                 .AsReadOnly()
             : ReadOnlyDictionary<string, string>.Empty;
 

@@ -25,7 +25,7 @@ internal sealed class JsonValues(bool isDecimalNumber, bool replaceNull, bool is
         {
             if (schema is { IsOptional: false })
             {
-                throw new DataException("Conversion error: null value for field that is required and has no default value");
+                throw new DataException("A value is null, and its schema is neither optional nor has a default.");
             }
 
             json.WriteNullValue();
@@ -51,7 +51,7 @@ internal sealed class JsonValues(bool isDecimalNumber, bool replaceNull, bool is
             {
                 { Default: { } otherwise } when replaceNull => otherwise,
                 null or { IsOptional: true } => null,
-                _ => throw new DataException($"Invalid null value for required {schema.Type.ToString().ToUpperInvariant()} field"),
+                _ => throw new DataException($"A value of type {schema.Type.ToString().ToUpperInvariant()} is null, and its schema is not optional."),
             };
         }
 
@@ -152,7 +152,7 @@ internal sealed class JsonValues(bool isDecimalNumber, bool replaceNull, bool is
             default:
                 throw new DataException(
                     schema is null
-                        ? $"{value.GetType().Name} does not have a corresponding schema type."
+                        ? $"No schema type fits a {value.GetType().Name}."
                         : $"Invalid type for {schema}: {value.GetType().Name}");
         }
     }
@@ -338,7 +338,7 @@ internal sealed class JsonValues(bool isDecimalNumber, bool replaceNull, bool is
             {
                 (false, JsonValueKind.Array) when pair.GetArrayLength() == 2 => (pair[0], pair[1]),
                 (false, _) =>
-                    throw new DataException($"Found invalid map entry, expected an array of length 2 but found {Shortened(pair.GetRawText())}"),
+                    throw new DataException($"A map's entry has to be a list of a key and a value, and not {Shortened(pair.GetRawText())}"),
                 (_, JsonValueKind.Object) when MemberOf(pair, JsonSchemaNames.Key) is { } found => (found, MemberOf(pair, JsonSchemaNames.Value)),
                 _ => throw new DataException($"A map's entry has to be an object with '{JsonSchemaNames.Key}' and '{JsonSchemaNames.Value}'."),
             };

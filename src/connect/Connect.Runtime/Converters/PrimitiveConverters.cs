@@ -20,7 +20,8 @@ public abstract class PrimitiveConverter<T> : PlainConverter
         }
 
         var bytes = new byte[_size];
-        Write(bytes, data.Value as T? ?? throw new DataException($"Failed to serialize to {TypeName} (was {data.Value.GetType().Name})"));
+        Write(bytes, data.Value as T? ?? throw new DataException(
+            $"The converter writes {TypeName}, and the value is a {data.Value.GetType().Name}."));
         return bytes;
     }
 

@@ -41,7 +41,7 @@ internal static class ValueText
                 AppendAll(text, '[', list.Select(item => ((object?)null, item)), ']', hasKeys: false);
                 break;
             default:
-                throw new DataException($"Failed to serialize unexpected value type {value.GetType().Name}");
+                throw new DataException($"A {value.GetType().Name} cannot be written as text.");
         }
     }
 

@@ -63,9 +63,9 @@ public sealed partial class PluginCatalog
     public T Create<T>(PluginKind kind, string name, string? version = null)
         where T : class =>
         Find(kind, name, version) is { } plugin ? plugin.Create<T>() : throw Missing(
-            name, version, [kind], $"Failed to find any class that is a {PluginKinds.NameOf(kind)} and whose name matches {name}. Available are: ");
+            name, version, [kind], $"No {PluginKinds.NameOf(kind)} named {name} is installed. Available are: ");
 
-    /// <summary>Like <see cref="Create"/>, with an error that names the setting in the words of Kafka's worker.</summary>
+    /// <summary>Like <see cref="Create"/>, with an error that names the setting.</summary>
     internal T CreateFor<T>(string setting, PluginKind kind, string name, string? version)
         where T : class =>
         Find(kind, name, version) is { } plugin

@@ -42,7 +42,8 @@ public sealed class TopicNameMatches : Predicate
 
     public override ConfigDefinition Config { get; } =
         [
-            new(Pattern, ConfigType.String, "A Java regular expression for matching against the name of a record's topic.")
+            new(Pattern, ConfigType.String,
+                "The predicate holds for records whose whole topic name matches this regular expression, in Java's syntax.")
             {
                 IsRequired = true,
                 FindProblem = value => NonEmpty.FindProblem(value) ?? TopicPattern.FindProblem(value)

@@ -34,7 +34,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         {
             json.WriteStartObject();
             json.WriteString("status", "healthy");
-            json.WriteString("message", "Worker has completed startup and is ready to handle requests.");
+            json.WriteString("message", "The worker is running and takes requests.");
             json.WriteEndObject();
         });
     }
@@ -254,7 +254,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             var settings = change(old);
             if (settings.TryGetValue(ConnectorSettings.Name, out var inner) && inner?.Trim() != name)
             {
-                throw ConnectRequests.BadRequest($"Connector name configuration ({inner}) doesn't match connector name in the URL ({name})");
+                throw ConnectRequests.BadRequest(
+                    $"The settings name the connector {inner}, and the URL names it {name}. Use one name, or leave 'name' out of the settings.");
             }
 
             settings[ConnectorSettings.Name] = name;

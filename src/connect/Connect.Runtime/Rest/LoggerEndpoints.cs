@@ -36,7 +36,7 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
         var body = await ConnectRequests.BodyAsync(context);
         var name = body.TryGetProperty("level", out var given) && given.ValueKind == JsonValueKind.String
             ? given.GetString()
-            : throw ConnectRequests.BadRequest("Desired 'level' parameter was not specified in request.");
+            : throw ConnectRequests.BadRequest("The request has no 'level', such as DEBUG.");
         var level = LogLevels.Find(name) ?? throw new RefusedException(StatusCodes.Status404NotFound, $"invalid log level '{name}'.");
         if (string.Equals(context.Request.Query["scope"], "cluster", StringComparison.OrdinalIgnoreCase))
         {

@@ -112,8 +112,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         if (connector.Target != TargetState.Stopped)
         {
             throw ConnectRequests.BadRequest(
-                "Connectors must be in the STOPPED state before their offsets can be modified. This can be done for the specified connector by "
-                + $"issuing a 'PUT' request to the '/connectors/{connector.Name}/stop' endpoint");
+                $"The offsets of {connector.Name} can change only while it is STOPPED. Send PUT /connectors/{connector.Name}/stop first.");
         }
     }
 
@@ -137,7 +136,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     {
         if (!body.TryGetProperty("offsets", out var offsets) || offsets.ValueKind != JsonValueKind.Array || offsets.GetArrayLength() == 0)
         {
-            throw ConnectRequests.BadRequest("Partitions / offsets need to be provided for an alter offsets request");
+            throw ConnectRequests.BadRequest("The request has no offsets to change. List them in 'offsets', each with 'partition' and 'offset'.");
         }
 
         try
@@ -146,7 +145,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             [
                 .. offsets.EnumerateArray().Select(one => (
                     (one.TryGetProperty("partition", out var partition) ? SourceMap.Read(partition) : null)
-                        ?? throw new FormatException("Partition objects cannot be null"),
+                        ?? throw new FormatException("An entry of 'offsets' has no 'partition'."),
                     one.TryGetProperty("offset", out var offset) ? SourceMap.Read(offset) : null)),
             ];
         }
@@ -207,7 +206,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         {
             if (partition.GetValueOrDefault(Topic) is not string topic || partition.GetValueOrDefault(Partition) is not { } index)
             {
-                throw ConnectRequests.BadRequest($"The partition for a sink connector offset must contain the keys '{Topic}' and '{Partition}'");
+                throw ConnectRequests.BadRequest($"A sink's 'partition' needs both '{Topic}' and '{Partition}'.");
             }
 
             var place = new TopicPartition(topic, (int)Number(index, int.MaxValue, "partition"));
@@ -219,7 +218,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             {
                 offsets[place] = new CommittedOffset(Number(
                     offset.GetValueOrDefault(Offset)
-                        ?? throw ConnectRequests.BadRequest($"The offset for a sink connector should either be null or contain the key '{Offset}'"),
+                        ?? throw ConnectRequests.BadRequest($"A sink's 'offset' needs '{Offset}'. To delete the offset, give null."),
                     long.MaxValue,
                     "offset"));
             }
@@ -248,7 +247,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         catch (ClientException e)
         {
             throw new RefusedException(
-                StatusCodes.Status500InternalServerError, $"Failed to alter consumer group offsets for connector {connector.Name}: {e.Message}", e);
+                StatusCodes.Status500InternalServerError, $"The consumer group of {connector.Name} did not take the offsets: {e.Message}", e);
         }
     }
 
@@ -258,8 +257,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             && number <= most
             ? number
             : throw ConnectRequests.BadRequest(
-                $"Failed to parse the following Kafka {what} value in the provided offsets: '{value}'. "
-                + $"{(what == "offset" ? "Offset" : "Partition")} values for sink connectors need to be integers.");
+                $"A sink's {what} is a whole number, and not '{value}'.");
 
     private static async Task SayAsync(HttpContext context, Worker worker, ConnectorConfig connector, string done)
     {
@@ -269,7 +267,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         var message = sink?.FindOwnOffsets(connector.Settings) is { } place
             ? $"The offsets of this connector's consumer group have been {done}. The connector keeps its own in {place}, and those win: "
                 + "change or delete them too before it is resumed."
-            : $"The offsets for this connector have been {done} successfully";
+            : $"The connector's offsets have been {done}.";
         await ConnectRequests.AnswerAsync(context, json =>
         {
             json.WriteStartObject();

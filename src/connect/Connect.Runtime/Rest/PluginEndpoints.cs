@@ -60,7 +60,7 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         if (settings.GetValueOrDefault(ConnectorSettings.Class) is { } given && worker.Plugins.FindConnector(given)?.ClassName is var known
             && known != worker.Plugins.FindConnector(name)?.ClassName)
         {
-            throw ConnectRequests.BadRequest($"Included connector type {given} does not match request type {name}");
+            throw ConnectRequests.BadRequest($"connector.class is {given}, and the URL names {name}. Use the same class in both.");
         }
 
         settings.TryAdd(ConnectorSettings.Class, name);

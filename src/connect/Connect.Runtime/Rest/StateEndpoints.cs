@@ -9,13 +9,14 @@ internal sealed class StateEndpoints(ConnectRequests requests)
 {
     public async Task GetAsync(HttpContext context)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context, name => $"No status found for connector {name}");
+        var (worker, connector) = await requests.ConnectorAsync(context, name =>
+            $"The connector {name} has no status: it does not exist, or has not started yet.");
         await ConnectRequests.AnswerAsync(context, json => Write(json, worker, connector));
     }
 
     public async Task GetTaskAsync(HttpContext context)
     {
-        string Unknown(string name) => $"No status found for task {name}-{context.PathValue("task")}";
+        string Unknown(string name) => $"The task {name}-{context.PathValue("task")} has no status: it does not exist, or has not started yet.";
         var (worker, connector) = await requests.ConnectorAsync(context, Unknown);
         var task = TaskOf(context, connector, Unknown);
         await ConnectRequests.AnswerAsync(context, json => WriteStatus(json, task, worker.Store.Statuses.Find(connector.Name, task)));

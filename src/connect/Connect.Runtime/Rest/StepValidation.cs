@@ -61,8 +61,7 @@ internal static class StepValidation
                 && bool.TryParse(own.GetValueOrDefault(TransformChain.Negate), out var isNegated) && isNegated)
             {
                 throw new ConfigException(
-                    $"Config '{prefix}{TransformChain.Negate}' was provided but there is no config '{prefix}{TransformChain.PredicateName}' "
-                    + "defining a predicate to be negated.");
+                    $"'{prefix}{TransformChain.Negate}' has no predicate to reverse. Set '{prefix}{TransformChain.PredicateName}', or remove it.");
             }
         });
         if (isTransform)

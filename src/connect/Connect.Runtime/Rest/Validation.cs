@@ -24,8 +24,8 @@ internal static class Validation
         if (errors.Count > 0)
         {
             throw ConnectRequests.BadRequest(
-                $"Connector configuration is invalid and contains the following {errors.Count} error(s):\n{string.Join('\n', errors)}\n"
-                + "You can also find the above list of errors at the endpoint `/connector-plugins/{connectorType}/config/validate`");
+                $"The connector's settings have {errors.Count} error(s):\n{string.Join('\n', errors)}\nPUT /connector-plugins/CLASS/config/validate "
+                    + "tells which setting each belongs to.");
         }
     }
 

@@ -72,7 +72,7 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
         return WorkerModes.Contains(mode, StringComparer.OrdinalIgnoreCase)
             ? mode.Equals(WorkerModes[^1], StringComparison.OrdinalIgnoreCase)
             : throw new ConfigException(
-                WorkerSupport, mode, $"String must be one of (case insensitive): {string.Join(", ", WorkerModes).ToUpperInvariant()}");
+                WorkerSupport, mode, $"Write one of {string.Join(", ", WorkerModes).ToUpperInvariant()}, in upper or lower case");
     }
 
     /// <exception cref="ConfigException">A setting is wrong.</exception>
@@ -94,21 +94,21 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
         {
             if (!IsEnabled(worker))
             {
-                yield return new ConfigProblem(Support, "This worker does not have exactly-once source support enabled.");
+                yield return new ConfigProblem(Support,
+                    $"Exactly-once delivery is off for the sources of this worker. Start it with {WorkerSupport}=enabled.");
             }
 
             if (connector.IsExactlyOnce(connector.Config.Parse(settings)) is not { } can)
             {
                 yield return new ConfigProblem(
                     Support,
-                    "The connector does not implement the API required for preflight validation of exactly-once source support. "
-                    + "Please consult the documentation for the connector to determine whether it "
-                    + "supports exactly-once semantics, and then consider reconfiguring the connector to use the value \"requested\" for this "
-                    + "property (which will disable this preflight check and allow the connector to be created).");
+                    $"The connector does not say whether it can deliver exactly once. If you know that it can, set {Support}=requested, which runs "
+                        + "it without this check.");
             }
             else if (!can)
             {
-                yield return new ConfigProblem(Support, "The connector does not support exactly-once semantics with the provided configuration.");
+                yield return new ConfigProblem(Support,
+                    $"With these settings, the connector cannot deliver exactly once. Change them, or set {Support}=requested.");
             }
         }
 
@@ -117,13 +117,12 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
         {
             yield return new ConfigProblem(
                 BoundaryName,
-                "The connector does not support connector-defined transaction boundaries with the given configuration. "
-                + "Please reconfigure it to use a different transaction boundary definition.");
+                $"With these settings, the connector cannot end transactions itself. Set {BoundaryName} to poll or interval.");
         }
     }
 
     private static Func<object, string?> OneOf(params string[] values) =>
         value => values.Contains((string)value, StringComparer.OrdinalIgnoreCase)
             ? null
-            : $"String must be one of (case insensitive): {string.Join(", ", values)}";
+            : $"Write one of {string.Join(", ", values)}, in upper or lower case";
 }

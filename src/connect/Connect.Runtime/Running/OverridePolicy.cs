@@ -39,5 +39,6 @@ internal sealed class OverridePolicy
         from prefix in _allowed is null ? [] : Prefixes
         from name in connector.Under(prefix).Keys
         where !_allowed!.Contains(name)
-        select new ConfigProblem(prefix + name, $"The '{_name}' policy does not allow '{name}' to be overridden in the connector configuration.");
+        select new ConfigProblem(prefix + name,
+            $"A connector may not set '{name}' on this worker, whose connector.client.config.override.policy is '{_name}'.");
 }

@@ -30,11 +30,11 @@ internal static class RunnerSettings
         },
         new(DeadLetters.TopicName, ConfigType.String, "The topic for records that are passed over. None without it.")
         {
-            Default = "", Group = ErrorGroup, DisplayName = "Dead Letter Queue Topic Name"
+            Default = "", Group = ErrorGroup, DisplayName = "Dead letter topic"
         },
         new(DeadLetters.Replicas, ConfigType.Short, "The replicas of that topic when it is created. Without it, 3 or as many as there are brokers.")
         {
-            Group = ErrorGroup, DisplayName = "Dead Letter Queue Topic Replication Factor"
+            Group = ErrorGroup, DisplayName = "Replicas of the dead letter topic"
         },
         new(DeadLetters.WithContext, ConfigType.Boolean, "Whether headers tell where such a record comes from, and why it was passed over.")
         {
@@ -129,12 +129,12 @@ internal static class RunnerSettings
         var pattern = settings.GetValueOrDefault(TopicPattern) ?? "";
         if (names.Length > 0 && pattern.Length > 0)
         {
-            throw new ConfigException($"{Topics} and {TopicPattern} are mutually exclusive options, but both are set.");
+            throw new ConfigException($"Both {Topics} and {TopicPattern} are set. Remove one of them.");
         }
 
         if (names.Length == 0 && pattern.Length == 0)
         {
-            throw new ConfigException($"Must configure one of {Topics} or {TopicPattern}");
+            throw new ConfigException($"A sink needs something to read. Set {Topics} or {TopicPattern}.");
         }
 
         var dead = settings.GetValueOrDefault(DeadLetters.TopicName);
@@ -148,9 +148,9 @@ internal static class RunnerSettings
             ? (names, regex)
             : throw new ConfigException(
                 (regex is null
-                    ? $"The DLQ topic '{dead}' may not be included in the list of topics ('{Topics}=[{string.Join(", ", names)}]')"
-                    : $"The DLQ topic '{dead}' may not be matched by the regex for the topics ('{TopicPattern}={pattern}')")
-                + $" consumed by the connector. Change {DeadLetters.TopicName}: dead letters would come back for ever.");
+                    ? $"The dead letter topic '{dead}' is in {Topics}=[{string.Join(", ", names)}],"
+                    : $"The dead letter topic '{dead}' matches {TopicPattern}={pattern},")
+                + $" so the connector would read its own dead letters for ever. Change {DeadLetters.TopicName}.");
     }
 
     /// <exception cref="ConfigException">A transform or predicate is named twice.</exception>

@@ -42,8 +42,7 @@ internal sealed class TopicCreation
         if (partitions is null || replicas is null)
         {
             throw new ConfigException(
-                $"Missing required configuration \"{Prefix}{DefaultGroup}.{(partitions is null ? Partitions : Replicas)}\" which "
-                + "has no default value.");
+                $"The required setting \"{Prefix}{DefaultGroup}.{(partitions is null ? Partitions : Replicas)}\" is missing.");
         }
 
         foreach (var name in own.ListOf(Groups).Where(name => name != DefaultGroup).Append(DefaultGroup))
@@ -54,7 +53,7 @@ internal sealed class TopicCreation
             var include = name == DefaultGroup ? [new Regex("")] : Patterns(group, name, Include);
             if (include.Count == 0)
             {
-                throw new ConfigException($"Missing required configuration \"{Prefix}{name}.{Include}\" which has no default value.");
+                throw new ConfigException($"The required setting \"{Prefix}{name}.{Include}\" is missing.");
             }
 
             _groups.Add(

@@ -24,7 +24,7 @@ internal sealed class TransformChain : IDisposable
             var isNegated = own.GetValueOrDefault(Negate) is { } text
                 && (bool.TryParse(text, out var flag)
                     ? flag
-                    : throw new ConfigException(prefix + Negate, text, "Expected value to be either true or false"));
+                    : throw new ConfigException(prefix + Negate, text, "Write true or false"));
             _steps.Add(new Step(transform, JavaNames.Of(plugins.Find(PluginKind.Transformation, given)!, given), predicate, isNegated));
         }
     }
@@ -93,7 +93,7 @@ internal sealed class TransformChain : IDisposable
             prefix + Type, kind, own.GetValueOrDefault(Type) ?? throw Missing(prefix + Type),
             own.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
 
-    private static ConfigException Missing(string name) => new($"Missing required configuration \"{name}\" which has no default value.");
+    private static ConfigException Missing(string name) => new($"The required setting \"{name}\" is missing.");
 
     private sealed record Step(Transform Transform, string ClassName, Predicate? Predicate, bool IsNegated);
 }

@@ -6,7 +6,7 @@ namespace Milena.Connect.Runtime.Transforms;
 public abstract class Cast(bool isKey) : DataTransform(isKey)
 {
     private const string Spec = "spec";
-    private const string Purpose = "cast types";
+    private const string Purpose = "casting";
 
     private static readonly SchemaType[] Targets =
         [
@@ -22,9 +22,8 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
         new(
             Spec,
             ConfigType.List,
-            "List of fields and the type to cast them to of the form field1:type,field2:type to cast fields of Maps or Structs. "
-            + "A single type to cast the entire value. Valid types are int8, int16, int32, int64, float32, float64, boolean, and string. "
-            + "Note that binary fields can only be cast to string.")
+            "What to cast: one type for the whole key or value, or pairs such as age:int32,price:float64 for its fields. A type is boolean, string, "
+                + "float32, float64, or int8 to int64. Bytes can become only a string.")
         {
             IsRequired = true, Importance = ConfigImportance.High,
         },
@@ -43,7 +42,7 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
                     ? TypeOf(part)
                     : throw new ConfigException(
                         Spec, part,
-                        "Cast transformations that specify a type to cast the entire value to may only specify a single cast in their spec");
+                        "A type without a field casts the whole value, so it has to be the only entry");
             }
             else
             {
@@ -112,7 +111,7 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
         ? type
         : throw new ConfigException(
             Spec, text.Trim(),
-            $"Cast transformation only supports casting to {string.Join(", ", Targets.Select(one => one.ToString().ToLowerInvariant()))}");
+            $"The types to cast to are {string.Join(", ", Targets.Select(one => one.ToString().ToLowerInvariant()))}");
 
     /// <summary>Keeps the old schema's metadata, except for a logical type, whose name would no longer be true.</summary>
     private static Schema Renamed(Schema old, Schema schema) =>

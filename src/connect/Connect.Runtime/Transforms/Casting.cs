@@ -45,7 +45,7 @@ internal static class Casting
         }
         catch (Exception e) when (e is FormatException or OverflowException)
         {
-            throw new DataException($"Value ({value}) was out of range for requested data type, or is no number.", e);
+            throw new DataException($"{value} is no number, or does not fit the type that it is cast to.", e);
         }
     }
 

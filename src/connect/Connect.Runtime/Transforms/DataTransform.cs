@@ -18,8 +18,7 @@ public abstract class DataTransform(bool isKey) : Transform
         new(
             ReplaceNull,
             ConfigType.Boolean,
-            "Whether to replace fields that have a default value and that are null to the default value. When set to true, "
-            + "the default value is used, otherwise null is used.")
+            "Whether a null field is read as the default of its schema (true) or stays null (false).")
         {
             Default = "true"
         };
@@ -46,10 +45,11 @@ public abstract class DataTransform(bool isKey) : Transform
 
     /// <exception cref="DataException">The data are something else.</exception>
     private protected static Struct AsStruct(object? data, string purpose) =>
-        data as Struct ?? throw new DataException($"Only Struct objects supported for [{purpose}], found: {data?.GetType().Name ?? "null"}");
+        data as Struct ?? throw new DataException(
+            $"Data with a schema has to be a struct for {purpose}, and this is {data?.GetType().Name ?? "null"}.");
 
     /// <inheritdoc cref="AsStruct"/>
     private protected static IReadOnlyDictionary<object, object?> AsMap(object? data, string purpose) =>
         data as IReadOnlyDictionary<object, object?>
-            ?? throw new DataException($"Only Map objects supported in absence of schema for [{purpose}], found: {data?.GetType().Name ?? "null"}");
+            ?? throw new DataException($"Data without a schema has to be a map for {purpose}, and this is {data?.GetType().Name ?? "null"}.");
 }

@@ -17,9 +17,8 @@ public abstract class ExtractField(bool isKey) : DataTransform(isKey)
         new(
             Syntax,
             ConfigType.String,
-            "Defines the version of the syntax to access fields. If set to V1, then the field paths are limited to access the elements at the root "
-            + "level of the struct or map. If set to V2, the syntax will support accessing nested elements: dots separate names, "
-            + "and backticks keep dots within one.")
+            "How the name of the field is read. V1 takes it as one name at the top level. V2 takes it as a path: dots separate names, and backticks "
+                + "keep dots within one.")
         {
             Default = "V1", Importance = ConfigImportance.High, AllowedValues = ["V1", "V2"],
         },

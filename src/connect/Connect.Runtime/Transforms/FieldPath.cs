@@ -53,6 +53,6 @@ internal static class FieldPath
         }
 
         throw new ConfigException(
-            $"Incomplete backtick pair in path: [{text}], consider adding a backslash before backtick at position {at} to escape it");
+            $"The backtick at position {at} of {text} is never closed. Close it, or write \\` for the character itself.");
     }
 }

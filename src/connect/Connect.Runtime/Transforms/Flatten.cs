@@ -14,7 +14,7 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
     [
         new(
             Delimiter, ConfigType.String,
-            "Delimiter to insert between field names from the input record when generating field names for the output record")
+            "What stands between the parts of a flat name: with '.', the field city of address becomes address.city.")
         {
             Default = "."
         }
@@ -75,7 +75,8 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
             }
             else if (field.Schema.Type == SchemaType.Map)
             {
-                throw new DataException($"Flatten transformation does not support MAP for record with schemas (for field {name}).");
+                throw new DataException(
+                    $"The field {name} is a MAP, whose keys no schema lists, so it cannot be flattened. Remove it first with ReplaceField.");
             }
             else
             {

@@ -9,7 +9,7 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
     private const string Headers = "headers";
     private const string Operation = "operation";
     private const string Move = "move";
-    private const string Purpose = "header from";
+    private const string Purpose = "making headers";
 
     private IReadOnlyList<string> _fields = [];
     private IReadOnlyList<string> _headers = [];
@@ -17,19 +17,18 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Fields, ConfigType.List, "Field names in the record whose values are to be copied or moved to headers.")
+        new(Fields, ConfigType.List, "The fields that become headers.")
         {
             IsRequired = true, Importance = ConfigImportance.High
         },
-        new(Headers, ConfigType.List, "Header names, in the same order as the field names listed in the fields configuration property.")
+        new(Headers, ConfigType.List, "The header for each entry of 'fields': the first for the first, and so on.")
         {
             IsRequired = true, Importance = ConfigImportance.High
         },
         new(
             Operation,
             ConfigType.String,
-            "Either move if the fields are to be moved to the headers (removed from the key/value), "
-            + "or copy if the fields are to be copied to the headers (retained in the key/value).")
+            "Whether the fields also stay in the data (copy) or leave it (move).")
         {
             IsRequired = true, Importance = ConfigImportance.High, AllowedValues = [Move, "copy"],
         },
@@ -43,7 +42,7 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
             (config.GetList(Fields), config.GetList(Headers), config.GetString(Operation).Equals(Move, StringComparison.OrdinalIgnoreCase));
         if (_fields.Count != _headers.Count || _fields.Count == 0)
         {
-            throw new ConfigException($"'{Fields}' config must have the same number of elements as '{Headers}' config, and at least one.");
+            throw new ConfigException($"'{Fields}' and '{Headers}' are read in pairs. Give at least one field, and one header for each.");
         }
     }
 

@@ -12,7 +12,7 @@ public sealed class DropHeaders : Transform
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Headers, ConfigType.List, "The name of the headers to be removed.")
+        new(Headers, ConfigType.List, "Headers with these names are dropped.")
         {
             IsRequired = true,
             Importance = ConfigImportance.High,
@@ -37,8 +37,8 @@ public sealed class InsertHeader : Transform
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Name, ConfigType.String, "The name of the header.") { IsRequired = true, Importance = ConfigImportance.High },
-        new(Literal, ConfigType.String, "The literal value that is to be set as the header value on all records.")
+        new(Name, ConfigType.String, "What the new header is called.") { IsRequired = true, Importance = ConfigImportance.High },
+        new(Literal, ConfigType.String, "What the new header holds, the same in every record.")
         {
             IsRequired = true, Importance = ConfigImportance.High
         },

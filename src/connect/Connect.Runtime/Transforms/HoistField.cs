@@ -11,7 +11,7 @@ public abstract class HoistField(bool isKey) : DataTransform(isKey)
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Name, ConfigType.String, "Field name for the single field that will be created in the resulting Struct or Map.")
+        new(Name, ConfigType.String, "The key or value is wrapped in a struct or map, as a field with this name.")
         {
             IsRequired = true,
             FindProblem = NonEmpty.FindProblem

@@ -12,18 +12,18 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
     private const string Static = "static.field";
     private const string StaticValue = "static.value";
     private const string Purpose = "field insertion";
-    private const string Suffixes = "Suffix with ! to make this a required field, or ? to keep it optional (the default).";
+    private const string Suffixes = "The field is optional unless its name ends with '!'; a final '?' is dropped too.";
 
     private readonly List<(string Name, Schema Schema, Func<ConnectRecord, object?> Value)> _insertions = [];
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Topic, ConfigType.String, $"Field name for Kafka topic. {Suffixes}"),
-        new(Partition, ConfigType.String, $"Field name for Kafka partition. {Suffixes}"),
-        new(Offset, ConfigType.String, $"Field name for Kafka offset - only applicable to sink connectors. {Suffixes}"),
-        new(Timestamp, ConfigType.String, $"Field name for record timestamp. {Suffixes}"),
-        new(Static, ConfigType.String, $"Field name for static data field. {Suffixes}"),
-        new(StaticValue, ConfigType.String, "Static field value, if field name configured."),
+        new(Topic, ConfigType.String, $"The field that gets the record's topic. {Suffixes}"),
+        new(Partition, ConfigType.String, $"The field that gets the record's partition. {Suffixes}"),
+        new(Offset, ConfigType.String, $"The field that gets the record's offset, which only a sink knows. {Suffixes}"),
+        new(Timestamp, ConfigType.String, $"The field that gets the record's timestamp. {Suffixes}"),
+        new(Static, ConfigType.String, $"The field that gets the text of {StaticValue}. {Suffixes}"),
+        new(StaticValue, ConfigType.String, $"The text that {Static} gets in every record."),
         ReplaceNullKey,
     ];
 
@@ -36,7 +36,8 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
             Offset,
             Schema.Int64,
             record =>
-                record is SinkRecord sink ? sink.Origin.Offset : throw new DataException("Offset insertion is only supported for sink connectors."));
+                record is SinkRecord sink ? sink.Origin.Offset : throw new DataException(
+                    $"The records of a source have no offset yet. Remove {Offset}."));
         Add(Timestamp, LogicalTypes.TimestampSchema, record => record.Timestamp?.UtcDateTime);
         Add(Static, Schema.String, _ => config.Find(StaticValue));
         if (_insertions.Count == 0)
@@ -46,7 +47,7 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
 
         if (config.Find(Static) is not null && config.Find(StaticValue) is null)
         {
-            throw new ConfigException(StaticValue, null, "No value specified for static field");
+            throw new ConfigException(StaticValue, null, $"{Static} names a field, which needs this value");
         }
 
         void Add(string setting, Schema schema, Func<ConnectRecord, object?> value)

@@ -8,20 +8,20 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
 {
     private const string Fields = "fields";
     private const string Replacement = "replacement";
-    private const string Purpose = "mask fields";
+    private const string Purpose = "masking";
 
     private IReadOnlyList<string> _fields = [];
     private string? _replacement;
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Fields, ConfigType.List, "Names of fields to mask.")
+        new(Fields, ConfigType.List, "The fields whose values are hidden.")
         {
             IsRequired = true, Importance = ConfigImportance.High, FindProblem = NonEmpty.FindProblem
         },
         new(
             Replacement, ConfigType.String,
-            "Custom value replacement, that will be applied to all 'fields' values (numeric or non-empty string values only).")
+            "What stands in place of each hidden number or text. Without it, the empty value of the field's type: 0, false, an empty text.")
         {
             Importance = ConfigImportance.Low, FindProblem = NonEmpty.FindProblem,
         },
@@ -75,7 +75,9 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
                 string => _replacement,
                 sbyte or short or int or long or float or double => Casting.To(TypeOf(value), Number(_replacement)),
                 BigDecimal => Number(_replacement),
-                _ => throw new DataException($"Cannot mask value of type {value.GetType().Name} with custom replacement."),
+                _ => throw new DataException(
+                    $"The replacement can stand for numbers and texts, and not for a {value.GetType().Name}. Remove 'replacement', or mask this "
+                        + "field by itself."),
             };
         }
 
@@ -92,12 +94,12 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
             TimeOnly => TimeOnly.MinValue,
             IReadOnlyList<object?> => Array.Empty<object?>(),
             IReadOnlyDictionary<object, object?> => new Dictionary<object, object?>(),
-            _ => throw new DataException($"Cannot mask value of type: {value.GetType().Name}"),
+            _ => throw new DataException($"A {value.GetType().Name} has no empty value to be masked with."),
         };
     }
 
     private static BigDecimal Number(string text) =>
-        BigDecimal.TryParse(text, out var number) ? number : throw new DataException($"Unable to convert {text} to a number");
+        BigDecimal.TryParse(text, out var number) ? number : throw new DataException($"The field is a number, and the replacement {text} is none.");
 
     private static SchemaType TypeOf(object number) => number switch
     {

@@ -16,9 +16,9 @@ public abstract class ReplaceField(bool isKey) : DataTransform(isKey)
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Exclude, ConfigType.List, "Fields to exclude. This takes precedence over the fields to include.") { Default = "" },
-        new(Include, ConfigType.List, "Fields to include. If specified, only these fields will be used.") { Default = "" },
-        new(Renames, ConfigType.List, "Field rename mappings: a list of colon-delimited pairs, e.g. foo:bar,abc:xyz.") { Default = "" },
+        new(Exclude, ConfigType.List, "The fields that are dropped, even if 'include' names them.") { Default = "" },
+        new(Include, ConfigType.List, "The fields that are kept. Left empty, all are.") { Default = "" },
+        new(Renames, ConfigType.List, "New names for fields, as old:new with commas in between.") { Default = "" },
         ReplaceNullKey,
     ];
 
@@ -31,7 +31,7 @@ public abstract class ReplaceField(bool isKey) : DataTransform(isKey)
             var names = pair.Split(':', StringSplitOptions.TrimEntries);
             _names[names[0]] = names is [_, { Length: > 0 } name]
                 ? name
-                : throw new ConfigException(Renames, pair, "Invalid rename mapping: it has the form old:new");
+                : throw new ConfigException(Renames, pair, "A renaming has the form old:new");
         }
     }
 

@@ -14,7 +14,7 @@ public sealed class RegexRouter : Transform
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Pattern, ConfigType.String, "Regular expression to use for matching.")
+        new(Pattern, ConfigType.String, "A topic is renamed if its whole name matches this regular expression.")
         {
             IsRequired = true, Importance = ConfigImportance.High, FindProblem = TopicPattern.FindProblem
         },
@@ -45,11 +45,11 @@ public sealed class TimestampRouter : Transform
     [
         new(
             TopicFormat, ConfigType.String,
-            "Format string which can contain ${topic} and ${timestamp} as placeholders for the topic and timestamp, respectively.")
+            "The new name of the topic. ${topic} stands for the old name, and ${timestamp} for the record's time.")
         {
             Default = "${topic}-${timestamp}", Importance = ConfigImportance.High
         },
-        new(TimestampFormat, ConfigType.String, "Format string for the timestamp that is compatible with java.text.SimpleDateFormat.")
+        new(TimestampFormat, ConfigType.String, "How the record's time is written in the name, in the letters of Java's SimpleDateFormat.")
         {
             Default = "yyyyMMdd", Importance = ConfigImportance.High
         },
@@ -60,7 +60,7 @@ public sealed class TimestampRouter : Transform
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var time = record.Timestamp ?? throw new DataException($"Timestamp missing on a record of the topic {record.Topic}");
+        var time = record.Timestamp ?? throw new DataException($"A record of the topic {record.Topic} has no timestamp to be routed by.");
         return record with
         {
             Topic = _topic.Replace("${topic}", record.Topic, StringComparison.Ordinal)

@@ -13,7 +13,7 @@ public abstract class SetSchemaMetadata(bool isKey) : DataTransform(isKey)
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Name, ConfigType.String, "Schema name to set.") { Importance = ConfigImportance.High },
+        new(Name, ConfigType.String, "The name that the schema gets.") { Importance = ConfigImportance.High },
         new(Version, ConfigType.Int, "Schema version to set.") { Importance = ConfigImportance.High },
         ReplaceNullKey,
     ];
@@ -24,7 +24,7 @@ public abstract class SetSchemaMetadata(bool isKey) : DataTransform(isKey)
         (_name, _version) = (config.Find(Name), config.Find(Version) is null ? null : config.GetInt(Version));
         if (_name is null && _version is null)
         {
-            throw new ConfigException("Neither schema name nor version configured");
+            throw new ConfigException("There is nothing to change. Set schema.name, schema.version or both.");
         }
     }
 
@@ -33,7 +33,8 @@ public abstract class SetSchemaMetadata(bool isKey) : DataTransform(isKey)
         var (schema, data) = (SchemaOf(record), DataOf(record));
         if (schema is null)
         {
-            return data is null ? record : throw new DataException("Schema required for [updating schema metadata]");
+            return data is null ? record : throw new DataException(
+                "The data has no schema whose name or version could be set. Use a converter that reads schemas.");
         }
 
         var renamed = Derive(schema, old => old with { Name = _name ?? old.Name, Version = _version ?? old.Version });

@@ -27,5 +27,5 @@ internal sealed class TimeFormat
     /// <exception cref="DataException">The text does not match the format.</exception>
     public DateTime Parse(string text) => _pattern.TryReadSimple(text, out var utc)
         ? utc
-        : throw new DataException($"Could not parse timestamp: value ({text}) does not match pattern ({_format})");
+        : throw new DataException($"'{text}' is not a time in the format {_format}.");
 }

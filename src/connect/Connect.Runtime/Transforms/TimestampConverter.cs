@@ -9,7 +9,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     private const string Target = "target.type";
     private const string TextFormat = "format";
     private const string Precision = "unix.precision";
-    private const string Purpose = "converting timestamp formats";
+    private const string Purpose = "converting a time";
 
     private static readonly Dictionary<string, long> TicksOf = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -26,27 +26,25 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Name, ConfigType.String, "The field containing the timestamp, or empty if the entire value is a timestamp")
+        new(Name, ConfigType.String, "The field to convert. Left empty, the whole key or value is converted.")
         {
             Default = "", Importance = ConfigImportance.High
         },
-        new(Target, ConfigType.String, "The desired timestamp representation: string, unix, Date, Time, or Timestamp")
+        new(Target, ConfigType.String, "What the time becomes: a text (string), a number (unix), or Connect's Date, Time or Timestamp.")
         {
             IsRequired = true, Importance = ConfigImportance.High, AllowedValues = ["string", "unix", "Date", "Time", "Timestamp"]
         },
         new(
             TextFormat,
             ConfigType.String,
-            "A SimpleDateFormat-compatible format for the timestamp. Used to generate the output when type=string or used to parse the input if the "
-            + "input is a string.")
+            "How times are read from texts and written as texts, in the letters of Java's SimpleDateFormat.")
         {
             Default = ""
         },
         new(
             Precision,
             ConfigType.String,
-            "The desired Unix precision for the timestamp: seconds, milliseconds, microseconds, or nanoseconds. "
-            + "Used to generate the output when type=unix or used to parse the input if the input is a Long.")
+            "The unit in which times are read from numbers and written as numbers, counted from 1970.")
         {
             Default = "milliseconds", Importance = ConfigImportance.Low, AllowedValues = [.. TicksOf.Keys],
         },
@@ -60,7 +58,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         _format = config.Find(TextFormat) is { Length: > 0 } format ? new TimeFormat(format) : null;
         if (_target == "string" && _format is null)
         {
-            throw new ConfigException("TimestampConverter requires format option to be specified when using string timestamps");
+            throw new ConfigException($"target.type=string needs '{TextFormat}', such as yyyy-MM-dd.");
         }
     }
 
@@ -108,7 +106,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         if (old.Name is not (LogicalTypes.Timestamp or LogicalTypes.Date or LogicalTypes.Time)
             && old is not { Type: SchemaType.String } and not { Type: SchemaType.Int64 })
         {
-            throw new DataException($"Schema {old} does not correspond to a known timestamp type format");
+            throw new DataException($"A value of the schema {old} holds no time. It has to be a string, an int64, a Date, a Time or a Timestamp.");
         }
 
         var schema = _target switch
@@ -172,7 +170,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
             LogicalTypes.EndOfDay when schema?.Name == LogicalTypes.Time => DateTime.UnixEpoch.AddDays(1),
             long number => OfUnix(number),
             string text => (_format ?? throw new DataException("A text is read with the setting 'format', which is missing.")).Parse(text),
-            _ => throw new DataException($"TimestampConverter does not support {value.GetType().Name} objects as timestamps"),
+            _ => throw new DataException($"A {value.GetType().Name} cannot be read as a time."),
         };
         var ticks = (time - DateTime.UnixEpoch).Ticks;
         return _target switch

@@ -7,13 +7,13 @@ namespace Milena.Connect.Runtime.Transforms;
 public sealed class ValueToKey() : DataTransform(isKey: false)
 {
     private const string Fields = "fields";
-    private const string Purpose = "copying fields from value to key";
+    private const string Purpose = "making a key";
 
     private IReadOnlyList<string> _fields = [];
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Fields, ConfigType.List, "Field names on the record value to extract as the record key.")
+        new(Fields, ConfigType.List, "The fields of the value that make up the new key.")
         {
             IsRequired = true, Importance = ConfigImportance.High, FindProblem = NonEmpty.FindProblem
         },

@@ -29,7 +29,7 @@ internal static class ConnectorSettings
     /// <summary>The settings of both sources and sinks.</summary>
     public static ConfigDefinition Common { get; } =
     [
-        new(Name, ConfigType.String, "Globally unique name to use for this connector.")
+        new(Name, ConfigType.String, "What the connector is called. No other connector of the cluster may have this name.")
         {
             IsRequired = true, Importance = ConfigImportance.High, Group = CommonGroup, DisplayName = "Connector name"
         },
@@ -43,7 +43,7 @@ internal static class ConnectorSettings
         {
             Group = CommonGroup, DisplayName = "Connector version"
         },
-        new(MaxTasks, ConfigType.Int, "Maximum number of tasks to use for this connector.")
+        new(MaxTasks, ConfigType.Int, "The connector divides its work among at most this many tasks.")
         {
             Default = "1", Importance = ConfigImportance.High, Group = CommonGroup, DisplayName = "Tasks max", Width = ConfigWidth.Short,
             FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null,
@@ -99,7 +99,7 @@ internal static class ConnectorSettings
         },
         new("errors.retry.delay.max.ms", ConfigType.Long, "The longest pause between two tries, in ms.")
         {
-            Default = "60000", Group = ErrorGroup, DisplayName = "Maximum Delay Between Retries for Errors"
+            Default = "60000", Group = ErrorGroup, DisplayName = "Longest pause between retries"
         },
         new(Tolerance, ConfigType.String, "Whether a record that cannot be handled ends the task (none) or is passed over (all).")
         {
@@ -119,11 +119,11 @@ internal static class ConnectorSettings
     public static Plugin PluginOf(string connector, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
     {
         var name = settings.GetValueOrDefault(Class)
-            ?? throw new ConfigException($"Connector config {{name={connector}}} contains no connector type");
+            ?? throw new ConfigException($"The settings of {connector} have no connector.class.");
         var version = settings.GetValueOrDefault(PluginVersion);
         return plugins.FindConnector(name, version)
             ?? throw plugins.Missing(
                 name, version, [PluginKind.Source, PluginKind.Sink],
-                $"Failed to find any class that implements Connector and which name matches {name}, available connectors are: ");
+                $"No connector class named {name} is installed. Available are: ");
     }
 }

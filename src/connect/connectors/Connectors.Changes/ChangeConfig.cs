@@ -176,7 +176,7 @@ internal static class ChangeConfig
     {
         if (config.Find(Prefix) is not { Length: > 0 } && config.Find(OldPrefix) is not { Length: > 0 })
         {
-            yield return new ConfigProblem(Prefix, $"Missing required configuration \"{Prefix}\" which has no default value.");
+            yield return new ConfigProblem(Prefix, $"The required setting \"{Prefix}\" is missing.");
         }
 
         foreach (var (include, exclude) in new[] { (groupInclude, groupExclude), (TableInclude, TableExclude), (ColumnInclude, ColumnExclude) })

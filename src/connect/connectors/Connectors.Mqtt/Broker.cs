@@ -25,7 +25,7 @@ internal sealed class Broker
         clientId = config.FindAny(MqttConfig.ClientId) ?? clientId;
         ClientId = task == 0 ? clientId : $"{clientId}-{task}";
         var servers = config.FindAny(MqttConfig.Servers)
-            ?? throw new ConfigException($"Missing required configuration \"{MqttConfig.Servers}\" which has no default value.");
+            ?? throw new ConfigException($"The required setting \"{MqttConfig.Servers}\" is missing.");
         foreach (var server in servers.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             if (!Uri.TryCreate(server.Contains("://", StringComparison.Ordinal) ? server : $"tcp://{server}", UriKind.Absolute, out var address)

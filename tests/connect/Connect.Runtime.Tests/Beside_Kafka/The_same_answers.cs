@@ -48,18 +48,14 @@ public sealed class The_same_answers(TwoWorkers workers) : IClassFixture<TwoWork
 
     private static string? CompareForms(JsonNode kafkas, JsonNode ours)
     {
-        var errors = ErrorsOf(ours);
         return Differ((string?)kafkas["name"], (string?)ours["name"])
             ?? Differ((int)kafkas["error_count"]!, (int)ours["error_count"]!)
-            ?? ErrorsOf(kafkas)
-                .Where(one => one.Value.Length > 0 && errors.GetValueOrDefault(one.Key)?.StartsWith(one.Value, StringComparison.Ordinal) != true)
-                .Select(one => Differ($"{one.Key}: {one.Value}", $"{one.Key}: {errors.GetValueOrDefault(one.Key)}"))
-                .FirstOrDefault(one => one is not null);
+            ?? SettingsWithErrors(kafkas).Except(SettingsWithErrors(ours)).Select(name => $"Only Kafka's worker refuses {name}.").FirstOrDefault();
     }
 
-    private static Dictionary<string, string> ErrorsOf(JsonNode form) =>
-        form["configs"]!.AsArray().ToDictionary(
-            one => (string)one!["value"]!["name"]!, one => string.Join('\n', one!["value"]!["errors"]!.AsArray().Select(error => (string?)error)));
+    private static IEnumerable<string> SettingsWithErrors(JsonNode form) =>
+        form["configs"]!.AsArray().Select(config => config!["value"]!)
+            .Where(value => value["errors"]!.AsArray().Count > 0).Select(value => (string)value["name"]!);
 
     private static string TextOf(string body)
     {
@@ -73,12 +69,12 @@ public sealed class The_same_answers(TwoWorkers workers) : IClassFixture<TwoWork
         }
     }
 
-    /// <summary>The members of an object have no order.</summary>
+    /// <summary>The members of an object have no order, and each worker words its messages itself.</summary>
     private static JsonNode? Sorted(JsonNode? node) => node switch
     {
         JsonObject members => new JsonObject(
             members.Where(one => !Own.Contains(one.Key)).OrderBy(one => one.Key, StringComparer.Ordinal)
-                .Select(one => KeyValuePair.Create(one.Key, Sorted(one.Value)))),
+                .Select(one => KeyValuePair.Create(one.Key, one.Key == "message" ? (JsonNode?)"any text" : Sorted(one.Value)))),
         JsonArray items => new JsonArray([.. items.Select(Sorted)]),
         _ => node?.DeepClone(),
     };

@@ -115,16 +115,16 @@ public sealed class Exactly_once_sources(ExactWorker connect) : IClassFixture<Ex
     }
 
     [Theory]
-    [InlineData("exactly.once.support", "required", "does not implement the API required for preflight validation")]
+    [InlineData("exactly.once.support", "required", "does not say whether it can deliver exactly once")]
     [InlineData(
         "exactly.once.support",
         "maybe",
-        "Invalid value maybe for configuration exactly.once.support: String must be one of (case insensitive): REQUIRED, REQUESTED")]
-    [InlineData("transaction.boundary", "connector", "does not support connector-defined transaction boundaries")]
+        "Invalid value maybe for configuration exactly.once.support: Write one of REQUIRED, REQUESTED")]
+    [InlineData("transaction.boundary", "connector", "cannot end transactions itself")]
     [InlineData(
         "transaction.boundary",
         "",
-        "Invalid value  for configuration transaction.boundary: String must be one of (case insensitive): INTERVAL, POLL, CONNECTOR")]
+        "Invalid value  for configuration transaction.boundary: Write one of INTERVAL, POLL, CONNECTOR")]
     [InlineData(
         "transaction.boundary.interval.ms", "-1", "Invalid value -1 for configuration transaction.boundary.interval.ms: Value must be at least 0")]
     [InlineData("offsets.storage.topic", " ", "for configuration offsets.storage.topic: String must be non-empty")]

@@ -30,7 +30,6 @@ public sealed class Kafkas_own_transforms
     {
         var expected = recorded.DeepClone().AsObject();
         expected.Remove("record", out var name);
-        expected.Remove("message", out var message);
         var actual = Answer(run, Cases["values"]![name!.GetValue<string>()]!);
         actual.Remove("message", out var own);
         if (expected["error"] is not null && (string?)actual["error"] == "config")
@@ -47,7 +46,7 @@ public sealed class Kafkas_own_transforms
         }
 
         return JsonNode.DeepEquals(expected, actual) ? null
-            : $"{run["plugin"]} {run["config"]!.ToJsonString()} of '{name}'\n   Kafka: {expected.ToJsonString()} {message}\n  Milena: {actual.ToJsonString()} {own}";
+            : $"{run["plugin"]} {run["config"]!.ToJsonString()} of '{name}'\n   Kafka: {expected.ToJsonString()}\n  Milena: {actual.ToJsonString()} {own}";
     }
 
     /// <returns>What has changed in the record, or the kind of error.</returns>

@@ -59,9 +59,9 @@ public class RecordTransforms {
             describe(result).fields().forEachRemaining(one -> { if (!one.getValue().equals(before.get(one.getKey()))) answer.set(one.getKey(), one.getValue()); });
             return answer;
         } catch (ConfigException e) {
-            return answer.put("error", "config").put("message", e.getMessage());
+            return answer.put("error", "config");
         } catch (Exception e) {
-            return answer.put("error", "data").put("message", e.getClass().getSimpleName() + ": " + e.getMessage());
+            return answer.put("error", "data");
         }
     }
 

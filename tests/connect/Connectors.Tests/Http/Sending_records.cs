@@ -147,11 +147,11 @@ public class Sending_records
     }
 
     [Theory]
-    [InlineData("Missing required configuration \"http.url\"")]
+    [InlineData("required setting \"http.url\"")]
     [InlineData("http.url must be an address", "http.url", "ftp://example.org")]
     [InlineData("http.url must have its host before the first value", "http.url", "http://${key}.example.org/")]
     [InlineData(
-        "Missing required configuration \"http.headers.authorization\"", "http.url", "http://127.0.0.1/", "http.authorization.type", "static")]
+        "required setting \"http.headers.authorization\"", "http.url", "http://127.0.0.1/", "http.authorization.type", "static")]
     public async Task Wrong_settings_are_told_before_the_start(string message, params string[] settings)
     {
         var connector = new HttpSinkConnector();

@@ -46,13 +46,13 @@ public sealed class FileStreamSourceConnector : SourceConnector
     internal static ConfigDefinition Definition() =>
     [
         new(File, ConfigType.String, "Source filename.") { IsRequired = true, Importance = ConfigImportance.High },
-        new(Topic, ConfigType.String, "The topic to publish data to")
+        new(Topic, ConfigType.String, "The topic that gets the lines.")
         {
             IsRequired = true,
             Importance = ConfigImportance.High,
             FindProblem = value => ((string)value).Length == 0 ? "String must be non-empty" : null,
         },
-        new(BatchSize, ConfigType.Int, "The maximum number of records the source task can read from the file each time it is polled")
+        new(BatchSize, ConfigType.Int, "How many lines are read at once, at most.")
         {
             Default = "2000",
             Importance = ConfigImportance.Low,

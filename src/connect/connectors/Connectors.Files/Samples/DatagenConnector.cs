@@ -40,14 +40,14 @@ public sealed class DatagenConnector : SourceConnector
         },
         new(SchemaFile, ConfigType.String, "The file with such a schema.") { Importance = ConfigImportance.High },
         new(KeyField, ConfigType.String, "The field that is also the record's key. Left out, it is the one that tells the things apart."),
-        new(Pause, ConfigType.Long, "Max interval between messages (ms)")
+        new(Pause, ConfigType.Long, "The longest pause between two records, in ms.")
         {
             Default = "500",
             FindProblem = value => (long)value < 0 ? "Value must be at least 0" : null,
         },
-        new(Count, ConfigType.Long, "Number of messages to send from each task, or less than 1 for unlimited") { Default = "-1" },
-        new(Seed, ConfigType.Long, "Numeric seed for generating random data. Two tasks started with the same seed will deterministically produce "
-            + "the same data. Each task will receive a unique seed."),
+        new(Count, ConfigType.Long, "How many records each task makes before it stops. With 0 or less, it never stops.") { Default = "-1" },
+        new(Seed, ConfigType.Long,
+            "Makes the records repeatable: a connector with the same seed makes the same records again, and each of its tasks different ones."),
     ];
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)

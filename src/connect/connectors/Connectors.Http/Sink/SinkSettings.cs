@@ -28,7 +28,7 @@ internal sealed record SinkSettings(
         var isConfluent = config.Find(SinkKeys.Url) is null && config.Find(SinkKeys.ApiUrl) is not null;
         var url = Template.Parse(
             config.Find(isConfluent ? SinkKeys.ApiUrl : SinkKeys.Url)
-                ?? throw new ConfigException($"Missing required configuration \"{SinkKeys.Url}\" which has no default value."));
+                ?? throw new ConfigException($"The required setting \"{SinkKeys.Url}\" is missing."));
         Addresses.Check(isConfluent ? SinkKeys.ApiUrl : SinkKeys.Url, url);
         var separator = config.GetString(SinkKeys.HeaderSeparator)[0];
         var asArray = config.GetBoolean(SinkKeys.AsArray);

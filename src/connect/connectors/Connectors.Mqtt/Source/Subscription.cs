@@ -26,7 +26,7 @@ internal sealed partial record Subscription(string Filter, string Target)
                     .Select(topic => new Subscription(topic, config.GetString(MqttSourceConnector.Target)))
             ];
         return all.Count == 0
-            ? throw new ConfigException($"Missing required configuration \"{MqttSourceConnector.Topics}\" which has no default value.")
+            ? throw new ConfigException($"The required setting \"{MqttSourceConnector.Topics}\" is missing.")
             : all.FirstOrDefault(one => !IsFilter(one.Filter)) is { } wrong
                 ? throw new ConfigException(
                     MqttSourceConnector.Topics, wrong.Filter, "In a topic, + stands for one whole level, and # for all levels at the end.")

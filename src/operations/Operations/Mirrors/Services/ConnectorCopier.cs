@@ -199,7 +199,9 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     /// <summary>Workers quote settings in their messages.</summary>
     private static string Describe(ServiceException error, ListedConnector original, ListedConnector? copy)
     {
-        if (error.Message.StartsWith("Failed to find any class that implements Connector", StringComparison.Ordinal))
+        // The second text is that of Kafka's worker, and of Milena's up to 0.3.0. The status does not tell this error from others.
+        if (error.Message.StartsWith("No connector class named", StringComparison.Ordinal)
+            || error.Message.StartsWith("Failed to find any class", StringComparison.Ordinal))
         {
             return $"It does not come along: this cluster lacks the class {original.Settings.GetValueOrDefault("connector.class")}.";
         }
