@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.SchemaRegistry;
 
-/// <summary>The errors of the API, with Confluent's numbers and texts: some clients compare them.</summary>
+/// <summary>The errors of the API, with Confluent's numbers, which clients compare.</summary>
 internal static class Refusals
 {
     public const int InvalidSchemaCode = 42201;
@@ -23,57 +23,58 @@ internal static class Refusals
     public static RefusedException SchemaNotFound(Guid guid) => SchemaNotFound(guid.ToString());
 
     public static RefusedException SubjectSoftDeleted(string subject) =>
-        new(40404, $"Subject '{subject}' was soft deleted.Set permanent=true to delete permanently");
+        new(40404, $"Subject '{subject}' is soft deleted already. To remove it for good, add permanent=true.");
 
     public static RefusedException SubjectNotSoftDeleted(string subject) =>
-        new(40405, $"Subject '{subject}' was not deleted first before being permanently deleted");
+        new(40405, $"Subject '{subject}' is still live. Delete it without permanent=true first.");
 
     public static RefusedException VersionSoftDeleted(string subject, int version) =>
-        new(40406, $"Subject '{subject}' Version {version} was soft deleted.Set permanent=true to delete permanently");
+        new(40406, $"Version {version} of '{subject}' is soft deleted already. To remove it for good, add permanent=true.");
 
     public static RefusedException VersionNotSoftDeleted(string subject, int version) =>
-        new(40407, $"Subject '{subject}' Version {version} was not deleted first before being permanently deleted");
+        new(40407, $"Version {version} of '{subject}' is still live. Delete it without permanent=true first.");
 
     public static RefusedException NoSubjectConfig(string subject) =>
-        new(40408, $"Subject '{subject}' does not have subject-level compatibility configured");
+        new(40408, $"Subject '{subject}' has no compatibility level of its own. Add defaultToGlobal=true for the one that applies.");
 
-    public static RefusedException NoSubjectMode(string subject) => new(40409, $"Subject '{subject}' does not have subject-level mode configured");
+    public static RefusedException NoSubjectMode(string subject) => new(40409,
+        $"Subject '{subject}' has no mode of its own. Add defaultToGlobal=true for the one that applies.");
 
     /// <param name="problems">A sentence each, which names the place.</param>
     public static RefusedException Incompatible(string subject, IEnumerable<string> problems) =>
         new(
             40901,
-            $"Schema being registered is incompatible with an earlier schema for subject \"{subject}\", details: [{string.Join(", ", problems)}]");
+            $"The subject \"{subject}\" refuses the schema as incompatible with its versions, details: [{string.Join(", ", problems)}]");
 
     public static RefusedException InvalidSchema(string reason, Exception? cause = null) => new(InvalidSchemaCode, reason, cause);
 
     public static RefusedException InvalidVersion(string version) =>
-        new(42202, $"The specified version '{version}' is not a valid version id. Allowed values are between [1, 2^31-1] and the string \"latest\"");
+        new(42202, $"'{version}' is no version. Give a number from 1 to {int.MaxValue}, or \"latest\".");
 
     public static RefusedException InvalidCompatibility() => new(
         42203,
-        "Invalid compatibility level. Valid values are none, backward, forward, full, backward_transitive, forward_transitive, and full_transitive");
+        "The compatibility level is unknown. Give NONE, or BACKWARD, FORWARD or FULL, each with or without _TRANSITIVE.");
 
-    public static RefusedException InvalidPolicy() => new(42203, "Invalid compatibility policy. Valid values are strict and lenient");
+    public static RefusedException InvalidPolicy() => new(42203, "The compatibility policy is unknown. Give STRICT or LENIENT.");
 
     public static RefusedException InvalidMode(string? reason = null) =>
-        new(42204, reason ?? "Invalid mode. Valid values are READWRITE, READONLY, READONLY_OVERRIDE, IMPORT, and FORWARD");
+        new(42204, reason ?? "The mode is unknown. Give IMPORT, FORWARD, READONLY, READONLY_OVERRIDE or READWRITE.");
 
     public static RefusedException NotPermitted(string reason) => new(42205, reason);
 
     public static RefusedException ReferenceExists(string subject, int version) =>
-        new(42206, $"One or more references exist to the schema {{magic=1,keytype=SCHEMA,subject={subject},version={version}}}.");
+        new(42206, $"Other schemas refer to version {version} of '{subject}'. Delete them first: its /referencedby lists them.");
 
-    public static RefusedException InvalidSubject(string subject) => new(42208, $"The specified subject '{subject}' is not a valid subject.");
+    public static RefusedException InvalidSubject(string subject) => new(42208, $"'{subject}' cannot be the name of a subject.");
 
     /// <param name="maxBytes">The size limit of a record, which holds the schema as JSON.</param>
     public static RefusedException SchemaTooLarge(int maxBytes, Exception cause) =>
         new(
             42209,
-            $"Register operation failed because schema is too large: with its references, metadata and rules it may have {maxBytes} bytes",
+            $"The schema is too large: with its references, metadata and rules it may have {maxBytes} bytes",
             cause);
 
-    public static RefusedException StoreFailed(Exception cause) => new(50001, $"Error in the backend data store: {cause.Message}", cause);
+    public static RefusedException StoreFailed(Exception cause) => new(50001, $"The registry's topic cannot be used: {cause.Message}", cause);
 
     public static RefusedException TimedOut(Exception cause) => new(50002, $"The operation timed out: {cause.Message}", cause);
 
@@ -82,7 +83,7 @@ internal static class Refusals
 
     public static RefusedException InvalidRules(string reason) => new(42210, reason);
 
-    public static RefusedException ContextNotEmpty(string context) => new(42211, $"The specified context '{context}' is not empty.");
+    public static RefusedException ContextNotEmpty(string context) => new(42211, $"The context '{context}' still has subjects. Delete them first.");
 
     public static RefusedException Malformed(string reason, Exception? cause = null) => new(400, $"The request cannot be read: {reason}", cause);
 

@@ -65,7 +65,7 @@ public abstract class ParsedSchema
 
     /// <inheritdoc cref="FindProblemsReading(ParsedSchema)"/>
     public IReadOnlyList<string> FindProblemsReading(ParsedSchema writer, ReadingCheck check) =>
-        writer.Format == Format ? FindProblems(writer, check) : ["Incompatible because of different schema type"];
+        writer.Format == Format ? FindProblems(writer, check) : ["The schemas are of different types, and neither reads data of the other"];
 
     /// <summary>Returns the codec that converts JSON to data of this schema and back. The codec is cached.</summary>
     /// <param name="messageIndexes">

@@ -56,17 +56,17 @@ public sealed class Avro_compatibility
         {
             "field added without a default", """{"type":"record","name":"R","fields":[{"name":"a","type":"int"},{"name":"b","type":"string"}]}""",
             Old,
-            "{errorType:'READER_FIELD_MISSING_DEFAULT_VALUE', description:'The field 'b' at path '/fields/1' in the new schema has no default value "
-            + "and is missing in the old schema', additionalInfo:'b'}"
+            "{errorType:'READER_FIELD_MISSING_DEFAULT_VALUE', description:'Field 'b' (path '/fields/1' of the new schema) has no default, "
+            + "and data of the old schema lacks it', additionalInfo:'b'}"
         },
         {
             "record renamed", """{"type":"record","name":"S","fields":[{"name":"a","type":"int"}]}""", Old,
-            "{errorType:'NAME_MISMATCH', description:'The name of the schema has changed (path '/name')', additionalInfo:'expected: R'}"
+            "{errorType:'NAME_MISMATCH', description:'The type at path '/name' has another name', additionalInfo:'expected: R'}"
         },
         {
             "type changed", """{"type":"record","name":"R","fields":[{"name":"a","type":"string"}]}""", Old,
-            "{errorType:'TYPE_MISMATCH', description:'The type (path '/fields/0/type') of a field in the new schema does not match with the old schema', "
-            + "additionalInfo:'reader type: STRING not compatible with writer type: INT'}"
+            "{errorType:'TYPE_MISMATCH', description:'At path '/fields/0/type', the new schema has a type that cannot read what the old one writes', "
+            + "additionalInfo:'INT cannot be read as STRING'}"
         },
         { "long to int", "\"int\"", "\"long\"", "TYPE_MISMATCH" },
         { "double to float", "\"float\"", "\"double\"", "TYPE_MISMATCH" },
@@ -74,17 +74,17 @@ public sealed class Avro_compatibility
         { "array to map", """{"type":"map","values":"int"}""", """{"type":"array","items":"int"}""", "TYPE_MISMATCH" },
         {
             "symbol removed", """{"type":"enum","name":"E","symbols":["A"]}""", """{"type":"enum","name":"E","symbols":["A","C","B"]}""",
-            "{errorType:'MISSING_ENUM_SYMBOLS', description:'The new schema is missing enum symbols '[B, C]' at path '/symbols' in the old schema', additionalInfo:'[B, C]'}"
+            "{errorType:'MISSING_ENUM_SYMBOLS', description:'The enum at path '/symbols' of the old schema has symbols that the new one cannot read: [B, C]', additionalInfo:'[B, C]'}"
         },
         {
             "other size", """{"type":"fixed","name":"F","size":4}""", """{"type":"fixed","name":"F","size":8}""",
-            "{errorType:'FIXED_SIZE_MISMATCH', description:'The size of FIXED type field at path '/size' in the new schema does not match with the old schema', "
+            "{errorType:'FIXED_SIZE_MISMATCH', description:'The fixed type at path '/size' has another size in the new schema than in the old one', "
             + "additionalInfo:'expected: 8, found: 4'}"
         },
         {
             "union narrowed", """["null","int"]""", """["null","int","string"]""",
-            "{errorType:'MISSING_UNION_BRANCH', description:'The new schema is missing a type inside a union field at path '/2' in the old schema', "
-            + "additionalInfo:'reader union lacking writer type: STRING'}"
+            "{errorType:'MISSING_UNION_BRANCH', description:'At path '/2', the old schema writes a type for which the union of the new one has no branch', "
+            + "additionalInfo:'no branch reads STRING'}"
         },
         { "union to one of its types", "\"int\"", """["null","int"]""", "'/0'" },
         {
@@ -143,7 +143,7 @@ public sealed class Avro_compatibility
 
     [Fact]
     public void A_check_for_forward_compatibility_calls_the_reader_old() => Assert.Contains(
-        "at path '/fields/0' in the old schema has no default value and is missing in the new schema",
+        "(path '/fields/0' of the old schema) has no default, and data of the new schema lacks it",
         Assert.Single(Parse(Old).FindProblemsReading(Parse("""{"type":"record","name":"R","fields":[]}"""), new ReadingCheck(ReaderIsOlder: true))));
 
     [Fact]

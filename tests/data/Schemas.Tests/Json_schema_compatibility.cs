@@ -82,8 +82,8 @@ public sealed class Json_schema_compatibility
     {
         {
             "property added to an open model", """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string"}}}""", Open,
-            "{errorType:\"OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL\", description:\"The new schema has an open content model and has a property or item at path "
-            + "'#/properties/b' which is missing in the old schema\"}"
+            "{errorType:\"OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL\", description:\"At path '#/properties/b', the old schema allows any value, "
+            + "and the new one restricts it\"}"
         },
         {
             "property removed from a closed model",
@@ -114,7 +114,7 @@ public sealed class Json_schema_compatibility
             "type changed",
             """{"type":"object","properties":{"a":{"type":"number"}}}""",
             Open,
-            "A type at path '#/properties/a' is different between the new schema and the old schema"
+            "At path '#/properties/a', the new schema does not accept every type"
         },
         { "number to integer", """{"type":"integer"}""", """{"type":"number"}""", "TYPE_NARROWED" },
         { "maximum lowered", """{"type":"number","maximum":1}""", """{"type":"number","maximum":2}""", "MAXIMUM_DECREASED" },

@@ -41,7 +41,7 @@ public sealed class Protobuf_schemas
         { "package changed", "package a; message M {}", "package b; message M {}", "PACKAGE_CHANGED" },
         {
             "message removed", "message M {}", "message M {} message N {}",
-            "{errorType:\"MESSAGE_REMOVED\", description:\"The new schema is missing a MESSAGE type at path '#/N' in the old schema\"}"
+            "{errorType:\"MESSAGE_REMOVED\", description:\"The message at path '#/N' of the old schema is absent from the new one\"}"
         },
         { "nested message removed", "message M {}", "message M { message N {} }", "'#/M/N'" },
         {
@@ -54,7 +54,7 @@ public sealed class Protobuf_schemas
             "string to number",
             "message M { optional int32 a = 7; }",
             "message M { optional string a = 7; }",
-            "A SCALAR field at path '#/M/7'".Replace("A ", "", StringComparison.Ordinal)
+            "The scalar at path '#/M/7'"
         },
         { "signed encoding", "message M { optional sint32 a = 1; }", "message M { optional int32 a = 1; }", "FIELD_SCALAR_KIND_CHANGED" },
         {

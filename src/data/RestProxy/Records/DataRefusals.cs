@@ -12,8 +12,8 @@ internal static class DataRefusals
     private const int FirstOfServer = 50000;
 
     public static RefusedException SchemaMissing(KeyOrValue part) => part == KeyOrValue.Key
-        ? new(42201, "Request includes keys but does not include key schema")
-        : new(42202, "Request includes values but does not include value schema");
+        ? new(42201, "The records have keys, so the request needs key_schema or key_schema_id.")
+        : new(42202, "The records have values, so the request needs value_schema or value_schema_id.");
 
     public static RefusedException InvalidSchema(KeyOrValue part, string reason, Exception? cause = null) =>
         new(42205, $"Invalid schema: the one of the {Name(part)}: {reason}", cause);

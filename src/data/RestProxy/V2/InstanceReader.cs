@@ -222,7 +222,8 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     {
         if (isOther)
         {
-            throw V2Refusals.IllegalState("Subscription to topics, partitions and pattern are mutually exclusive");
+            throw V2Refusals.IllegalState(
+                "an instance reads by topics, by a pattern or by assigned partitions, and cannot mix them. Delete its subscription first.");
         }
     }
 

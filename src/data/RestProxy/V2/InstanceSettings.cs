@@ -112,7 +112,7 @@ internal sealed record InstanceSettings
         <= MostMinBytes and var bytes => bytes,
         _ =>
             throw new RefusedException(
-                40001, $"Invalid consumer configuration. It does not abide by the constraints: {name} may be up to {MostMinBytes}, and is {text}."),
+                40001, $"{name} may be up to {MostMinBytes}, and is {text}."),
     };
 
     private static int ReadNumber(string name, string text, int lowest = 0) =>

@@ -5,7 +5,7 @@ using Milena.Model;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>The errors of version 2, with Confluent's numbers and texts: some clients compare them.</summary>
+/// <summary>The errors of version 2, with Confluent's numbers, which clients compare.</summary>
 internal static class V2Refusals
 {
     public const int PartitionNotFoundCode = 40402;
@@ -19,10 +19,10 @@ internal static class V2Refusals
     public static RefusedException InstanceNotFound() => new(40403, "Consumer instance not found.");
 
     public static RefusedException FormatMismatch() =>
-        new(40601, "The requested embedded data format does not match the deserializer for this consumer instance");
+        new(40601, "The Accept header asks for another format than the instance was created with. Ask for the instance's format.");
 
     public static RefusedException InstanceExists() =>
-        new(40902, "Consumer with specified consumer ID already exists in the specified consumer group.");
+        new(40902, "The group has an instance of this name already. Delete it, or choose another name.");
 
     public static RefusedException IllegalState(string reason, Exception? cause = null) => new(40903, $"Illegal state: {reason}", cause);
 

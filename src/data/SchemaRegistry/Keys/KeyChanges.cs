@@ -128,7 +128,7 @@ internal static class KeyChanges
 
         if (action == KeyAction.Undelete && state.Keks[path.Kek].Deleted == true)
         {
-            throw new RefusedException(40472, $"Key '{path.Kek}' must be undeleted first");
+            throw new RefusedException(40472, $"The key '{path.Kek}' is deleted. Undelete it first.");
         }
 
         if (action != KeyAction.DeleteForGood)
@@ -149,8 +149,8 @@ internal static class KeyChanges
         }
     }
 
-    private static RefusedException Exists(string name) => new(40971, $"Key '{name}' already exists; use a different value");
+    private static RefusedException Exists(string name) => new(40971, $"There is a key '{name}' already. Choose another name.");
 
     private static RefusedException NotSoftDeleted(string name) =>
-        new(40471, $"Key '{name}' was not deleted first before being permanently deleted");
+        new(40471, $"The key '{name}' is still live. Delete it without permanent=true first.");
 }

@@ -69,7 +69,7 @@ internal static class InlineTags
 
             var path = change.SchemaEntity.EntityPath.TrimStart('.');
             var entity = entities.Find(one => one.Type == change.SchemaEntity.EntityType && one.Path == path)
-                ?? throw Refusals.InvalidSchema($"No matching path '{change.SchemaEntity.EntityPath}' found in the schema");
+                ?? throw Refusals.InvalidSchema($"The schema has nothing at the path '{change.SchemaEntity.EntityPath}' to tag");
             List<string> tags = [.. decide(TagsOf(entity.Node))];
             entity.Node.Remove(TagsMember);
             if (tags.Count > 0)

@@ -87,7 +87,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
             SchemaReader.RequireLive(state, subject, request.References);
             if (request.Version > 0 && request.Version != newVersion)
             {
-                throw Refusals.InvalidSchema($"Version is not one more than previous version: {request.Version} instead of {newVersion}");
+                throw Refusals.InvalidSchema($"The subject's next version is {newVersion}, and the request says {request.Version}");
             }
 
             if (!force
@@ -296,7 +296,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
 
         return state.ById.GetValueOrDefault(new ContextId(context, wanted.Value)) is [var other, ..]
             && SchemaFingerprint.Of(other) != SchemaFingerprint.Of(schema)
-            ? throw Refusals.NotPermitted($"Overwrite new schema with id {wanted} is not permitted.")
+            ? throw Refusals.NotPermitted($"The id {wanted} belongs to another schema. Import this one with a free id.")
             : wanted.Value;
     }
 

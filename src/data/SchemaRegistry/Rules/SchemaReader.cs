@@ -104,5 +104,5 @@ internal sealed class SchemaReader
     }
 
     private static Http.RefusedException NotFound(SchemaReference reference) =>
-        Refusals.InvalidSchema($"No schema reference found for subject \"{reference.Subject}\" and version {reference.Version}");
+        Refusals.InvalidSchema($"It refers to version {reference.Version} of \"{reference.Subject}\", which is not registered. Register that first");
 }

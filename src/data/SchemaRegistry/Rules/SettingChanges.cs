@@ -81,7 +81,7 @@ internal static class SettingChanges
 
         if (mode == Levels.Forward && subject != SubjectName.AllContexts)
         {
-            throw Refusals.InvalidMode("Forward mode only supported on global level");
+            throw Refusals.InvalidMode("FORWARD is a mode of the whole registry. Set it without a subject.");
         }
 
         var set = new KeyValuePair<RecordKey, byte[]?>(new RecordKey(RecordKey.Mode, subject), RegistryState.ToBytes(new SubjectMode(subject, mode)));
@@ -157,7 +157,7 @@ internal static class SettingChanges
             [.. state.Subjects.Where(one => subject is null || SubjectName.IsWithin(one.Key, subject)).SelectMany(one => one.Value.Values)];
         if (versions.Exists(version => !version.Deleted))
         {
-            throw Refusals.NotPermitted("Cannot import since found existing subjects");
+            throw Refusals.NotPermitted("IMPORT begins with no subjects, and there are some. Delete them, or add force=true.");
         }
 
         versions.ForEach(version => Deletion.RequireNoReferrers(state, version, permanent: true));

@@ -31,7 +31,7 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
         (AvroKind.Enum, AvroKind.Enum) => HasName(reader, writer) & ReadsSymbols(reader, writer),
         (AvroKind.Fixed, AvroKind.Fixed) => HasName(reader, writer) & (reader.Size == writer.Size || Within("size", () => Fail(
             "FIXED_SIZE_MISMATCH",
-            path => $"The size of FIXED type field at path '{path}' in the {check.Reader} schema does not match with the {check.Writer} schema",
+            path => $"The fixed type at path '{path}' has another size in the {check.Reader} schema than in the {check.Writer} one",
             $"expected: {writer.Size}, found: {reader.Size}"))),
         (AvroKind.Array, AvroKind.Array) => Within("items", () => Reads(reader.Parts[0], writer.Parts[0])),
         (AvroKind.Map, AvroKind.Map) => Within("values", () => Reads(reader.Parts[0], writer.Parts[0])),
@@ -39,8 +39,8 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
         _ when Promotes(reader.Kind, writer.Kind) => true,
         _ => Fail(
             "TYPE_MISMATCH",
-            path => $"The type (path '{path}') of a field in the {check.Reader} schema does not match with the {check.Writer} schema",
-            $"reader type: {Upper(reader)} not compatible with writer type: {Upper(writer)}"),
+            path => $"At path '{path}', the {check.Reader} schema has a type that cannot read what the {check.Writer} one writes",
+            $"{Upper(writer)} cannot be read as {Upper(reader)}"),
     };
 
     private static bool Promotes(AvroKind reader, AvroKind writer) => (reader, writer) is
@@ -56,13 +56,14 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
     private bool AnyBranchReads(AvroType reader, AvroType writer) =>
         Silently(() => reader.Parts.Any(branch => Reads(branch, writer))) || Fail(
             "MISSING_UNION_BRANCH",
-            path => $"The {check.Reader} schema is missing a type inside a union field at path '{path}' in the {check.Writer} schema",
-            $"reader union lacking writer type: {Upper(writer)}");
+            path => $"At path '{path}', the {check.Writer} schema writes a type for which the union of the {check.Reader} one has no branch",
+            $"no branch reads {Upper(writer)}");
 
     private bool HasName(AvroType reader, AvroType writer) =>
         IsNamedAs(reader, writer)
         || Within("name", () => Fail(
-            "NAME_MISMATCH", path => $"The name of the schema has changed (path '{path}')", $"expected: {writer.Name!.Full}"));
+            "NAME_MISMATCH", path =>
+                $"The type at path '{path}' has another name", $"expected: {writer.Name!.Full}"));
 
     private bool ReadsFields(AvroType reader, AvroType writer) => All(reader.Fields, (field, i) => Within("fields", () => Within(Index(i), () =>
     {
@@ -72,12 +73,14 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
             [var source] => Within("type", () => Reads(field.Type, writer.FieldsByName[source].Type)),
             [] => field.Default != null || Fail(
                 "READER_FIELD_MISSING_DEFAULT_VALUE",
-                path => $"The field '{field.Name}' at path '{path}' in the {check.Reader} schema "
-                    + $"has no default value and is missing in the {check.Writer} schema",
+                path =>
+                    $"Field '{field.Name}' (path '{path}' of the {check.Reader} schema) has no default, and data of the {check.Writer} schema lacks "
+                        + "it",
                 field.Name),
             _ => Fail(
                 "NAME_MISMATCH",
-                path => $"The field '{field.Name}' at path '{path}' in the {check.Reader} schema matches several fields in the {check.Writer} schema",
+                path =>
+                    $"Field '{field.Name}' (path '{path}' of the {check.Reader} schema) matches several fields of the {check.Writer} schema",
                 string.Join(", ", sources)),
         };
     })));
@@ -92,8 +95,9 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
         var missing = writer.Symbols.Except(reader.Symbols).Order(StringComparer.Ordinal).ToList();
         return missing.Count == 0 || Within("symbols", () => Fail(
             "MISSING_ENUM_SYMBOLS",
-            path => $"The {check.Reader} schema is missing enum symbols '[{string.Join(", ", missing)}]' "
-                + $"at path '{path}' in the {check.Writer} schema",
+            path =>
+                $"The enum at path '{path}' of the {check.Writer} schema has symbols that the {check.Reader} one cannot read: "
+                    + $"[{string.Join(", ", missing)}]",
             $"[{string.Join(", ", missing)}]"));
     }
 

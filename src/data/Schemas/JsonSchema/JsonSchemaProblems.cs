@@ -1,6 +1,7 @@
 namespace Milena.Schemas;
 
-/// <summary>The messages with which Confluent's registry describes incompatibilities between two JSON Schemas.</summary>
+/// <summary>Describes incompatibilities between two JSON Schemas.</summary>
+/// <remarks><see cref="Incompatibility"/> reads the path, and the side that is named after it.</remarks>
 internal static class JsonSchemaProblems
 {
     public static string Describe(string type, string path, ReadingCheck check)
@@ -9,31 +10,30 @@ internal static class JsonSchemaProblems
         var description = type switch
         {
             "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL" =>
-                $"The {reader} schema has an unopen content model and has a required property at path '{path}' "
-                    + $"which is missing in the {writer} schema",
+                $"At path '{path}', a property is unknown to the {writer} schema and required by the {reader} one",
             _ when type.EndsWith("ADDED_TO_OPEN_CONTENT_MODEL", StringComparison.Ordinal) =>
-                $"The {reader} schema has an open content model and has a property or item at path '{path}' which is missing in the {writer} schema",
+                $"At path '{path}', the {writer} schema allows any value, and the {reader} one restricts it",
             _ when type.EndsWith("REMOVED_FROM_CLOSED_CONTENT_MODEL", StringComparison.Ordinal) =>
-                $"The {reader} has a closed content model and is missing a property or item present at path '{path}' in the {writer} schema",
+                $"At path '{path}', the {writer} schema allows a property or item that the {reader} one forbids",
             "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL" or "ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL" =>
-                $"A property or item is missing in the {reader} schema but present at path '{path}' in the {writer} schema "
-                    + "and is not covered by its partially open content model",
+                $"At path '{path}', the {writer} schema declares something that does not fit the rule that the {reader} one has for undeclared "
+                    + "properties or items",
             "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL" or "ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL" =>
-                $"The {reader} schema has a property or item at path '{path}' which is missing in the {writer} schema "
-                    + "and is not covered by its partially open content model",
+                $"At path '{path}', the {writer} schema has only its rule for undeclared properties or items, and the {reader} one declares "
+                    + "something that allows less",
             "TYPE_CHANGED" or "TYPE_NARROWED" or "COMBINED_TYPE_CHANGED" or "COMBINED_TYPE_SUBSCHEMAS_CHANGED" or "ENUM_ARRAY_CHANGED" =>
-                $"A type at path '{path}' is different between the {reader} schema and the {writer} schema",
+                $"At path '{path}', the {reader} schema does not accept every type or value that the {writer} one does",
             _ when type.EndsWith("_CHANGED", StringComparison.Ordinal) =>
-                $"The value at path '{path}' is different between the {reader} and {writer} schema",
+                $"At path '{path}', the {reader} schema has another constraint than the {writer} one",
             _ when type.EndsWith("_INCREASED", StringComparison.Ordinal) || type == "MULTIPLE_OF_EXPANDED" =>
-                $"The value at path '{path}' in the {reader} schema is more than its value in the {writer} schema",
+                $"At path '{path}', the {reader} schema sets a higher number than the {writer} one, and so accepts fewer values",
             _ when type.EndsWith("_DECREASED", StringComparison.Ordinal) =>
-                $"The value at path '{path}' in the {reader} schema is less than its value in the {writer} schema",
+                $"At path '{path}', the {reader} schema sets a lower number than the {writer} one, and so accepts fewer values",
             _ when type.EndsWith("_NARROWED", StringComparison.Ordinal) =>
-                $"An array or combined type at path '{path}' has fewer elements in the {reader} schema than the {writer} schema",
+                $"At path '{path}', the {reader} schema lacks alternatives that the {writer} one lists",
             _ when type.EndsWith("_EXTENDED", StringComparison.Ordinal) =>
-                $"An array or combined type at path '{path}' has more elements in the {reader} schema than the {writer} schema",
-            _ => $"The keyword at path '{path}' in the {reader} schema is not present in the {writer} schema",
+                $"At path '{path}', the {reader} schema lists requirements that the {writer} one does not have",
+            _ => $"At path '{path}', the {reader} schema has a constraint that data of the {writer} one need not meet",
         };
         return $"{{errorType:\"{type}\", description:\"{description}\"}}";
     }

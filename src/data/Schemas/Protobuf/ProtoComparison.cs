@@ -27,7 +27,7 @@ internal sealed class ProtoComparison(
         var reads = reader != readerFile.Content || readerFile.Package == writerFile.Package
             || Fail(
                 "PACKAGE_CHANGED",
-                path => $"The package at '{path}' in the {check.Reader} schema does not match the package in the {check.Writer} schema");
+                path => $"The {check.Reader} schema names another package than the {check.Writer} one (at '{path}')");
         return reads & ReadsFields(reader, writer) & ReadsOneOfs(reader, writer) & ReadsMessages(reader, writer);
     }
 
@@ -40,7 +40,7 @@ internal sealed class ProtoComparison(
             {
                 return Fail(
                     "MESSAGE_REMOVED",
-                    path => $"The {check.Reader} schema is missing a MESSAGE type at path '{path}' in the {check.Writer} schema");
+                    path => $"The message at path '{path}' of the {check.Writer} schema is absent from the {check.Reader} one");
             }
 
             _scopes[message] = ProtoTypes.Within(_scopes[reader], message.Name);
@@ -60,10 +60,12 @@ internal sealed class ProtoComparison(
             var moved = oneOf.Fields.Count(field => olds.Contains(field.Number));
             var origins = moved + oneOf.Fields.Select(field => oldOneOfs.GetValueOrDefault(field.Number)).OfType<ProtoOneOf>().Distinct().Count();
             return origins <= 1 || (moved > 1
-                ? Fail("MULTIPLE_FIELDS_MOVED_TO_ONEOF", path => $"Multiple fields in the oneof at path '{path}' "
-                    + $"in the {check.Reader} schema are outside a oneof in the {check.Writer} schema")
-                : Fail("FIELD_MOVED_TO_EXISTING_ONEOF", path => $"A field in the oneof at path '{path}' "
-                    + $"in the {check.Reader} schema is outside an existing oneof in the {check.Writer} schema"));
+                ? Fail("MULTIPLE_FIELDS_MOVED_TO_ONEOF", path =>
+                    $"The oneof at path '{path}' of the {check.Reader} schema gathers fields that the {check.Writer} one may set together, so all "
+                        + "but one would be lost")
+                : Fail("FIELD_MOVED_TO_EXISTING_ONEOF", path =>
+                    $"The oneof at path '{path}' of the {check.Reader} schema takes in a field that the {check.Writer} one may set beside it, so one "
+                        + "value would be lost"));
         }));
     }
 
@@ -84,15 +86,18 @@ internal sealed class ProtoComparison(
                     ? !partlyRemoved.Contains(oldOneOf)
                         || Fail(
                             "ONEOF_FIELD_REMOVED",
-                            path => $"The {check.Reader} schema is missing a oneof field at path '{path}' in the {check.Writer} schema")
+                            path =>
+                                $"The field at path '{path}' of the {check.Writer} schema is absent from its oneof in the {check.Reader} one")
                     : old!.Label != "required"
                         || Fail(
                             "REQUIRED_FIELD_REMOVED",
-                            path => $"The {check.Reader} schema is missing a required field at path: '{path}' in the {check.Writer} schema"))
+                            path =>
+                                $"The field at path '{path}' is required by the {check.Writer} schema and absent from the {check.Reader} one"))
                 : old == null ? field.Label != "required"
                     || Fail(
                         "REQUIRED_FIELD_ADDED",
-                        path => $"A required field  at path '{path}' in the {check.Reader} schema is missing in the {check.Writer} schema")
+                        path =>
+                            $"The field at path '{path}' is required by the {check.Reader} schema, and data of the {check.Writer} one lacks it")
                 : ReadsField(new Use(field, _scopes[reader]), new Use(old, _scopes[writer])));
         });
 
@@ -136,11 +141,11 @@ internal sealed class ProtoComparison(
         if (kind != null)
         {
             return kind != oldKind
-                ? Fail("FIELD_SCALAR_KIND_CHANGED", path => $"The kind of a SCALAR field at path '{path}' "
-                    + $"in the {check.Reader} schema does not match its kind in the {check.Writer} schema")
+                ? Fail("FIELD_SCALAR_KIND_CHANGED", path =>
+                    $"The scalar at path '{path}' is encoded in one way by the {check.Reader} schema and in another by the {check.Writer} one")
                 : label == null || oldLabel == null || label == oldLabel || kind == "text"
-                    || Fail("FIELD_NUMERIC_LABEL_CHANGED", path => $"The label for a NUMERIC field at path '{path}' "
-                        + $"in the {check.Reader} schema does not match its label in the {check.Writer} schema");
+                    || Fail("FIELD_NUMERIC_LABEL_CHANGED", path =>
+                        $"The number at path '{path}' is repeated in only one of the {check.Reader} and {check.Writer} schemas");
         }
 
         if ((type?.LocalName ?? reader.Field.Type) != (old?.LocalName ?? writer.Field.Type))
@@ -174,13 +179,12 @@ internal sealed class ProtoComparison(
 
     private bool KindChanged() => Fail(
         "FIELD_KIND_CHANGED",
-        path => $"The type of a field at path '{path}' in the {check.Reader} schema does not match the {check.Writer} schema");
+        path => $"At path '{path}', the {check.Reader} schema has another kind of field than the {check.Writer} one");
 
     private bool TypeChanged() =>
         Fail(
             "FIELD_NAMED_TYPE_CHANGED",
-            path => $"The type of a MESSAGE field at path '{path}' "
-                + $"in the {check.Reader} schema does not match its type in the {check.Writer} schema");
+            path => $"The field at path '{path}' holds another message in the {check.Reader} schema than in the {check.Writer} one");
 
     private bool Fail(string type, Func<string, string> describe) => Fail(path => $"{{errorType:\"{type}\", description:\"{describe(path)}\"}}");
 

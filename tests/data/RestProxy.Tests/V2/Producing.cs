@@ -70,8 +70,8 @@ public sealed class Producing(MilenaFixture milena) : IClassFixture<MilenaFixtur
     }
 
     [Theory]
-    [InlineData("""{"records":[{"value":{"name":"Ann"}}]}""", RestV2.Avro, 42202, "value schema")]
-    [InlineData("""{"records":[{"key":1}]}""", RestV2.Avro, 42201, "key schema")]
+    [InlineData("""{"records":[{"value":{"name":"Ann"}}]}""", RestV2.Avro, 42202, "value_schema")]
+    [InlineData("""{"records":[{"key":1}]}""", RestV2.Avro, 42201, "key_schema")]
     [InlineData("""{"value_schema":"{","records":[{"value":1}]}""", RestV2.Avro, 42205, "Invalid schema")]
     [InlineData("""{"value_schema_id":77,"records":[{"value":1}]}""", RestV2.Avro, 42207, "Schema 77 not found")]
     [InlineData("""{"value_schema":"\"int\"","records":[{"value":1},{"value":"one"}]}""", RestV2.Avro, 400, "records[1]")]

@@ -47,14 +47,14 @@ public sealed class Comparing_schemas
     {
         var problems = SchemaProblems.Read(
         [
-            "{errorType:'READER_FIELD_MISSING_DEFAULT_VALUE', description:'The field 'b' at path '/fields/1' in the new schema has no default value and is missing in the old schema', additionalInfo:'b'}",
-            "{errorType:\"REQUIRED_FIELD_REMOVED\", description:\"The new schema is missing a required field at path: '#/N/2' in the old schema\"}",
-            "{errorType:'FIXED_SIZE_MISMATCH', description:'The size of FIXED type field at path '/size' in the new schema does not match with the old schema', additionalInfo:'expected: 4, found: 8'}",
+            "{errorType:'READER_FIELD_MISSING_DEFAULT_VALUE', description:'Field 'b' (path '/fields/1' of the new schema) has no default, unlike the old one', additionalInfo:'b'}",
+            "{errorType:\"REQUIRED_FIELD_REMOVED\", description:\"The new schema lacks path: '#/N/2' of the old one\"}",
+            "{errorType:'FIXED_SIZE_MISMATCH', description:'At path '/size', the new schema differs from the old one', additionalInfo:'expected: 4, found: 8'}",
             "{oldSchemaVersion: 1}",
             "{compatibility: 'BACKWARD'}",
         ]);
         Assert.Equal([("/fields/1", true), ("#/N/2", false), ("/size", true)], problems.Select(problem => (problem.Path!, problem.IsInNew)));
-        Assert.Equal("The field 'b' at path '/fields/1' in the new schema has no default value and is missing in the old schema", problems[0].Reason);
+        Assert.Equal("Field 'b' (path '/fields/1' of the new schema) has no default, unlike the old one", problems[0].Reason);
         Assert.EndsWith("(expected: 4, found: 8)", problems[2].Reason, StringComparison.Ordinal);
     }
 

@@ -75,7 +75,7 @@ internal static class LagEndpoints
                 committed.Keys.ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: request.Cancellation);
         if (ends is not { Values.Count: > 0 })
         {
-            throw Refusals.NotFound("Consumer group offsets could not be found.");
+            throw Refusals.NotFound("The group has committed no offsets, so it has no lag.");
         }
 
         var place = ConsumerGroupData.PlaceOf(request.Cluster, group.Id);

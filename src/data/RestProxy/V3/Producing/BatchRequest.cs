@@ -18,7 +18,7 @@ internal static partial class BatchRequest
         var json = buffer.GetBuffer().AsMemory(0, (int)buffer.Length);
         if (json.IsEmpty)
         {
-            throw new RefusedException(Code, "Request body is empty. Data is required.");
+            throw new RefusedException(Code, "The request has no body. Send the records as JSON in 'entries'.");
         }
 
         var entries = Split(json);
@@ -35,12 +35,12 @@ internal static partial class BatchRequest
             record.Read(entry, isInBatch: true);
             if (record.Id is not { } id || !Id().IsMatch(id))
             {
-                throw new RefusedException(Code, "Batch entry identifier is not a valid string: it has 1 to 80 letters, digits, '-' and '_'.");
+                throw new RefusedException(Code, "The id of an entry takes 1 to 80 letters, digits, '-' and '_'.");
             }
 
             if (!ids.Add(id))
             {
-                throw new RefusedException(Code, $"Batch entry IDs are not distinct: {id} comes twice.");
+                throw new RefusedException(Code, $"Each entry needs its own id, and {id} comes twice.");
             }
 
             batch.Add((id, entry));

@@ -68,7 +68,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         using var objects = new ObjectStream(context.Request.Body);
         if (!await objects.FillAsync(request.Cancellation))
         {
-            throw Refusals.Payload("Request body is empty. Data is required.");
+            throw Refusals.Payload("The request has no body. Send a record as a JSON object.");
         }
 
         var sender = await OpenSenderAsync(request, isLong: context.Request.ContentLength is null or > LongBytes);
