@@ -8,9 +8,9 @@ public sealed class Kafkas_own_configuration : IDisposable
 {
     /// <summary>The settings of the file that Kafka 4 is shipped with.</summary>
     private const string Shipped = """
-        ############################# Server Basics #############################
+        #################### A heading ####################
 
-        # The role of this server. Setting this puts us in KRaft mode
+        # A comment, with a full stop. The settings follow
         process.roles=broker,controller
         node.id=3
         controller.quorum.bootstrap.servers=localhost:9093

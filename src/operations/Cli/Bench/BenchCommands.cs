@@ -39,6 +39,8 @@ internal static class BenchCommands
 
             await sending.ConfigureAwait(false);
             var (sent, at) = (latencies.Total(), latencies.Percentiles(0.5, 0.95, 0.99, 0.999));
+
+            // Scripts that read kafka-producer-perf-test, such as those of Kafka's system tests, take this line apart by position.
             session.Output.Done(
                 Format($"{sent.Records} records sent, {sent.RecordsPerSecond:0.000000} records/sec ({sent.RecordsPerSecond * values[0].Length / Megabyte:0.00} MB/sec), {sent.AverageMs:0.00} ms avg latency, {sent.MaxMs:0.00} ms max latency, {at[0]:0} ms 50th, {at[1]:0} ms 95th, {at[2]:0} ms 99th, {at[3]:0} ms 99.9th."),
                 ("records", sent.Records),

@@ -11,6 +11,7 @@ internal static class TopologyDescription
         var text = new StringBuilder("Topologies:\n ");
         foreach (var part in TopologyPart.Of(topology))
         {
+            // The layout is that of Kafka Streams' Topology.describe(), which tools that draw topologies read.
             text.Append(part.IsGlobal ? $"  Sub-topology: {part.Id} for global store (will not generate tasks)\n" : $"  Sub-topology: {part.Id}\n");
             var sizes = part.Nodes.ToDictionary(node => node, _ => 0);
             foreach (var node in part.Nodes)
