@@ -68,7 +68,7 @@ internal sealed class ProducerStates
         if (origin == AppendOrigin.Client && producer.TryFindDuplicate(header, out duplicate)) return ErrorCode.DuplicateSequenceNumber;
         if (header.ProducerEpoch < producer.Epoch)
         {
-            message = $"Epoch {header.ProducerEpoch} of producer {header.ProducerId} is smaller than the last seen epoch {producer.Epoch}.";
+            message = $"Producer {header.ProducerId} sent epoch {header.ProducerEpoch}, which epoch {producer.Epoch} has replaced.";
             return ErrorCode.InvalidProducerEpoch;
         }
         if (marker is { } end)
@@ -85,8 +85,9 @@ internal sealed class ProducerStates
         }
         if (origin == AppendOrigin.Client && !IsInSequence(producer, header))
         {
-            message = $"Out of order sequence number for producer {header.ProducerId}: {header.BaseSequence} at epoch {header.ProducerEpoch}, after "
-                + $"{producer.LastBatch?.LastSequence ?? RecordBatchHeader.None} at epoch {producer.Epoch}.";
+            message =
+                $"Producer {header.ProducerId} sent sequence {header.BaseSequence} at epoch {header.ProducerEpoch}, which does not follow "
+                    + $"{producer.LastBatch?.LastSequence ?? RecordBatchHeader.None} at epoch {producer.Epoch}.";
             return ErrorCode.OutOfOrderSequenceNumber;
         }
         if (header.IsTransactional && !producer.InTransaction && entry != Log.AnyTransaction && entry != producer.LastMarkerOffset)

@@ -92,7 +92,7 @@ public static class BatchValidator
             return $"The batch declares {header.RecordCount} records, but its offsets cover {header.LastOffsetDelta + 1L}.";
         }
         if (rules.FromCoordinator) return "";
-        if (header.IsControl) return "Clients are not allowed to write control records.";
+        if (header.IsControl) return "The batch has the control flag, which only brokers may set.";
         if (header.HasProducerId && header.BaseSequence < 0)
         {
             return $"Invalid sequence number {header.BaseSequence} in a batch with producer id {header.ProducerId}.";
@@ -138,19 +138,21 @@ public static class BatchValidator
             }
             else if (rules.Compacted && !record.HasKey)
             {
-                (walk.Errors ??= []).Add(new RecordError(index, "Compacted topic cannot accept message without key."));
+                (walk.Errors ??= []).Add(new RecordError(index, "The record has no key, which a compacted topic needs."));
             }
             else if (checkTimestamps && timestamp != RecordBatchHeader.None)
             {
                 if (timestamp >= earliest && timestamp <= latest) continue;
                 walk.InvalidTimestamp = true;
                 (walk.Errors ??= []).Add(new RecordError(
-                    index, $"Timestamp {timestamp} of message {index} is out of range. It should be within [{earliest}, {latest}]."));
+                    index,
+                        $"Record {index} has the timestamp {timestamp}, and the topic takes only [{earliest}, {latest}]. Check the producer's "
+                            + "clock."));
             }
             else if (claimsAppendTime)
             {
                 walk.InvalidTimestamp = true;
-                (walk.Errors ??= []).Add(new RecordError(index, "Producer should not set timestamp type to LogAppendTime."));
+                (walk.Errors ??= []).Add(new RecordError(index, "The batch is marked LogAppendTime, which only brokers may do. Send CreateTime."));
             }
         }
         if (!reader.AtEnd) return Refuse(ErrorCode.InvalidRecord, $"Bytes remain after the {header.RecordCount} records of the batch.");
@@ -214,8 +216,8 @@ public static class BatchValidator
     {
         Error = walk.InvalidTimestamp ? ErrorCode.InvalidTimestamp : ErrorCode.InvalidRecord,
         Message = walk.InvalidTimestamp
-            ? "One or more records have been rejected due to invalid timestamp"
-            : $"One or more records have been rejected due to {walk.Errors!.Count} record errors in total, the first being: "
+            ? "The batch is refused because of a record's timestamp."
+            : $"The batch is refused because of {walk.Errors!.Count} error(s) in its records, beginning with: "
                 + string.Join("; ", walk.Errors.Take(MaxRecordErrorsInMessage).Select(each => $"{each.BatchIndex}: {each.Message}")),
         RecordErrors = walk.Errors,
     };

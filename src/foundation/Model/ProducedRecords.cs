@@ -25,12 +25,12 @@ public static class ProducedRecords
         }
         else if (length == 0)
         {
-            message = "Produce requests must have one record batch per partition.";
+            message = "The request has no record batch for the partition.";
             error = ErrorCode.InvalidRecord;
         }
         else if (records[RecordBatchHeader.MagicAt] != RecordBatchHeader.CurrentMagic)
         {
-            message = $"Produce requests are only allowed to contain record batches with magic {RecordBatchHeader.CurrentMagic}.";
+            message = $"The batch has an old format. Use a client that writes magic {RecordBatchHeader.CurrentMagic}.";
             error = ErrorCode.InvalidRecord;
         }
         else if (NextLength(records[length..], out var second) is var rest and not ErrorCode.None)
@@ -40,7 +40,7 @@ public static class ProducedRecords
         }
         else if (second > 0)
         {
-            message = "Produce requests must have exactly one record batch per partition.";
+            message = "The request has several record batches for the partition. Send one at a time.";
             error = ErrorCode.InvalidRecord;
         }
         if (error != ErrorCode.None) length = 0;

@@ -51,18 +51,18 @@ public static class TopicSettingRules
         if (!IsTrue(configs, Tiered))
         {
             return IsTrue(before, Tiered)
-                ? $"Disabling remote storage feature on the topic level is not supported. Set {CopyDisable}=true to stop copying."
+                ? $"A topic with remote storage cannot simply turn it off. Set {CopyDisable}=true to stop copying."
                 : null;
         }
 
         if (!brokers.GetBool("remote.log.storage.system.enable"))
         {
-            return "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.";
+            return "The topic asks for remote storage, and the brokers have none. Start them with remote.log.storage.system.enable=true.";
         }
 
         if (configs.TryGetValue("cleanup.policy", out var policy) && SettingDefinition.SplitList(policy).Contains("compact"))
         {
-            return "Remote log storage is unsupported for the compacted topics";
+            return "A compacted topic cannot use remote storage. Set cleanup.policy=delete, or leave remote storage off.";
         }
 
         return CheckLocal("local.retention.ms", "retention.ms") ?? CheckLocal("local.retention.bytes", "retention.bytes");
@@ -73,9 +73,9 @@ public static class TopicSettingRules
             return local == -2 || local == whole ? null
                 : IsTrue(configs, CopyDisable) ? $"With {CopyDisable}=true, {localName} must be -2 or the same as the topic's {wholeName}."
                 : whole is null or < 0 ? null
-                : local == -1 ? $"Invalid value {local} for configuration {localName}: Value must not be -1 as {wholeName} value is set as {whole}."
+                : local == -1 ? $"{localName}=-1 would keep local data for ever, beyond {wholeName}={whole}. Give at most {whole}, or -2."
                 : local > whole
-                    ? $"Invalid value {local} for configuration {localName}: Value must not be more than {wholeName} property value: {whole}"
+                    ? $"{localName}={local} exceeds {wholeName}={whole}, which covers local and remote data. Give at most {whole}, or -2."
                 : null;
         }
 
@@ -99,8 +99,8 @@ public static class TopicSettingRules
         }
 
         return Get("min.compaction.lag.ms") > Get("max.compaction.lag.ms")
-            ? $"conflict topic config setting min.compaction.lag.ms ({Get("min.compaction.lag.ms")}) "
-                + $"> max.compaction.lag.ms ({Get("max.compaction.lag.ms")})"
+            ? $"min.compaction.lag.ms ({Get("min.compaction.lag.ms")}) exceeds max.compaction.lag.ms ({Get("max.compaction.lag.ms")}). Lower the "
+                + "first, or raise the second."
             : null;
     }
 }

@@ -78,7 +78,9 @@ public sealed class StreamsGroupTests : IDisposable
             {
                 var response = (StreamsGroupHeartbeatResponse)wire.Ask(ApiKey.StreamsGroupHeartbeat, 0, join)!;
                 status = $"{response.ErrorCode} {response.Status!.LastOrDefault()?.StatusDetail}";
-                return status.Contains("seen, wide; Unauthorized to CREATE on topics seen.; Creation failed: wide", StringComparison.Ordinal);
+                return status.Contains(
+                    "seen, wide; This user lacks the Create permission for the internal topics seen.; Creation failed: wide",
+                    StringComparison.Ordinal);
             },
             KafkaTools.Patience,
             () => $"only the topic 'open' is created; the status is {status}");

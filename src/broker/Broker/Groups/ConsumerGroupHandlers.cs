@@ -57,7 +57,7 @@ public sealed class ConsumerGroupDescribeHandler(GroupRouting routing) : ApiHand
             if (!TopicsOf(group).All(topic => context.Allows(Operation.Describe, Resource.Topic(topic))))
             {
                 group.ErrorCode = ErrorCode.TopicAuthorizationFailed;
-                group.ErrorMessage = "The group has described topic(s) that the client is not authorized to describe.";
+                group.ErrorMessage = "The group reads a topic on which this user lacks the Describe permission.";
                 group.Members = [];
             }
         }

@@ -84,7 +84,7 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
         var failures = new List<string>();
         if (context.TakeRefused(topics, Operation.Create, topic => Resource.Topic(topic.Name), Resource.Cluster) is { Count: > 0 } refused)
         {
-            failures.Add($"Unauthorized to CREATE on topics {string.Join(", ", refused.Select(topic => topic.Name))}.");
+            failures.Add($"This user lacks the Create permission for the internal topics {string.Join(", ", refused.Select(topic => topic.Name))}.");
         }
 
         if (MutationQuota.TakeExceeding(broker, context, topics, strictFrom: 0, topic => topic.NumPartitions).Refused.Count > 0)
@@ -130,7 +130,7 @@ public sealed class StreamsGroupDescribeHandler(GroupRouting routing) : ApiHandl
             if (!TopicsOf(group).All(topic => context.Allows(Operation.Describe, Resource.Topic(topic))))
             {
                 group.ErrorCode = ErrorCode.TopicAuthorizationFailed;
-                group.ErrorMessage = "The described group uses topics that the client is not authorized to describe.";
+                group.ErrorMessage = "The group's topology has a topic on which this user lacks the Describe permission.";
                 (group.Topology, group.Members) = (null, []);
             }
         }

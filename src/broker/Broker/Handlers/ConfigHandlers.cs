@@ -73,16 +73,18 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     {
         ConfigResourceType.Topic when !TopicNames.TryValidate(target.Name, out var wrong) => (ErrorCode.InvalidTopicException, wrong),
         ConfigResourceType.Topic when broker.Image.FindTopic(target.Name) is null =>
-            (ErrorCode.UnknownTopicOrPartition, "This server does not host this topic-partition."),
+            (ErrorCode.UnknownTopicOrPartition, $"The topic '{target.Name}' does not exist."),
         ConfigResourceType.Topic => (ErrorCode.None, null),
-        ConfigResourceType.Group when target.Name.Length == 0 => (ErrorCode.InvalidRequest, "Default group resources are not allowed."),
+        ConfigResourceType.Group when target.Name.Length == 0 => (ErrorCode.InvalidRequest,
+            "The request names no group. Groups have no shared default settings."),
         ConfigResourceType.Group => (ErrorCode.None, null),
         ConfigResourceType.ClientMetrics when target.Name.Length == 0 => (ErrorCode.InvalidRequest, "A subscription needs a name."),
         ConfigResourceType.ClientMetrics => (ErrorCode.None, null),
         ConfigResourceType.Broker when target.Name.Length == 0 => (ErrorCode.None, null),
         ConfigResourceType.Broker when target.Name == broker.BrokerId.ToString(CultureInfo.InvariantCulture) => (ErrorCode.None, null),
         ConfigResourceType.Broker => (ErrorCode.InvalidRequest,
-            $"Unexpected broker id, expected {broker.BrokerId} or empty string, but received {target.Name}"),
+            $"This is broker {broker.BrokerId}, and the request names '{target.Name}'. Ask that broker, or give an empty name for the defaults of "
+                + "all."),
         ConfigResourceType.BrokerLogger => LoggerConfigs.Check(broker, target.Name),
         _ => (ErrorCode.InvalidRequest, $"Unsupported resource type: {(sbyte)target.Type}"),
     };

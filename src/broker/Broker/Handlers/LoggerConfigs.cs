@@ -18,7 +18,7 @@ internal static class LoggerConfigs
 
     public static (ErrorCode Error, string? Message) Check(BrokerContext broker, string resource) =>
         resource != broker.BrokerId.ToString(CultureInfo.InvariantCulture)
-            ? (ErrorCode.InvalidRequest, $"Unexpected broker id, expected {broker.BrokerId} but received {resource}")
+            ? (ErrorCode.InvalidRequest, $"This is broker {broker.BrokerId}, and the request names '{resource}'. Ask that broker for its loggers.")
             : broker.LogLevels is null ? (ErrorCode.InvalidRequest, "The program that hosts this broker sets its log levels.")
             : (ErrorCode.None, null);
 

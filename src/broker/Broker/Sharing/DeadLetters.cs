@@ -214,7 +214,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             Header("offset", offset.ToString(CultureInfo.InvariantCulture)),
             Header("group", id.Group),
             Header("delivery.count", letter.Deliveries.ToString(CultureInfo.InvariantCulture)),
-            Header("message", letter.IsRejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold."),
+            Header("message", letter.IsRejected ? "Offset rejected by client." : "The record was delivered as often as the group allows."),
         ];
 
         static KeyValuePair<string, byte[]?> Header(string name, string value) => new(HeaderPrefix + name, Encoding.UTF8.GetBytes(value));

@@ -77,7 +77,7 @@ public sealed class ShareGroupDescribeHandler(GroupRouting routing) : ApiHandler
                 member => member.Assignment.TopicPartitions.Exists(topic => !context.Allows(Operation.Describe, Resource.Topic(topic.TopicName)))))
             {
                 group.ErrorCode = ErrorCode.TopicAuthorizationFailed;
-                group.ErrorMessage = "The group has described topic(s) that the client is not authorized to describe.";
+                group.ErrorMessage = "The group reads a topic on which this user lacks the Describe permission.";
                 group.Members = [];
             }
         }

@@ -274,7 +274,7 @@ public static class UnregisterBrokerDecision
             : Decision.Refuse(new UnregisterBrokerResponse
             {
                 ErrorCode = ErrorCode.BrokerIdNotRegistered,
-                ErrorMessage = $"Broker ID {request.BrokerId} is not currently registered",
+                ErrorMessage = $"No broker with id {request.BrokerId} is registered.",
             });
 
     /// <summary>Clears the decommission setting, so that it does not apply to a later broker with the same id.</summary>

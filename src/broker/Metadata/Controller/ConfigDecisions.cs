@@ -32,7 +32,7 @@ public static class AlterConfigsDecision
             var target = Target(resource.ResourceType, resource.ResourceName);
             var changes = resource.Configs.Select(config => new Change(config.Name, (Operation)config.ConfigOperation, config.Value)).ToList();
             var (error, message) = repeated.Contains(target)
-                ? (ErrorCode.InvalidRequest, "Each resource must appear at most once.")
+                ? (ErrorCode.InvalidRequest, "The request names this resource twice. Put its changes into one entry.")
                 : Alter(image, target, changes, context, request.ValidateOnly ? [] : records);
             response.Responses.Add(new()
             {
@@ -61,7 +61,7 @@ public static class AlterConfigsDecision
                 .Concat(image.ConfigOf(target).Keys.Where(name => !named.Contains(name)).Select(name => new Change(name, Operation.Delete, null)))
                 .ToList();
             var (error, message) = repeated.Contains(target)
-                ? (ErrorCode.InvalidRequest, "Each resource must appear at most once.")
+                ? (ErrorCode.InvalidRequest, "The request names this resource twice. Put its changes into one entry.")
                 : Alter(image, target, changes, context, request.ValidateOnly ? [] : records);
             response.Responses.Add(new()
             {
@@ -99,7 +99,7 @@ public static class AlterConfigsDecision
 
         if (changes.GroupBy(change => change.Name).FirstOrDefault(group => group.Count() > 1) is { } repeated)
         {
-            return (ErrorCode.InvalidRequest, $"Error due to duplicate config keys: {repeated.Key}");
+            return (ErrorCode.InvalidRequest, $"The request changes {repeated.Key} twice. Keep one of the changes.");
         }
 
         if (changes.Find(change => change is { Operation: Operation.Set or Operation.Append or Operation.Subtract, Value: null }) is { } valueless)
@@ -161,8 +161,10 @@ public static class AlterConfigsDecision
     /// <summary>With eligible leader replicas, all brokers must use the same min.insync.replicas; see <see cref="UpdateFeaturesDecision"/>.</summary>
     private static string? MinInSyncRefusal(MetadataImage image, ConfigResource target, Change change) =>
         target.Type != ConfigResourceType.Broker || change.Name != InternalTopics.MinInSyncReplicas || !Features.KeepsEligibleLeaders(image) ? null
-        : target != ConfigResource.AllBrokers ? "Broker-level min.insync.replicas cannot be altered while ELR is enabled."
-        : change.Operation == Operation.Delete ? "Cluster-level min.insync.replicas cannot be removed while ELR is enabled."
+        : target != ConfigResource.AllBrokers ? "With eligible leader replicas, all brokers share one min.insync.replicas. Set it for the cluster or "
+            + "a topic."
+        : change.Operation == Operation.Delete ? "With eligible leader replicas, the cluster needs a min.insync.replicas. Change it instead of "
+            + "deleting it."
         : null;
 
     /// <summary>Refuses the setting at a metadata.version at which the controller ignores cordoned directories.</summary>
@@ -177,7 +179,8 @@ public static class AlterConfigsDecision
     {
         ConfigResourceType.Topic when !TopicNames.TryValidate(target.Name, out var wrong) => (ErrorCode.InvalidTopicException, wrong),
         ConfigResourceType.Topic => null,
-        ConfigResourceType.Group when target.Name.Length == 0 => (ErrorCode.InvalidRequest, "Default group resources are not allowed."),
+        ConfigResourceType.Group when target.Name.Length == 0 => (ErrorCode.InvalidRequest,
+            "The request names no group. Groups have no shared default settings."),
         ConfigResourceType.Group => null,
         ConfigResourceType.ClientMetrics when target.Name.Length == 0 => (ErrorCode.InvalidRequest, "A subscription needs a name."),
         ConfigResourceType.ClientMetrics => null,
@@ -229,7 +232,7 @@ public static class AlterConfigsDecision
         {
             if (definition.Type != SettingType.List)
             {
-                return $"Can't {change.Operation.ToString().ToUpperInvariant()} to key {change.Name} because its type is not LIST.";
+                return $"{change.Operation.ToString().ToUpperInvariant()} works on lists, and {change.Name} is none. Use SET.";
             }
 
             if (change.Operation == Operation.Append && value!.Split(',').Any(string.IsNullOrWhiteSpace))

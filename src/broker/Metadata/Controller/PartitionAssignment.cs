@@ -21,7 +21,7 @@ public static class PartitionAssignment
     /// <param name="partitions">The number of partitions that this topic asks for.</param>
     /// <param name="before">The number of partitions that earlier topics of the request received.</param>
     public static string? CheckCount(int partitions, int before) => partitions > MaxNewPartitions - before
-        ? $"Excessively large number of partitions per request: {partitions} after {before} is more than {MaxNewPartitions}."
+        ? $"One request may create {MaxNewPartitions} partitions, and {partitions} after {before} are more. Split the request."
         : null;
 
     public static (ErrorCode Error, string Message) PlaceNew(
@@ -32,9 +32,8 @@ public static class PartitionAssignment
         if (replicationFactor > usable.Count)
         {
             return (ErrorCode.InvalidReplicationFactor,
-                $"Unable to replicate the partition {replicationFactor} time(s): " +
-                $"The target replication factor of {replicationFactor} cannot be reached " +
-                $"because only {usable.Count} broker(s) are registered and have a log directory that takes new replicas.");
+                $"The replication factor {replicationFactor} needs as many brokers, and only {usable.Count} broker(s) are registered with a log "
+                    + "directory that takes new replicas. Lower it, or add brokers.");
         }
 
         assignment = ReplicaPlacer.Place(usable, partitions, replicationFactor, context.Random.Next(usable.Count));
@@ -51,8 +50,8 @@ public static class PartitionAssignment
             if (byIndex[index].PartitionIndex != index)
             {
                 return (ErrorCode.InvalidReplicaAssignment, index > 0 && byIndex[index].PartitionIndex == index - 1
-                    ? $"Found multiple manual partition assignments for partition {index - 1}"
-                    : "partitions should be a consecutive 0-based integer sequence");
+                    ? $"The assignment lists partition {index - 1} twice."
+                    : $"The assignment lacks partition {index}. Number the partitions from 0, without gaps.");
             }
         }
 
@@ -70,41 +69,38 @@ public static class PartitionAssignment
         {
             if (replicas.Count == 0)
             {
-                return (ErrorCode.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.");
+                return (ErrorCode.InvalidReplicaAssignment, "The assignment gives a partition no replicas. Name at least one broker.");
             }
 
             if (replicas.Distinct().Count() != replicas.Count)
             {
                 return (ErrorCode.InvalidReplicaAssignment,
-                    "The manual partition assignment includes the broker "
-                    + $"{replicas.GroupBy(id => id).First(group => group.Count() > 1).Key} more than once.");
+                    $"The assignment names broker {replicas.GroupBy(id => id).First(group => group.Count() > 1).Key} twice for one partition.");
             }
 
             if (replicas.FindIndex(id => !image.Brokers.ContainsKey(id)) is var unknown and >= 0)
             {
                 return (ErrorCode.InvalidReplicaAssignment,
-                    $"The manual partition assignment includes broker {replicas[unknown]}, but no such broker is registered.");
+                    $"The assignment names broker {replicas[unknown]}, which is not registered.");
             }
 
             if (replicas.FindIndex(id => image.Brokers[id].IsCordoned && (held.IsDefault || !held.Contains(id))) is var cordoned and >= 0)
             {
                 return (ErrorCode.InvalidReplicaAssignment,
-                    $"The manual partition assignment includes broker {replicas[cordoned]}, and none of its log directories takes new replicas.");
+                    $"The assignment names broker {replicas[cordoned]}, and none of its log directories takes new replicas.");
             }
 
             if (held.IsDefault && !replicas.Exists(id => image.Brokers[id] is { Fenced: false, InControlledShutdown: false }))
             {
                 // Only replicas on active brokers begin in sync. Without one, the partition would never get a leader.
                 return (ErrorCode.InvalidReplicaAssignment,
-                    "The manual partition assignment includes a partition whose brokers are all fenced or in controlled shutdown.");
+                    "The assignment leaves a partition without a leader: each of its brokers is fenced or stopping. Add a running broker.");
             }
 
             if (replicas.Count != replicationFactor)
             {
                 return (ErrorCode.InvalidReplicaAssignment,
-                    $"The manual partition assignment includes a partition with {replicas.Count} replica(s), " +
-                    "but this is not consistent with previous " +
-                    $"partitions, which have {replicationFactor} replica(s).");
+                    $"The assignment gives one partition {replicas.Count} replica(s) and others {replicationFactor}. Give all the same number.");
             }
         }
 

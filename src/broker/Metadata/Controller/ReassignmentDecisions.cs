@@ -50,12 +50,12 @@ public static class AlterPartitionReassignmentsDecision
     {
         if (image.FindTopic(name) is not { } topic)
         {
-            return (ErrorCode.UnknownTopicOrPartition, $"Unable to find a topic named {name}.");
+            return (ErrorCode.UnknownTopicOrPartition, $"The topic '{name}' does not exist.");
         }
 
         if (topic.Find(wanted.PartitionIndex) is not { } partition)
         {
-            return (ErrorCode.UnknownTopicOrPartition, $"Unable to find partition {name}:{wanted.PartitionIndex}.");
+            return (ErrorCode.UnknownTopicOrPartition, $"The topic '{name}' has no partition {wanted.PartitionIndex}.");
         }
 
         var (refusal, moved) = wanted.Replicas is { } target
@@ -82,7 +82,8 @@ public static class AlterPartitionReassignmentsDecision
         }
 
         return !mayChangeFactor && target.Count != factor
-            ? ((ErrorCode.InvalidReplicationFactor, $"The replication factor is changed from {factor} to {target.Count}"), null)
+            ? ((ErrorCode.InvalidReplicationFactor,
+                $"The move would change the replication factor from {factor} to {target.Count}, which the request forbids."), null)
             : (null, Reassignment.Begin(partition, assignment[0]));
     }
 
@@ -90,13 +91,13 @@ public static class AlterPartitionReassignmentsDecision
     {
         if (!Reassignment.IsUnderWay(partition))
         {
-            return ((ErrorCode.NoReassignmentInProgress, "No partition reassignment is in progress."), null);
+            return ((ErrorCode.NoReassignmentInProgress, "The partition is not being moved, so there is nothing to cancel."), null);
         }
 
         return Reassignment.Cancel(partition) is { } before
             ? (null, before)
             : ((ErrorCode.InvalidReplicaAssignment,
-                $"Unable to revert partition assignment for {name}:{index} because it would require an unclean leader election."), null);
+                $"The move of {name}:{index} cannot be cancelled: none of its original replicas is in sync, so records could be lost."), null);
     }
 }
 

@@ -56,7 +56,8 @@ public static class CreateTopicsDecision
         var rivals = key.Contains('_') ? existing.Value[key] : [];
         if ((rivals.FirstOrDefault() ?? created.GetValueOrDefault(key)) is { } rival)
         {
-            return Refusal(topic.Name, ErrorCode.InvalidTopicException, $"Topic '{topic.Name}' collides with existing topic: {rival}");
+            return Refusal(topic.Name, ErrorCode.InvalidTopicException,
+                $"The name '{topic.Name}' collides with the topic {rival}: metrics do not tell '.' from '_'. Choose another name.");
         }
 
         if (CheckConfigs(topic, context) is { } wrongConfig)
@@ -119,12 +120,12 @@ public static class CreateTopicsDecision
         {
             if (topic.ReplicationFactor != -1)
             {
-                return (ErrorCode.InvalidRequest, "A manual partition assignment was specified, but replication factor was not set to -1.");
+                return (ErrorCode.InvalidRequest, $"The assignment decides the replication factor. Give -1 in place of {topic.ReplicationFactor}.");
             }
 
             if (topic.NumPartitions != -1)
             {
-                return (ErrorCode.InvalidRequest, "A manual partition assignment was specified, but numPartitions was not set to -1.");
+                return (ErrorCode.InvalidRequest, $"The assignment decides the number of partitions. Give -1 in place of {topic.NumPartitions}.");
             }
 
             return PartitionAssignment.CheckCount(topic.Assignments.Count, partitionsBefore) is { } tooManyAssigned
@@ -134,12 +135,14 @@ public static class CreateTopicsDecision
 
         if (topic.ReplicationFactor is < -1 or 0)
         {
-            return (ErrorCode.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.");
+            return (ErrorCode.InvalidReplicationFactor,
+                $"{topic.ReplicationFactor} is no replication factor. Give 1 or more, or -1 for the brokers' default.");
         }
 
         if (topic.NumPartitions is < -1 or 0)
         {
-            return (ErrorCode.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.");
+            return (ErrorCode.InvalidPartitions,
+                $"{topic.NumPartitions} is no number of partitions. Give 1 or more, or -1 for the brokers' default.");
         }
 
         var partitions = topic.NumPartitions == -1 ? context.DefaultPartitions : topic.NumPartitions;
@@ -201,14 +204,14 @@ public static class DeleteTopicsDecision
         {
             Name = wanted.Name,
             ErrorCode = ErrorCode.UnknownTopicOrPartition,
-            ErrorMessage = "This server does not host this topic-partition."
+            ErrorMessage = "No topic has this name."
         }
         : new()
         {
             Name = null,
             TopicId = wanted.TopicId,
             ErrorCode = ErrorCode.UnknownTopicId,
-            ErrorMessage = "This server does not host this topic ID."
+            ErrorMessage = "No topic has this id."
         };
 }
 
@@ -245,7 +248,7 @@ public static class CreatePartitionsDecision
     {
         if (image.FindTopic(request.Name) is not { } topic)
         {
-            return (ErrorCode.UnknownTopicOrPartition, "This server does not host this topic-partition.");
+            return (ErrorCode.UnknownTopicOrPartition, $"The topic '{request.Name}' does not exist.");
         }
 
         if (TopicNames.IsInternal(request.Name))
@@ -259,7 +262,7 @@ public static class CreatePartitionsDecision
         {
             return (ErrorCode.InvalidPartitions, request.Count == current
                 ? $"Topic already has {current} partition(s)."
-                : $"The topic {request.Name} currently has {current} partition(s); {request.Count} would not be an increase.");
+                : $"{request.Name} has {current} partition(s), and cannot shrink to {request.Count}. Ask for more, or create a new topic.");
         }
 
         var additional = request.Count - current;
@@ -277,7 +280,7 @@ public static class CreatePartitionsDecision
             if (manual.Count != additional)
             {
                 return (ErrorCode.InvalidReplicaAssignment,
-                    $"Attempted to add {additional} additional partition(s), but only {manual.Count} assignment(s) were specified.");
+                    $"The request adds {additional} partition(s) and assigns brokers to {manual.Count}. Give one assignment for each new partition.");
             }
 
             (error, message) = PartitionAssignment.TakeManual(image, [.. manual.Select(one => one.BrokerIds)], replicationFactor, out assignment);

@@ -72,7 +72,7 @@ public sealed class Cordoned_directories
         Assert.Equal([1], BrokersOf(image, "single"));
         var (message, refused) = Create(ref image, new() { Name = "payments", NumPartitions = 1, ReplicationFactor = 2 });
         Assert.Equal(ErrorCode.InvalidReplicationFactor, refused);
-        Assert.Contains("only 1 broker(s) are registered and have a log directory that takes new replicas", message);
+        Assert.Contains("only 1 broker(s) are registered with a log directory that takes new replicas", message);
         Assert.Equal(ErrorCode.InvalidReplicationFactor, Grow(ref image, new() { Name = "orders", Count = 31, Assignments = null }));
         image = Beat(image, 2);
         Assert.Equal(ErrorCode.None, Grow(ref image, new() { Name = "orders", Count = 31, Assignments = null }));
@@ -101,7 +101,7 @@ public sealed class Cordoned_directories
         var (message, created) = Create(
             ref image, new() { Name = "orders", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [1, 3] }] });
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, created);
-        Assert.Equal("The manual partition assignment includes broker 3, and none of its log directories takes new replicas.", message);
+        Assert.Equal("The assignment names broker 3, and none of its log directories takes new replicas.", message);
         image = image.Apply(Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2));
         Assert.Equal(
             ErrorCode.InvalidReplicaAssignment, Grow(ref image, new() { Name = "orders", Count = 2, Assignments = [new() { BrokerIds = [3, 1] }] }));

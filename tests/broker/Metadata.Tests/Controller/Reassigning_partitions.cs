@@ -118,8 +118,8 @@ public sealed class Reassigning_partitions
         var response = (AlterPartitionReassignmentsResponse)AlterPartitionReassignmentsDecision.Decide(_image, request, Decisions.Context()).Response;
         Assert.Equal(
             [
-                (ErrorCode.UnknownTopicOrPartition, "Unable to find a topic named bills."),
-                (ErrorCode.UnknownTopicOrPartition, "Unable to find partition orders:7.")
+                (ErrorCode.UnknownTopicOrPartition, "The topic 'bills' does not exist."),
+                (ErrorCode.UnknownTopicOrPartition, "The topic 'orders' has no partition 7.")
             ],
             response.Responses.Select(topic => (topic.Partitions[0].ErrorCode, topic.Partitions[0].ErrorMessage!)));
     }

@@ -61,8 +61,8 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
         // With the previous epoch, the response that had the new one was lost.
         epoch == member.Epoch || (epoch == member.PreviousEpoch && epoch < member.Epoch && ownsOnlyItsShare) ? null : new Refusal(
             ErrorCode.FencedMemberEpoch,
-            $"The {Type} group member has a {(epoch > member.Epoch ? "greater" : "smaller")} member epoch ({epoch}) than the one known by the "
-                + $"group coordinator ({member.Epoch}). The member must abandon all its partitions and rejoin.");
+            $"The member sent epoch {epoch}, and has epoch {member.Epoch} in the {Type} group. It has to release its partitions and join again with "
+                + "epoch 0.");
 
     /// <summary>
     /// A hash that is equal on all nodes and independent of the order of the names. It covers only what an assignor sees: the topics and their

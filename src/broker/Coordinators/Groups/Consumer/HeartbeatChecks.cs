@@ -16,7 +16,7 @@ internal static class HeartbeatChecks
         Form(request, version, clientId) is { } wrong ? new Refusal(ErrorCode.InvalidRequest, wrong)
         : request.ServerAssignor is { } assignor && !settings.Assignors.Contains(assignor) ? new Refusal(
             ErrorCode.UnsupportedAssignor,
-            $"ServerAssignor {assignor} is not supported. Supported assignors: {string.Join(", ", settings.Assignors)}.")
+            $"The broker has no assignor {assignor}. Set group.remote.assignor to one of: {string.Join(", ", settings.Assignors)}.")
         : null;
 
     private static string? Form(ConsumerGroupHeartbeatRequest request, short version, string clientId) =>
@@ -33,9 +33,9 @@ internal static class HeartbeatChecks
         : null;
 
     private static string? FirstForm(ConsumerGroupHeartbeatRequest request) =>
-        request.RebalanceTimeoutMs == -1 ? "RebalanceTimeoutMs must be provided in first request."
-        : request.TopicPartitions is not { Count: 0 } ? "TopicPartitions must be empty when (re-)joining."
+        request.RebalanceTimeoutMs == -1 ? "A heartbeat that joins needs RebalanceTimeoutMs."
+        : request.TopicPartitions is not { Count: 0 } ? "A member that joins owns nothing yet, so TopicPartitions has to be an empty list."
         : request.SubscribedTopicNames is null && string.IsNullOrEmpty(request.SubscribedTopicRegex)
-            ? "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining."
+            ? "A heartbeat that joins needs a subscription: SubscribedTopicNames or SubscribedTopicRegex."
         : null;
 }

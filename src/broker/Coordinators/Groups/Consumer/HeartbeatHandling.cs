@@ -145,13 +145,15 @@ internal sealed class HeartbeatHandling(
         {
             return group.TryGetMember(request.MemberId, out member!)
                 ? null
-                : new Refusal(ErrorCode.UnknownMemberId, $"Member {request.MemberId} is not a member of group {group.Id}.");
+                : new Refusal(ErrorCode.UnknownMemberId, $"The group {group.Id} has no member {request.MemberId}. It has to join again.");
         }
 
         return !group.TryGetStaticMember(instanceId, out member!) ? new Refusal(ErrorCode.UnknownMemberId, $"Instance id {instanceId} is unknown.")
             : member.Id == request.MemberId ? null
             : new Refusal(
-                ErrorCode.FencedInstanceId, $"Static member {request.MemberId} with instance id {instanceId} was fenced by member {member.Id}.");
+                ErrorCode.FencedInstanceId,
+                    $"The instance id {instanceId} now belongs to member {member.Id}, and not to {request.MemberId}. Give each consumer its own "
+                        + "group.instance.id.");
     }
 
     /// <summary>

@@ -32,8 +32,8 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
             {
                 return new Refusal(
                     ErrorCode.UnreleasedInstanceId,
-                    $"Static member {memberId} with instance id {instanceId} cannot join the group "
-                        + $"because the instance id is owned by member {current.Id}.");
+                    $"Member {current.Id} still holds the instance id {instanceId}, so {memberId} cannot join with it. Stop that consumer, or use "
+                        + "another group.instance.id.");
             }
 
             member = Replace(group, current, memberId, step);
@@ -47,7 +47,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
 
         member = ConsumerMember.Unknown(memberId) with { InstanceId = instanceId };
         return group.Members.Count < settings.MaxSize ? null : new Refusal(
-            ErrorCode.GroupMaxSizeReached, $"The consumer group has reached its maximum capacity of {settings.MaxSize} members.");
+            ErrorCode.GroupMaxSizeReached, $"The group is full: group.consumer.max.size allows {settings.MaxSize} members.");
     }
 
     /// <summary>Moves a member one step closer to its target assignment.</summary>

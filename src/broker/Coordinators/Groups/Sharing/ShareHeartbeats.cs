@@ -71,7 +71,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         : request.RackId is { } rack && string.IsNullOrWhiteSpace(rack) ? "RackId can't be empty."
         : request.MemberEpoch < LeaveEpoch ? "MemberEpoch is invalid."
         : request.MemberEpoch == JoinEpoch && request.SubscribedTopicNames is not { Count: > 0 }
-            ? "SubscribedTopicNames must be set in first request."
+            ? "A heartbeat that joins needs SubscribedTopicNames."
         : Names.IsTooLong(request.GroupId) || Names.IsTooLong(request.MemberId) || Names.IsTooLong(request.RackId) || Names.IsTooLong(clientId)
             ? $"No name may have more than {Names.MaxBytes} bytes."
         : null;
@@ -103,7 +103,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             {
                 if (group.Members.Count >= settings.MaxSize)
                 {
-                    return new(ErrorCode.GroupMaxSizeReached, $"The share group has reached its maximum capacity of {settings.MaxSize} members.");
+                    return new(ErrorCode.GroupMaxSizeReached, $"The group is full: group.share.max.size allows {settings.MaxSize} members.");
                 }
 
                 former = ShareMember.Unknown(request.MemberId);
@@ -167,14 +167,14 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         member = null!;
         return !groups.TryGet(request.GroupId, out group!) ? new(ErrorCode.GroupIdNotFound, $"Share group {request.GroupId} not found.")
             : !group.TryGetMember(request.MemberId, out member!)
-                ? new(ErrorCode.UnknownMemberId, $"Member {request.MemberId} is not a member of group {group.Id}.")
+                ? new(ErrorCode.UnknownMemberId, $"The group {group.Id} has no member {request.MemberId}. It has to join again.")
             : null;
     }
 
     /// <summary>Also accepts the previous epoch: a member that repeats its last request has not learned its new epoch yet.</summary>
     private static Refusal? CheckEpoch(ShareMember member, int epoch) => epoch == member.Epoch || epoch == member.PreviousEpoch ? null : new(
         ErrorCode.FencedMemberEpoch,
-        $"The member's epoch is {member.Epoch}, and not {epoch}. The member must abandon all its partitions and rejoin.");
+        $"The member's epoch is {member.Epoch}, and not {epoch}. It has to release its partitions and join again with epoch 0.");
 
     private static void Subscribe(ShareGroup group, ShareMember member, in Step step)
     {

@@ -14,12 +14,12 @@ internal static class StreamsChecks
         (Unsupported(request) ?? Form(request, clientId)) is { } wrong ? new Refusal(ErrorCode.InvalidRequest, wrong) : null;
 
     private static string? Unsupported(StreamsGroupHeartbeatRequest request) =>
-        request.InstanceId is not null ? "Static membership is not yet supported."
+        request.InstanceId is not null ? "A streams group has no static members. Remove group.instance.id."
         : request.TaskOffsets is not null ? "TaskOffsets are not supported yet."
         : request.TaskEndOffsets is not null ? "TaskEndOffsets are not supported yet."
         : request.WarmupTasks is { Count: > 0 } ? "WarmupTasks are not supported yet."
         : request.Topology?.Subtopologies.Exists(part => part.SourceTopicRegex.Count > 0) == true
-            ? "Regular expressions for source topics are not supported yet."
+            ? "A streams group needs its source topics by name, and not by pattern. Name them, or use group.protocol=classic."
         : null;
 
     private static string? Form(StreamsGroupHeartbeatRequest request, string clientId) =>
@@ -27,20 +27,20 @@ internal static class StreamsChecks
         : string.IsNullOrWhiteSpace(request.GroupId) ? "GroupId can't be empty."
         : request.RackId is { } rack && string.IsNullOrWhiteSpace(rack) ? "RackId can't be empty."
         : request.MemberEpoch == AwayEpoch ? "InstanceId can't be null."
-        : request.MemberEpoch < AwayEpoch ? $"MemberEpoch is {request.MemberEpoch}, but must be greater than or equal to -2."
+        : request.MemberEpoch < AwayEpoch ? $"{request.MemberEpoch} is no MemberEpoch: the lowest is -2."
         : NamesOf(request).Append(clientId).Any(Names.IsTooLong) ? $"No name may have more than {Names.MaxBytes} bytes."
         : request.MemberEpoch == JoinEpoch ? FirstForm(request)
         : (request.ActiveTasks is null) != (request.StandbyTasks is null) || (request.ActiveTasks is null) != (request.WarmupTasks is null)
-            ? "If one task-type is non-null, all must be non-null."
-        : request.Topology is not null ? "Topology can only be provided when (re-)joining."
+            ? "ActiveTasks, StandbyTasks and WarmupTasks are sent together or not at all."
+        : request.Topology is not null ? "Only a heartbeat that joins may have a Topology."
         : null;
 
     private static string? FirstForm(StreamsGroupHeartbeatRequest request) =>
-        request.RebalanceTimeoutMs < 0 ? "RebalanceTimeoutMs must be provided in first request."
-        : request.ActiveTasks is not { Count: 0 } ? "ActiveTasks must be empty when (re-)joining."
-        : request.StandbyTasks is not { Count: 0 } ? "StandbyTasks must be empty when (re-)joining."
-        : request.WarmupTasks is null ? "WarmupTasks must be empty when (re-)joining."
-        : request.Topology is null ? "Topology must be non-null when (re-)joining."
+        request.RebalanceTimeoutMs < 0 ? "A heartbeat that joins needs RebalanceTimeoutMs."
+        : request.ActiveTasks is not { Count: 0 } ? "A member that joins owns nothing yet, so ActiveTasks has to be an empty list."
+        : request.StandbyTasks is not { Count: 0 } ? "A member that joins owns nothing yet, so StandbyTasks has to be an empty list."
+        : request.WarmupTasks is null ? "A member that joins owns nothing yet, so WarmupTasks has to be an empty list."
+        : request.Topology is null ? "A heartbeat that joins needs a Topology."
         : request.Topology.Epoch < 0 ? "The epoch of a topology can't be negative."
         : null;
 

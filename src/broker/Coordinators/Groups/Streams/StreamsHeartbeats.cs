@@ -81,7 +81,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         if (!group.TryGetMember(request.MemberId, out var former) && group.Members.Count >= settings.Streams.MaxSize)
         {
             return new Refusal(
-                ErrorCode.GroupMaxSizeReached, $"The streams group has reached its maximum capacity of {settings.Streams.MaxSize} members.");
+                ErrorCode.GroupMaxSizeReached, $"The group is full: group.streams.max.size allows {settings.Streams.MaxSize} members.");
         }
 
         // A member with an older topology may join, and is told that it is behind.
@@ -130,7 +130,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
 
         if (!group.TryGetMember(request.MemberId, out var member) || group.Topology is null)
         {
-            return new Refusal(ErrorCode.UnknownMemberId, $"Member {request.MemberId} is not a member of group {group.Id}.");
+            return new Refusal(ErrorCode.UnknownMemberId, $"The group {group.Id} has no member {request.MemberId}. It has to join again.");
         }
 
         if (request.MemberEpoch < 0)
@@ -197,14 +197,15 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             Report(
                 response,
                 StreamsStatus.StaleTopology,
-                $"The member's topology epoch {member.Profile.TopologyEpoch} is behind the group's topology epoch {group.Topology.Epoch}.");
+                $"The group runs topology epoch {group.Topology.Epoch}, and this member still has {member.Profile.TopologyEpoch}. Upgrade this "
+                    + "instance.");
         }
 
         // Java's client takes this status to mean that the group is not ready, so members that have work do not get it.
         if (member.Tasks.Count == 0 && _assigning.DelayOf(group, step) > TimeSpan.Zero)
         {
             var cause = step.Now < group.GathersUntil ? "initial rebalance delay" : "assignment interval";
-            Report(response, StreamsStatus.AssignmentDelayed, $"Assignment delayed due to the configured {cause}.");
+            Report(response, StreamsStatus.AssignmentDelayed, $"Tasks are assigned once the {cause} has passed.");
         }
 
         if (plan.Obstacle is var (status, detail))
@@ -217,7 +218,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             Report(
                 response,
                 StreamsStatus.ShutdownApplication,
-                $"Streams group member {asker} encountered a fatal error and requested a shutdown for the entire application.");
+                $"Member {asker} has asked all instances of the application to stop. Its log tells why.");
         }
     }
 

@@ -101,7 +101,7 @@ internal sealed class TopicPlan
             if (deciding.Exists(topic => topic.Partitions != deciding[0].Partitions))
             {
                 var counts = string.Join(", ", deciding.Select(topic => $"{topic.Name}={topic.Partitions}"));
-                return $"Following topics do not have the same number of partitions: [{{{counts}}}]";
+                return $"Topics that are read together need equal partition counts, and these differ: {counts}.";
             }
 
             var size = deciding.Count > 0 ? deciding[0].Partitions : repartitioned.Select(topic => _internal[topic.Name]).DefaultIfEmpty().Max();
@@ -127,7 +127,7 @@ internal sealed class TopicPlan
         }
 
         return Internal.FirstOrDefault(topic => Existing(topic.Name) is > 0 and var found && found != _internal[topic.Name]) is { Name: var wrong }
-            ? $"Existing topic {wrong} has different number of partitions: expected {_internal[wrong]}, found {Existing(wrong)}"
+            ? $"The internal topic {wrong} has {Existing(wrong)} partitions, and the topology needs {_internal[wrong]}. Reset the application."
             : null;
     }
 }

@@ -71,7 +71,7 @@ internal sealed class Topology
         : Parts.Select(FindProblem).FirstOrDefault(problem => problem is not null) is { } found ? found
         : Parts.SelectMany(part => part.RepartitionSourceTopics).Select(topic => topic.Name).Except(SizeRepartitionTopics(_ => 1).Keys)
             .FirstOrDefault() is { } unsized
-            ? $"Failed to compute number of partitions for the repartition topic {unsized}: nothing that comes from a source topic is written to it."
+            ? $"The repartition topic {unsized} has no partition count to take over: nothing that comes from a source topic is written to it."
         : null;
 
     /// <summary>
@@ -104,11 +104,11 @@ internal sealed class Topology
     private static string? FindProblem(Subtopology part)
     {
         var topics = InputsOf(part).Concat(part.RepartitionSinkTopics).Concat(part.StateChangelogTopics.Select(topic => topic.Name)).ToList();
-        return topics.Find(TopicNames.IsInternal) is { } own ? $"Use of Kafka internal topics {own} in a Kafka Streams topology is prohibited."
-            : topics.Find(topic => !TopicNames.IsValid(topic)) is { } wrong ? $"Topic names {wrong} are not valid topic names."
-            : !InputsOf(part).Any() ? $"No source topics found for subtopology {part.SubtopologyId}"
+        return topics.Find(TopicNames.IsInternal) is { } own ? $"The topology names {own}, which belongs to the brokers. Use another topic."
+            : topics.Find(topic => !TopicNames.IsValid(topic)) is { } wrong ? $"The topology names '{wrong}', which cannot be the name of a topic."
+            : !InputsOf(part).Any() ? $"Subtopology {part.SubtopologyId} reads no topic."
             : part.StateChangelogTopics.Find(topic => topic.Partitions != 0) is { } sized
-                ? $"Changelog topic {sized.Name} must have an undefined partition count, but it is set to {sized.Partitions}."
+                ? $"The changelog {sized.Name} asks for {sized.Partitions} partitions, but gets one for each task. Leave its count at 0."
             : part.CopartitionGroups.Exists(group => group.SourceTopics.Exists(index => index < 0 || index >= part.SourceTopics.Count)
                 || group.RepartitionSourceTopics.Exists(index => index < 0 || index >= part.RepartitionSourceTopics.Count))
                 ? $"A copartition group of subtopology {part.SubtopologyId} refers to a topic that the subtopology does not read."

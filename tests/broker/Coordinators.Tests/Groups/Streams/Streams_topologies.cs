@@ -61,14 +61,15 @@ public sealed class Streams_topologies
         Assert.Equal(["0_0", "0_1", "1_0", "1_1", "1_2", "2_0", "2_1", "2_2"], member.Active);
         _harness.Cluster = _harness.Cluster.WithTopic("log", 4);
         AssertObstacle(
-            member, StreamsStatus.IncorrectlyPartitionedTopics, "Existing topic log has different number of partitions: expected 3, found 4");
+            member, StreamsStatus.IncorrectlyPartitionedTopics,
+                "The internal topic log has 4 partitions, and the topology needs 3. Reset the application.");
     }
 
     [Fact]
     public void Source_topics_that_are_joined_must_have_equally_many_partitions() => AssertObstacle(
         Running("one", new Subtopology { SubtopologyId = "0", SourceTopics = ["a", "b"], CopartitionGroups = [new() { SourceTopics = [0, 1] }] }),
         StreamsStatus.IncorrectlyPartitionedTopics,
-        "Following topics do not have the same number of partitions: [{a=2, b=3}]");
+        "Topics that are read together need equal partition counts, and these differ: a=2, b=3.");
 
     [Fact]
     public void A_topology_that_no_cluster_could_run_is_refused_and_leaves_no_group()
