@@ -18,7 +18,7 @@ public sealed class References_to_deleted_versions(MilenaFixture milena) : IClas
             ["references"] = new JsonArray(new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = 1 }),
         };
         Assert.Contains(
-            "\"address\" and version 1",
+            "version 1 of \"address\"",
             (await registry.PostAsync("/subjects/person/versions", person)).AssertError(42201),
             StringComparison.Ordinal);
     }

@@ -126,7 +126,7 @@ public sealed class Registering_schemas(MilenaFixture milena) : IClassFixture<Mi
             ["references"] = new JsonArray(new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = 1 }),
         };
         Assert.Contains(
-            "\"address\" and version 1",
+            "version 1 of \"address\"",
             (await registry.PostAsync("/subjects/person/versions", person)).AssertError(42201),
             StringComparison.Ordinal);
     }

@@ -19,9 +19,9 @@ public sealed class Messages_about_mistakes(MilenaFixture milena) : IClassFixtur
         [
             ("DROP STREAM mistakes;", "[MISTAKES_ONE, MISTAKES_TWO]"),
             ("CREATE STREAM others (id INT KEY, a STRING) WITH (KAFKA_TOPIC='mistakes', VALUE_FORMAT='JSON', PARTITIONS=9);",
-                "It has 2 partitions, and PARTITIONS says 9."),
+                "exists with 2 partitions, and PARTITIONS says 9."),
             ("CREATE STREAM others WITH (KAFKA_TOPIC='mistakes', PARTITIONS=9) AS SELECT * FROM mistakes_one;",
-                "It has 2 partitions, and PARTITIONS says 9."),
+                "exists with 2 partitions, and PARTITIONS says 9."),
             ("CREATE TABLE others AS SELECT a, b, COUNT(*) FROM mistakes GROUP BY a, b;", "WITH (KEY_FORMAT='JSON')"),
             ("SET 'num.stream.threads'='many'; CREATE STREAM others AS SELECT * FROM mistakes;", "whole number above 0"),
             ("SET 'processing.guarantee'='twice'; CREATE STREAM others AS SELECT * FROM mistakes;", "at_least_once, exactly_once_v2"),

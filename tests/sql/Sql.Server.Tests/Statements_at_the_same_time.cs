@@ -49,7 +49,7 @@ public sealed class Statements_at_the_same_time(MilenaFixture milena) : IClassFi
                 Prepare(engine, $"CREATE OR REPLACE TABLE totals AS SELECT item, CAST({value} AS BIGINT) AS total FROM orders GROUP BY item;"))
                     .ToList();
         Apply(engine, changes[0]);
-        Assert.Contains("Add an aggregate", Assert.Throws<SqlException>(() => Apply(engine, changes[1])).Message, StringComparison.Ordinal);
+        Assert.Contains("aggregate functions", Assert.Throws<SqlException>(() => Apply(engine, changes[1])).Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -27,7 +27,7 @@ public sealed class Values_that_do_not_fit(MilenaFixture milena) : IClassFixture
         }
 
         Assert.Contains(
-            "windowed",
+            "have windows",
             (string?)(await sql.RefuseAsync("INSERT INTO per_minute (id, n) VALUES (1, 1);", 40001))["message"],
             StringComparison.Ordinal);
 

@@ -30,7 +30,7 @@ internal static class Replacement
             if (changed is not null && keepsRows)
             {
                 throw new SqlException(
-                    $"Query is not upgradeable. {changed.Name} has got other columns since it began, and it keeps rows with the earlier ones. "
+                    $"The upgrade is refused: {changed.Name} has got other columns since it began, and it keeps rows with the earlier ones. "
                         + $"Drop {change.Sink.Name} first to begin anew.");
             }
 
@@ -98,7 +98,7 @@ internal static class Replacement
         if (problem is not null)
         {
             throw new SqlException(
-                $"Query is not upgradeable. The new query must have matching {problem}. Drop the {(after.GroupBy.Count > 0 ? "table" : "stream")} "
+                $"An upgrade has to keep the {problem} of the query. Drop the {(after.GroupBy.Count > 0 ? "table" : "stream")} "
                     + "first to begin anew.");
         }
     }

@@ -150,7 +150,7 @@ public sealed class JsonConverterTests
     [InlineData("", "not JSON")]
     [InlineData("""{"schema":{"type":"int33"},"payload":1}""", "Unknown schema type: int33")]
     [InlineData("""{"schema":{"type":"int8"},"payload":300}""", "300")]
-    [InlineData("""{"schema":{"type":"int8"},"payload":null}""", "required INT8")]
+    [InlineData("""{"schema":{"type":"int8"},"payload":null}""", "INT8 is null")]
     [InlineData("""{"schema":{"type":"struct","fields":[{"type":"int8"}]},"payload":{}}""", "needs its name")]
     [InlineData("""{"schema":{"type":"int32","name":"org.apache.kafka.connect.data.Time"},"payload":86400001}""", "Time")]
     public void What_cannot_be_read_says_why(string json, string reason) =>

@@ -76,7 +76,7 @@ public sealed class Answers_about_the_rest
         Assert.Null(await _asking.EntityAsync("DEFINE other = '${topicName}2'"));
         Assert.Equal("""{"@type":"variables","statementText":"SHOW VARIABLES;","variables":[{"name":"topicName","value":"orders"},{"name":"other","value":"orders2"}]}""", await _asking.JsonAsync("SHOW VARIABLES"));
         Assert.Null(await _asking.EntityAsync("UNDEFINE topicName"));
-        Assert.Equal("""{"@type":"warning_entity","statementText":"UNDEFINE topicName;","message":"Cannot undefine variable 'topicName' which was never defined"}""", await _asking.JsonAsync("UNDEFINE topicName"));
+        Assert.Equal("""{"@type":"warning_entity","statementText":"UNDEFINE topicName;","message":"There is no variable 'topicName', so UNDEFINE did nothing."}""", await _asking.JsonAsync("UNDEFINE topicName"));
     }
 
     [Fact]
