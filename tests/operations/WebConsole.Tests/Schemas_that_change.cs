@@ -27,7 +27,7 @@ public sealed class Schemas_that_change(ConsoleFixture console)
         await page.GetByRole(AriaRole.Button, new() { Name = "Check" }).ClickAsync();
         await Expect(page.GetByText("The schema cannot be registered.")).ToBeVisibleAsync();
         // The reason stands below the line that it is about.
-        await Expect(page.Locator("xpath=//tr[following-sibling::tr[1][contains(., 'has no default value')]]"))
+        await Expect(page.Locator("xpath=//tr[following-sibling::tr[1][contains(., 'has no default')]]"))
             .ToContainTextAsync("\"name\": \"mail\"");
 
         await page.GetByLabel("Schema", new() { Exact = true }).FillAsync(Good);
