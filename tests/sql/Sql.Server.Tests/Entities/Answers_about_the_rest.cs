@@ -48,7 +48,7 @@ public sealed class Answers_about_the_rest
             + """{"arguments":[{"name":"bytes","type":"BYTES","description":"","isVariadic":false}],"returnType":"INTEGER","description":"","argumentTypes":["BYTES"]}],"type":"SCALAR"}""",
             await _asking.JsonAsync("DESCRIBE FUNCTION len"));
         Assert.Equal(
-            "Can't find any functions with the name 'NOPE'",
+            "There is no function named 'NOPE'. SHOW FUNCTIONS lists them.",
             (await Assert.ThrowsAsync<SqlException>(() => _asking.EntityAsync("DESCRIBE FUNCTION nope"))).Message);
     }
 
@@ -76,7 +76,7 @@ public sealed class Answers_about_the_rest
         Assert.Null(await _asking.EntityAsync("DEFINE other = '${topicName}2'"));
         Assert.Equal("""{"@type":"variables","statementText":"SHOW VARIABLES;","variables":[{"name":"topicName","value":"orders"},{"name":"other","value":"orders2"}]}""", await _asking.JsonAsync("SHOW VARIABLES"));
         Assert.Null(await _asking.EntityAsync("UNDEFINE topicName"));
-        Assert.Equal("""{"@type":"warning_entity","statementText":"UNDEFINE topicName;","message":"Cannot undefine variable 'topicName' which was never defined"}""", await _asking.JsonAsync("UNDEFINE topicName"));
+        Assert.Equal("""{"@type":"warning_entity","statementText":"UNDEFINE topicName;","message":"There is no variable 'topicName', so UNDEFINE did nothing."}""", await _asking.JsonAsync("UNDEFINE topicName"));
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class Answers_about_the_rest
         await FailsAsync("ASSERT NOT EXISTS TOPIC Orders TIMEOUT 0 SECONDS", "Topic Orders exists");
         await FailsAsync(
             "ASSERT TOPIC Orders WITH (partitions=4, colour='red') TIMEOUT 0 SECONDS",
-            "Mismatched configuration for topic Orders: For config partitions, expected 4 got 3\nCannot assert unknown topic property: COLOUR");
+            "The topic Orders has partitions = 3, and the assertion says 4.\nASSERT TOPIC checks PARTITIONS and REPLICAS, and not COLOUR.");
     }
 
     [Fact]
