@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Milena.Metadata.Quorum;
 using Milena.Model;
 using Milena.Node.Configuration;
 using Milena.Replication;
@@ -45,6 +46,10 @@ public sealed class DataDirectories : IDisposable
     /// <summary>Where the metadata log of a node with this configuration lies.</summary>
     public static string MetadataPathOf(NodeConfiguration configuration) =>
         FullPathOf(configuration.Kafka.Find("metadata.log.dir") ?? PathsOf(configuration)[0]);
+
+    /// <summary>The log directories, and the directory of the metadata log.</summary>
+    internal static List<string> AllPathsOf(NodeConfiguration configuration) =>
+        [.. PathsOf(configuration).Append(MetadataPathOf(configuration)).Distinct()];
 
     /// <summary>The error for an unusable metadata directory, without which the node cannot run.</summary>
     public static StartupException Unusable(NodeConfiguration configuration, Exception error)
@@ -161,7 +166,8 @@ public sealed class DataDirectories : IDisposable
                     + $"or move its folder {MetadataFolder}.");
         }
 
-        if (paths.Find(path => HoldsPartitions(path, disk)) is { } holding)
+        // With a checkpoint the log was here and is lost. Opening it decides whether other voters can replace it.
+        if (!new QuorumCheckpointFile(disk, metadataPath).Exists && paths.Find(path => HoldsPartitions(path, disk)) is { } holding)
         {
             throw new StartupException(
                 $"'{holding}' holds partitions, and the metadata log that knows them is not in '{metadataPath}': "
@@ -190,7 +196,7 @@ public sealed class DataDirectories : IDisposable
     /// <exception cref="StartupException">A directory's file cannot be used.</exception>
     public static MetaProperties? FindOwner(NodeConfiguration configuration, IDisk disk)
     {
-        foreach (var path in PathsOf(configuration).Append(MetadataPathOf(configuration)).Distinct())
+        foreach (var path in AllPathsOf(configuration))
         {
             var identity = TryRead(disk, path, out var problem);
             if (problem.Length > 0)

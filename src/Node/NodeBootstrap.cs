@@ -33,13 +33,15 @@ internal sealed record NodeBootstrap(
     public static async Task<NodeBootstrap> RunAsync(
         NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, CancellationToken stopping)
     {
+        var logger = logs.CreateLogger("Milena.Node");
+        var backups = new IdentityBackups(PhysicalDisk.Instance, DataDirectories.AllPathsOf(configuration), logger);
+        backups.Restore();
         var knownClusterId = DataDirectories.CheckClusterId(configuration, PhysicalDisk.Instance);
         if (configuration.NodeId == NodeIdDecision.NoId && DataDirectories.FindOwner(configuration, PhysicalDisk.Instance) is { } owner)
         {
             configuration = configuration.WithNodeId(owner.NodeId);
         }
 
-        var logger = logs.CreateLogger("Milena.Node");
         IdleSettings.Log(configuration, logger);
         new OpenAddresses(configuration, logger).CheckOthers();
         var tls = ClusterTls.Of(configuration, time, logger);
@@ -56,6 +58,7 @@ internal sealed record NodeBootstrap(
             var identity = await founding.FindAsync(stopping);
             configuration = configuration.WithNodeId(identity.NodeId);
             var directories = DataDirectories.Open(configuration, identity.ClusterId, logs, recordTime);
+            backups.Save();
             return new NodeBootstrap(configuration, system, transport, self, identity, directories, knownClusterId is null) { Tls = tls };
         }
         catch (Exception e)

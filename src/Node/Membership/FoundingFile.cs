@@ -32,7 +32,8 @@ internal sealed record FoundingFile(Guid DirectoryId, string ClusterId, int Node
         }
 
         var values = Encoding.UTF8.GetString(disk.ReadAll(path)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(line => line.Split('=', 2)).Where(pair => pair.Length == 2).ToDictionary(pair => pair[0], pair => pair[1]);
+            .Select(line => line.Split('=', 2)).Where(pair => pair.Length == 2).DistinctBy(pair => pair[0])
+            .ToDictionary(pair => pair[0], pair => pair[1]);
         return Uuid.TryParse(values.GetValueOrDefault("directory.id", ""), out var directoryId)
             && values.TryGetValue("cluster.id", out var clusterId)
             && int.TryParse(values.GetValueOrDefault("node.id", "-1"), CultureInfo.InvariantCulture, out var nodeId)

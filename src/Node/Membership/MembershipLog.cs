@@ -23,4 +23,7 @@ internal static partial class MembershipLog
         Level = LogLevel.Warning,
         Message = "The cluster id {Wanted} has no effect: this node's cluster was founded as {ClusterId}, and keeps that id")]
     public static partial void KeepsClusterId(ILogger log, string wanted, string clusterId);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "No snapshot could be written in place of the damaged metadata log: {Error}")]
+    public static partial void ImageNotSaved(ILogger log, string error);
 }

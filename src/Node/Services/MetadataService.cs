@@ -110,7 +110,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
             return new MetadataService(
                 node, ReplicatedMetadataLog.Open(quorum, log, links.Quorum(node.Transport), environment, new Random()), environment, logger, ending);
         }
-        catch (InvalidDataException e)
+        catch (Exception e) when (e is InvalidDataException or MetadataDamagedException)
         {
             throw new StartupException(e.Message);
         }
@@ -162,7 +162,12 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
             _node.System.Stop(controller);
         }
 
-        if (cause is not null)
+        if (MetadataDamagedException.IsCauseOf(cause))
+        {
+            // The files are repaired when they are opened.
+            _ending.StartAgain($"Its metadata files are damaged: {cause!.Message}");
+        }
+        else if (cause is not null)
         {
             _ending.Fail($"The metadata log failed: {cause.Message}");
         }
@@ -177,6 +182,24 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     public async Task StopAsync()
     {
         await _snapshots.DisposeAsync();
+        if (_log.Failure is MetadataDamagedException)
+        {
+            SaveImage();
+        }
+
         await _log.DisposeAsync();
+    }
+
+    /// <summary>The image in memory is intact. As a snapshot it replaces the damaged records, also where no other voter has them.</summary>
+    private void SaveImage()
+    {
+        try
+        {
+            _log.WriteSnapshot(Store.Current);
+        }
+        catch (Exception e) when (e.IsDiskError())
+        {
+            MembershipLog.ImageNotSaved(_logger, e.Message);
+        }
     }
 }

@@ -12,10 +12,13 @@ internal sealed class Faults
     private readonly SimulatedCluster _cluster;
     private readonly bool _changesVoters;
     private readonly Random _random;
+    private readonly IReadOnlyList<SimulatedNode> _badDisks;
     private bool _stopped;
 
-    public Faults(SimulatedCluster cluster, bool changesVoters)
+    /// <param name="badDisks">How many nodes lose synced records again and again.</param>
+    public Faults(SimulatedCluster cluster, bool changesVoters, int badDisks)
     {
+        _badDisks = [.. cluster.Nodes.Take(badDisks)];
         (_cluster, _changesVoters, _random) = (cluster, changesVoters, cluster.Random);
         Next();
     }
@@ -46,6 +49,12 @@ internal sealed class Faults
 
     private void Inflict()
     {
+        if (_badDisks.Count > 0 && _random.Next(4) == 0)
+        {
+            Damage(_badDisks[_random.Next(_badDisks.Count)]);
+            return;
+        }
+
         var node = _cluster.Nodes[_random.Next(_cluster.Nodes.Count)];
         switch (_random.Next(_changesVoters ? 17 : 14))
         {
@@ -104,6 +113,17 @@ internal sealed class Faults
         else
         {
             node.Crash();
+        }
+    }
+
+    /// <summary>The node starts at once, often without the leader: its vote then decides whether a lagging voter is elected.</summary>
+    private void Damage(SimulatedNode node)
+    {
+        node.Damage();
+        node.Start();
+        if (_random.Next(2) == 0 && _cluster.Nodes.FirstOrDefault(other => other.Leads) is { } leader)
+        {
+            leader.Crash();
         }
     }
 

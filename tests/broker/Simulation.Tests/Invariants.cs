@@ -89,6 +89,7 @@ internal sealed class CommittedDataSurvives : Invariant
 }
 
 /// <summary>When a leader calls something decided, a majority of the voters has it on disks that a crash of all would leave.</summary>
+/// <remarks>A voter that was damaged after its acknowledgement counts as long as its checkpoint remembers the batch.</remarks>
 internal sealed class CommittedIsDurableOnAMajority : Invariant
 {
     private int _checked;
@@ -105,7 +106,8 @@ internal sealed class CommittedIsDurableOnAMajority : Invariant
         var last = committed[^1];
         var voters = leader.Machine!.Log.Voters;
         var holders = cluster.Nodes.Count(node => voters.Contains(node.Identity.Key)
-            && node.Disk.DurableLog.Count >= committed.Count && node.Disk.DurableLog[committed.Count - 1].SameAs(last));
+            && ((node.Disk.DurableLog.Count >= committed.Count && node.Disk.DurableLog[committed.Count - 1].SameAs(last))
+                || (node.WasDamaged && node.Disk.Extent?.EpochAt(last.BaseOffset) == last.Epoch)));
         Require(holders >= voters.Majority, () => $"{last} was called decided by {leader} with {holders} durable copies among the voters {voters}");
     }
 }

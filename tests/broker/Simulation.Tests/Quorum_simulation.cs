@@ -25,6 +25,14 @@ public sealed class Quorum_simulation(ITestOutputHelper output)
         RunSeeds(30_000, seed => new Scenario(seed, voters: 3, observers: 3, changesVoters: true));
 
     [Fact]
+    public void A_voter_of_three_that_loses_synced_records_helps_no_leader_that_lacks_them() =>
+        RunSeeds(40_000, seed => new Scenario(seed, voters: 3, observers: 1, badDisks: 1));
+
+    [Fact]
+    public void Two_voters_of_five_that_lose_synced_records_help_no_leader_that_lacks_them() =>
+        RunSeeds(50_000, seed => new Scenario(seed, voters: 5, observers: 0, badDisks: 2));
+
+    [Fact]
     public void A_quorum_without_faults_keeps_its_leader()
     {
         var cluster = new SimulatedCluster(seed: 1, voters: 3, observers: 1);
@@ -69,14 +77,14 @@ public sealed class Quorum_simulation(ITestOutputHelper output)
     }
 
     /// <summary>One run: faults for a while, then a healed cluster that has to decide again.</summary>
-    private sealed class Scenario(int seed, int voters, int observers, bool changesVoters = false)
+    private sealed class Scenario(int seed, int voters, int observers, bool changesVoters = false, int badDisks = 0)
     {
         public SimulatedCluster Cluster { get; private set; } = null!;
 
         public void Run(List<string>? trace = null)
         {
             Cluster = new SimulatedCluster(seed, voters, observers, trace);
-            var faults = new Faults(Cluster, changesVoters);
+            var faults = new Faults(Cluster, changesVoters, badDisks);
             Cluster.Run(FaultsEndMs);
             faults.Stop();
             var before = Cluster.Acknowledged.Count;
@@ -93,7 +101,12 @@ public sealed class Quorum_simulation(ITestOutputHelper output)
         {
             foreach (var node in Cluster.Nodes)
             {
-                var behind = Cluster.CommittedOffset - node.Machine!.HighWatermark;
+                if (node.Machine!.Log.Lost is not null)
+                {
+                    throw new InvariantViolation("Liveness", $"{node} is not repaired {HealWithinMs} ms after the end of all faults");
+                }
+
+                var behind = Cluster.CommittedOffset - node.Machine.HighWatermark;
                 if (behind > 200)
                 {
                     throw new InvariantViolation("Liveness", $"{node} is {behind} offsets behind {HealWithinMs} ms after the end of all faults");

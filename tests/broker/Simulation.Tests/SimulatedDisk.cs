@@ -59,6 +59,9 @@ internal sealed class SimulatedDisk
 
     public ElectionState DurableElection { get; private set; } = ElectionState.Initial;
 
+    /// <summary>The checkpoint: what the log held at its last reported sync. Damage to the log leaves it.</summary>
+    public LogExtent? Extent { get; set; }
+
     public int Generation { get; private set; }
 
     public void Append(ReadOnlyMemory<byte> batches) => Log.AddRange(Batch.Split(batches));
@@ -141,6 +144,28 @@ internal sealed class SimulatedDisk
         }
 
         _writing = null;
+    }
+
+    /// <summary>The disk of a node that is down loses the end of the synced log, or the whole log with its snapshots.</summary>
+    public void Damage(Random random)
+    {
+        if (random.Next(4) == 0)
+        {
+            _snapshots.Clear();
+            StartOffset = 0;
+            Log = [];
+        }
+        else
+        {
+            // Mostly a few batches, which a lagging voter may lack too.
+            var lost = 1 + random.Next(random.Next(2) == 0 ? 10 : 200);
+            Log = Log[..Math.Max(Log.Count - lost, IndexOf(StartOffset))];
+        }
+
+        _durable = [.. Log];
+        _durableStart = StartOffset;
+        _survivesTruncation = Log.Count;
+        _durableGeneration = ++Generation;
     }
 
     public byte[] Read(long fromOffset, int maxBytes)

@@ -44,6 +44,8 @@ internal sealed class SimulatedNode
     /// <summary>The longest that a sync takes.</summary>
     public int DiskMs { get; set; } = 3;
 
+    public bool WasDamaged { get; private set; }
+
     public bool Leads => Machine?.Role == QuorumRole.Leader;
 
     public static QuorumIdentity IdentityOf(int id) =>
@@ -55,6 +57,8 @@ internal sealed class SimulatedNode
         (_isSyncing, _isWritingElection, _electionToWrite, _part, _nextTickMs) = (false, false, null, null, long.MaxValue);
         Disk.Restore();
         var outline = Outline();
+        outline.Require(Disk.Extent);
+        Disk.Extent = outline.ExtentOf(Identity.Key);
         Replace(Disk.NewestSnapshot);
         Machine = new QuorumMachine(
             Identity, _cluster.Settings, outline, Disk.DurableElection, _cluster.Bootstrap, new Random(_cluster.Random.Next()), _cluster.Clock.NowMs);
@@ -68,6 +72,18 @@ internal sealed class SimulatedNode
         Machine = null;
         Incarnation++;
         Disk.Crash(_cluster.Random);
+    }
+
+    public void Damage()
+    {
+        if (Machine is not null)
+        {
+            Crash();
+        }
+
+        Disk.Damage(_cluster.Random);
+        WasDamaged = true;
+        _cluster.Trace($"{this} is damaged, and keeps {Disk.Log.Count} batches");
     }
 
     /// <summary>Writes down what is decided; a while later it is durable.</summary>
@@ -243,10 +259,12 @@ internal sealed class SimulatedNode
 
         _isSyncing = true;
         var (generation, diskGeneration, count, end) = (log.Generation, Disk.Generation, Disk.Log.Count, log.EndOffset);
+        var extent = log.ExtentOf(Identity.Key);
         Later(_cluster.Random.Next(DiskMs + 1), () =>
         {
             _isSyncing = false;
             Disk.Synced(diskGeneration, count);
+            Disk.Extent = extent;
             Do(machine => machine.Flushed(generation, end, _cluster.Clock.NowMs));
         });
     }

@@ -25,6 +25,8 @@ internal sealed class MetadataHistory
 
     public SnapshotFolder Snapshots => _snapshots;
 
+    public static string FolderIn(string directory) => Path.Combine(directory, new TopicPartition(TopicNames.ClusterMetadata, 0).ToString());
+
     /// <param name="directory">The log directory that holds <c>__cluster_metadata-0</c>. The folder is created if missing.</param>
     /// <exception cref="LogIOException">The disk refused.</exception>
     public static MetadataHistory Open(string directory, bool wasCleanShutdown, LogEnvironment environment, MetadataLogSettings settings)
@@ -38,7 +40,7 @@ internal sealed class MetadataHistory
             CleanupPolicy = CleanupPolicies.None,
             FileDeleteDelayMs = 0,
         };
-        var folder = Path.Combine(directory, new TopicPartition(TopicNames.ClusterMetadata, 0).ToString());
+        var folder = FolderIn(directory);
         var log = Storage.Log.Open(folder, logSettings, environment, new LogRecovery(wasCleanShutdown));
         return new MetadataHistory(log, new SnapshotFolder(environment.Disk, folder), environment, settings);
     }
@@ -50,10 +52,10 @@ internal sealed class MetadataHistory
     /// <exception cref="InvalidDataException">
     /// Records between the snapshot and the log's start are missing, or a later version wrote the snapshot.
     /// </exception>
-    public Snapshot? Restore() => Guarded(() =>
+    public Snapshot? Restore(Snapshot? alreadyRead = null) => Guarded(() =>
     {
         _snapshots.DeleteParts();
-        var snapshot = NewestIntact();
+        var snapshot = NewestIntact(alreadyRead);
         var endOffset = snapshot?.Id.EndOffset ?? 0;
         if (Log.LogStartOffset > endOffset)
         {
@@ -160,10 +162,15 @@ internal sealed class MetadataHistory
         return Log.LogEndOffset >= snapshot.EndOffset && HeaderAt(snapshot.EndOffset - 1)?.LeaderEpoch == snapshot.Epoch;
     }
 
-    private Snapshot? NewestIntact()
+    private Snapshot? NewestIntact(Snapshot? alreadyRead)
     {
         foreach (var id in _snapshots.All().Reverse())
         {
+            if (id == alreadyRead?.Id)
+            {
+                return alreadyRead;
+            }
+
             if (_snapshots.TryRead(id, out var snapshot, out var problem))
             {
                 return snapshot;

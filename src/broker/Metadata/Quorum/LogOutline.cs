@@ -48,6 +48,21 @@ public sealed class LogOutline
     /// </summary>
     public long VotersOffset => _voterSets is [.., var last] ? last.Offset : -1;
 
+    /// <summary>What this log held before it was damaged; null if it lost nothing, or once it is as up to date again on the disk.</summary>
+    public LogExtent? Lost { get; private set; }
+
+    /// <summary>Records that the log, as it was opened, may lack records that this replica has acknowledged.</summary>
+    public void Require(LogExtent? acknowledged)
+    {
+        Lost = acknowledged;
+        ForgetRepairedLoss();
+    }
+
+    /// <summary>What to remember, durably, before the log counts as flushed up to its end. While records are lacking, that is what was lost.</summary>
+    public LogExtent ExtentOf(ReplicaKey self) => Lost is { } lost && !lost.IsCoveredBy(LastEpoch, EndOffset)
+        ? lost
+        : new LogExtent(new EpochEnd(LastEpoch, EndOffset), [.. _epochs], Voters.Count == 1 && Voters.Contains(self));
+
     /// <summary>Records that whole batches were appended to the log.</summary>
     public void Appended(ReadOnlySpan<byte> batches)
     {
@@ -82,6 +97,7 @@ public sealed class LogOutline
         if (generation == Generation)
         {
             FlushedOffset = Math.Max(FlushedOffset, Math.Min(offset, EndOffset));
+            ForgetRepairedLoss();
         }
     }
 
@@ -98,6 +114,7 @@ public sealed class LogOutline
         }
 
         SnapshotWritten(snapshot);
+        ForgetRepairedLoss();
     }
 
     public void SnapshotWritten(SnapshotId snapshot) => Snapshot = Snapshot is { } newest && newest >= snapshot ? newest : snapshot;
@@ -153,7 +170,18 @@ public sealed class LogOutline
     /// <summary>
     /// Whether a log that ends at (epoch, offset) is at least as up to date as this one, and so holds all of its committed records.
     /// </summary>
-    public bool IsCoveredBy(int epoch, long endOffset) => epoch > LastEpoch || (epoch == LastEpoch && endOffset >= EndOffset);
+    /// <remarks>Lost records count, because a leader may have committed them on this replica's word.</remarks>
+    public bool IsCoveredBy(int epoch, long endOffset) =>
+        (epoch > LastEpoch || (epoch == LastEpoch && endOffset >= EndOffset)) && Lost?.IsCoveredBy(epoch, endOffset) != false;
+
+    // A record of a later epoch is enough: its leader had all committed records of earlier epochs, and they lie before it.
+    private void ForgetRepairedLoss()
+    {
+        if (Lost is { } lost && lost.IsCoveredBy(FlushedEpoch, FlushedOffset))
+        {
+            Lost = null;
+        }
+    }
 
     private int EpochAt(long offset) =>
         _epochs.FindLastIndex(epoch => epoch.StartOffset <= offset) is >= 0 and var at ? _epochs[at].Epoch : StartEpoch;

@@ -22,12 +22,17 @@ public sealed class QuorumLog : IDisposable
     private readonly MetadataHistory _history;
     private readonly QuorumStateFile _election;
     private readonly LogEnvironment _environment;
+    private readonly QuorumCheckpointFile _checkpointFile;
+    private readonly LogExtent? _lost;
+    private QuorumCheckpoint? _checkpoint;
     private Snapshot? _restored;
 
-    private QuorumLog(MetadataHistory history, QuorumStateFile election, LogEnvironment environment)
+    private QuorumLog(MetadataHistory history, QuorumCheckpointFile checkpointFile, QuorumRecovery recovery, LogEnvironment environment)
     {
-        (_log, _history, _election, _environment) = (history.Log, history, election, environment);
-        _restored = history.Restore();
+        (_log, _history, _checkpointFile, _environment) = (history.Log, history, checkpointFile, environment);
+        _election = new QuorumStateFile(environment.Disk, history.Log.Folder);
+        _lost = recovery.Lost;
+        _restored = history.Restore(recovery.Snapshot);
     }
 
     /// <summary>What recovery repaired when the log was opened.</summary>
@@ -38,13 +43,26 @@ public sealed class QuorumLog : IDisposable
 
     /// <param name="directory">The log directory that holds the folder, which is made where it is missing.</param>
     /// <exception cref="LogIOException">The disk refused.</exception>
-    /// <exception cref="InvalidDataException">A piece of the history is missing, or a later version wrote the newest snapshot.</exception>
+    /// <exception cref="InvalidDataException">Records are lost that no leader can replace, or a later version wrote the newest snapshot.</exception>
     public static QuorumLog Open(string directory, bool wasCleanShutdown, LogEnvironment environment, MetadataLogSettings settings)
     {
-        var history = MetadataHistory.Open(directory, wasCleanShutdown, environment, settings);
+        var checkpointFile = new QuorumCheckpointFile(environment.Disk, directory);
+        var recovery = new QuorumRecovery(MetadataHistory.FolderIn(directory), checkpointFile, environment);
         try
         {
-            return new QuorumLog(history, new QuorumStateFile(environment.Disk, history.Log.Folder), environment);
+            recovery.Run();
+        }
+        catch (Exception error) when (error.IsDiskError())
+        {
+            environment.Errors.DiskFailed(directory, error);
+            throw new LogIOException($"The metadata log in '{directory}' cannot be read: {error.Message}", error);
+        }
+
+        // Recovery may have cut a segment, so its indexes are rebuilt.
+        var history = MetadataHistory.Open(directory, wasCleanShutdown && !checkpointFile.Exists, environment, settings);
+        try
+        {
+            return new QuorumLog(history, checkpointFile, recovery, environment);
         }
         catch
         {
@@ -81,6 +99,7 @@ public sealed class QuorumLog : IDisposable
         }
 
         outline.Flushed(outline.Generation, outline.EndOffset);
+        outline.Require(_lost);
         return outline;
     }
 
@@ -114,19 +133,38 @@ public sealed class QuorumLog : IDisposable
         return _log.LeaderEpochs.Latest is { } latest && latest > stored.Epoch ? new ElectionState(latest, null, null) : stored;
     }
 
-    /// <summary>Durable on return.</summary>
-    public void WriteElectionState(ElectionState state)
+    /// <summary>
+    /// Stores the vote and the extent of the log as they are now. Call it before the replica joins the quorum: from then on, a loss is noticed.
+    /// </summary>
+    public void BeginCheckpoints(LogExtent extent)
     {
-        try
-        {
-            _election.Write(state);
-        }
-        catch (Exception error) when (error.IsDiskError())
-        {
-            _environment.Errors.DiskFailed(Path.GetDirectoryName(_log.Folder)!, error);
-            throw new LogIOException($"The disk under the metadata log failed, so that this replica cannot vote: {error.Message}", error);
-        }
+        var checkpoint = new QuorumCheckpoint(ReadElectionState(), extent);
+        Store(() => _checkpointFile.Replace(checkpoint));
+        _checkpoint = checkpoint;
     }
+
+    /// <summary>Durable on return. Not concurrently with <see cref="WriteExtent"/>.</summary>
+    public void WriteElectionState(ElectionState state) => Store(() =>
+    {
+        // The checkpoint comes first, so that quorum-state is ahead of it only after a version without checkpoints has run.
+        if (_checkpoint is { } checkpoint && (checkpoint.Election.Epoch != state.Epoch || checkpoint.Election.Voted != state.Voted))
+        {
+            _checkpoint = checkpoint with { Election = state };
+            _checkpointFile.Write(_checkpoint);
+        }
+
+        _election.Write(state);
+    });
+
+    /// <summary>Remembers what a <see cref="Flush"/> has made durable, before it is acknowledged. Durable on return.</summary>
+    public void WriteExtent(LogExtent extent) => Store(() =>
+    {
+        if (_checkpoint is { } checkpoint && !ReferenceEquals(checkpoint.Log, extent))
+        {
+            _checkpoint = checkpoint with { Log = extent };
+            _checkpointFile.Write(_checkpoint);
+        }
+    });
 
     /// <summary>Appends whole batches at the end, offsets and epochs as they are stamped.</summary>
     public void Append(ReadOnlySpan<byte> batches)
@@ -164,6 +202,24 @@ public sealed class QuorumLog : IDisposable
         return (size, piece[..read]);
     }
 
+    /// <summary>Reads a whole snapshot before it is served, because a follower would fetch a damaged one again and again.</summary>
+    /// <exception cref="MetadataDamagedException">It is damaged or missing.</exception>
+    public void VerifySnapshot(SnapshotId snapshot)
+    {
+        var path = Path.Combine(_log.Folder, snapshot.FileName);
+        if (!_history.Snapshots.Exists(snapshot))
+        {
+            throw new MetadataDamagedException($"The metadata snapshot '{path}' is missing.");
+        }
+
+        if (!_history.Snapshots.IsIntact(snapshot, out var problem))
+        {
+            // This frees its name for a new snapshot of the image in memory.
+            _history.Snapshots.SetAsideAsDamaged(snapshot);
+            throw new MetadataDamagedException($"The metadata snapshot '{path}' is damaged. {problem}");
+        }
+    }
+
     /// <summary>Ends the segment, so that all of it can be deleted once a later snapshot covers it.</summary>
     public void Roll() => _log.Roll();
 
@@ -181,24 +237,25 @@ public sealed class QuorumLog : IDisposable
     public void Flush() => _log.Flush();
 
     /// <summary>Whole batches from <paramref name="from"/> on, below <paramref name="toExclusive"/>: at least one, however large.</summary>
+    /// <exception cref="MetadataDamagedException">The file does not hold the batches that were written.</exception>
     public byte[] Read(long from, long toExclusive, int maxBytes)
     {
-        using var slice = _log.Read(from, toExclusive, maxBytes, atLeastOneBatch: true, out var info);
-        if (slice is null)
+        var endOffset = Math.Min(toExclusive, _log.LogEndOffset);
+        using var slice = _log.Read(from, endOffset, maxBytes, atLeastOneBatch: true, out var info);
+        if (info.Error is not (ErrorCode.None or ErrorCode.CorruptMessage))
         {
-            return info.Error == ErrorCode.None
-                ? []
-                : throw new InvalidDataException($"The metadata log cannot be read from offset {from}: {info.Error}");
+            throw new InvalidDataException($"The metadata log cannot be read from offset {from}: {info.Error}");
         }
 
-        var bytes = slice.ToArray();
-        var whole = 0;
-        while (RecordBatchHeader.TryRead(bytes.AsSpan(whole), out var header) == ErrorCode.None && header.SizeInBytes <= bytes.Length - whole)
+        var bytes = slice?.ToArray() ?? [];
+        var intact = IntactBytesOf(bytes, from);
+        if (intact == 0 && from < endOffset)
         {
-            whole += header.SizeInBytes;
+            var segment = info.Start.SegmentBaseOffset < 0 ? _log.Folder : LogFiles.Path(_log.Folder, info.Start.SegmentBaseOffset, LogFiles.LogSuffix);
+            throw new MetadataDamagedException($"The metadata log is damaged at offset {from}, in '{segment}'.");
         }
 
-        return whole == bytes.Length ? bytes : bytes[..whole];
+        return intact == bytes.Length ? bytes : bytes[..intact];
     }
 
     public void Close()
@@ -216,4 +273,42 @@ public sealed class QuorumLog : IDisposable
 
     /// <summary>Closes the files as a crash would.</summary>
     public void Dispose() => _log.Dispose();
+
+    /// <summary>Counts the bytes of the leading batches that are whole and as they were written, also in the fields outside the CRC.</summary>
+    private int IntactBytesOf(ReadOnlySpan<byte> bytes, long from)
+    {
+        var intact = 0;
+        var next = from;
+        while (RecordBatchHeader.TryRead(bytes[intact..], out var header) == ErrorCode.None
+            && header.SizeInBytes <= bytes.Length - intact
+            && RecordBatchHeader.ComputeCrc(bytes.Slice(intact, header.SizeInBytes)) == header.Crc
+            && (header.BaseOffset == next || (intact == 0 && header.BaseOffset < from && BatchBeginsAt(header.NextOffset)))
+            && header.LeaderEpoch == (_log.LeaderEpochs.EpochOf(next) ?? header.LeaderEpoch))
+        {
+            intact += header.SizeInBytes;
+            next = header.NextOffset;
+        }
+
+        return intact;
+    }
+
+    /// <summary>Tells a read from the middle of a batch from a damaged base offset, which would also move the batch's end.</summary>
+    private bool BatchBeginsAt(long offset)
+    {
+        using var slice = _log.Read(offset, long.MaxValue, 1, atLeastOneBatch: true, out var info);
+        return offset == _log.LogEndOffset || (slice is not null && info.Start.Offset == offset);
+    }
+
+    private void Store(Action write)
+    {
+        try
+        {
+            write();
+        }
+        catch (Exception error) when (error.IsDiskError())
+        {
+            _environment.Errors.DiskFailed(Path.GetDirectoryName(_log.Folder)!, error);
+            throw new LogIOException($"The disk under the metadata log failed, so that this replica cannot vote: {error.Message}", error);
+        }
+    }
 }

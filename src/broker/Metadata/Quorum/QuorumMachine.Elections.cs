@@ -54,13 +54,13 @@ public sealed partial class QuorumMachine
 
     private long UnattachedDeadline()
     {
-        var deadline = IsVoter ? (_log.Voters.Count == 1 ? _now : _roleEndsMs) : long.MaxValue;
+        var deadline = MayStand ? (_log.Voters.Count == 1 ? _now : _roleEndsMs) : long.MaxValue;
         return MayPromise && _discovery.DueMs is { } due ? Math.Min(deadline, due) : deadline;
     }
 
     private void ProceedUnattached()
     {
-        if (IsVoter && (_now >= _roleEndsMs || _log.Voters.Count == 1))
+        if (MayStand && (_now >= _roleEndsMs || _log.Voters.Count == 1))
         {
             EnterProspective();
             return;

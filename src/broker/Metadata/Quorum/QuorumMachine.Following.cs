@@ -77,7 +77,7 @@ public sealed partial class QuorumMachine
     {
         if (_now >= _roleEndsMs)
         {
-            if (IsVoter)
+            if (MayStand)
             {
                 EnterProspective();
             }

@@ -102,6 +102,9 @@ public sealed partial class QuorumMachine
     /// <summary>True when the current epoch and vote are on disk, so that messages may be sent.</summary>
     private bool MayPromise => _writtenVersion >= _promisedVersion;
 
+    /// <summary>A voter that lacks records it has acknowledged must not lead, and its own vote must not count for its shorter log.</summary>
+    private bool MayStand => IsVoter && _log.Lost is null;
+
     /// <summary>The actions that became due since the last call, in order.</summary>
     public IReadOnlyList<QuorumOutput> Drain()
     {

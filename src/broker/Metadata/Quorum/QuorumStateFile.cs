@@ -29,9 +29,22 @@ public sealed class QuorumStateFile(IDisk disk, string folder)
         {
             return Parse(JsonNode.Parse(disk.ReadAll(_path)));
         }
-        catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
+        catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException or ArgumentException)
         {
             throw new InvalidDataException($"'{_path}' cannot be read, and with it the vote of this replica: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Null when the file is missing or damaged.</summary>
+    internal ElectionState? TryRead()
+    {
+        try
+        {
+            return disk.FileExists(_path) ? Read() : null;
+        }
+        catch (InvalidDataException)
+        {
+            return null;
         }
     }
 

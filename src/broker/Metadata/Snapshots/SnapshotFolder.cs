@@ -58,6 +58,13 @@ public sealed class SnapshotFolder(IDisk disk, string folder)
         return SnapshotReader.TryRead(file, LengthOf(id), id, out snapshot, out problem);
     }
 
+    /// <inheritdoc cref="SnapshotReader.IsIntact"/>
+    public bool IsIntact(SnapshotId id, out string problem)
+    {
+        using var file = disk.Open(PathOf(id), FileOpening.Read);
+        return SnapshotReader.IsIntact(file, LengthOf(id), id, out problem);
+    }
+
     /// <inheritdoc cref="SnapshotReader.TryReadTimestamp"/>
     public long? TryReadTimestamp(SnapshotId id)
     {

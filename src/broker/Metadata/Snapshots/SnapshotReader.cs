@@ -20,13 +20,21 @@ public sealed class SnapshotReader
     private long? _timestampMs;
     private VotersRecord? _voters;
     private bool _finished;
+    private bool _skipsData;
 
     /// <param name="problem">If the result is false: one sentence on how the file is torn or corrupt.</param>
     /// <exception cref="InvalidDataException">The bytes are intact, and a record in them is one that this version does not know.</exception>
-    public static bool TryRead(IDiskFile file, long length, SnapshotId id, [NotNullWhen(true)] out Snapshot? snapshot, out string problem)
+    public static bool TryRead(IDiskFile file, long length, SnapshotId id, [NotNullWhen(true)] out Snapshot? snapshot, out string problem) =>
+        TryRead(new SnapshotReader(), file, length, id, out snapshot, out problem);
+
+    /// <summary>Makes the same checks of the bytes, without the time and memory that decoding the image takes.</summary>
+    public static bool IsIntact(IDiskFile file, long length, SnapshotId id, out string problem) =>
+        TryRead(new SnapshotReader { _skipsData = true }, file, length, id, out _, out problem);
+
+    private static bool TryRead(
+        SnapshotReader reader, IDiskFile file, long length, SnapshotId id, [NotNullWhen(true)] out Snapshot? snapshot, out string problem)
     {
         snapshot = null;
-        var reader = new SnapshotReader();
         for (long position = 0; position < length;)
         {
             if (!TryReadBatch(file, position, length, out var header, out var batch, out problem))
@@ -88,6 +96,11 @@ public sealed class SnapshotReader
         }
 
         _nextOffset = header.NextOffset;
+        if (_skipsData && !header.IsControl)
+        {
+            return null;
+        }
+
         if (header.Codec == CompressionCodec.None)
         {
             return TakeRecords(header, batch.AsSpan(RecordBatchHeader.Size));

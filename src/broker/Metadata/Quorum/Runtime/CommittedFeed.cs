@@ -139,7 +139,7 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
             {
                 read = log.Read(_applied, highWatermark, ChunkBytes);
             }
-            catch (InvalidDataException) when (_applied < Volatile.Read(ref _replacedBelow))
+            catch (Exception e) when (e is InvalidDataException or MetadataDamagedException && _applied < Volatile.Read(ref _replacedBelow))
             {
                 return;
             }

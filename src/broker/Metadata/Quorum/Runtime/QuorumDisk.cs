@@ -11,6 +11,7 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
     private (long Version, ElectionState State)? _election;
     private (int Generation, long EndOffset)? _flush;
     private (int Generation, long EndOffset)? _flushing;
+    private LogExtent? _extent;
     private bool _stopping;
     private Task _running = Task.CompletedTask;
 
@@ -27,7 +28,8 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
     }
 
     /// <param name="endOffset">The current end of the log in that generation.</param>
-    public void Flush(int generation, long endOffset)
+    /// <param name="extent">Stored after the flush, before the flush is reported.</param>
+    public void Flush(int generation, long endOffset, LogExtent extent)
     {
         lock (_lock)
         {
@@ -37,6 +39,7 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
             }
 
             _flush = (generation, endOffset);
+            _extent = extent;
         }
 
         _wanted.Release();
@@ -60,6 +63,7 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
         {
             _wanted.Wait();
             (long Version, ElectionState State)? election;
+            LogExtent? extent;
             lock (_lock)
             {
                 if (_stopping)
@@ -68,13 +72,14 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
                 }
 
                 (election, _election, _flushing, _flush) = (_election, null, _flush, null);
+                extent = _extent;
             }
 
-            WriteAndFlush(election);
+            WriteAndFlush(election, extent);
         }
     }
 
-    private void WriteAndFlush((long Version, ElectionState State)? election)
+    private void WriteAndFlush((long Version, ElectionState State)? election, LogExtent? extent)
     {
         // Votes first: an election waits for them.
         if (election is { } state)
@@ -86,6 +91,7 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
         if (_flushing is { } target)
         {
             log.Flush();
+            log.WriteExtent(extent!);
             lock (_lock)
             {
                 _flushing = null;

@@ -60,6 +60,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         _machine = new QuorumMachine(
             configuration.Self, configuration.Settings, log.Outline(configuration.FirstVoters), log.ReadElectionState(),
             configuration.Bootstrap, random, NowMs);
+        log.BeginCheckpoints(_machine.Log.ExtentOf(configuration.Self.Key));
         _disk = new QuorumDisk(
             log,
             version => Do(machine => machine.ElectionStateWritten(version, NowMs)),
@@ -344,6 +345,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 return;
             }
 
+            var wasRepairing = _machine.Log.Lost is not null;
             try
             {
                 input(_machine);
@@ -362,7 +364,12 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             var log = _machine.Log;
             if (log.FlushedOffset < log.EndOffset)
             {
-                _disk.Flush(log.Generation, log.EndOffset);
+                _disk.Flush(log.Generation, log.EndOffset, log.ExtentOf(_configuration.Self.Key));
+            }
+
+            if (wasRepairing && log.Lost is null)
+            {
+                QuorumEvents.Repaired(_environment.Logger, log.FlushedOffset);
             }
 
             SayRole();
@@ -400,6 +407,11 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 Reply(answer.RequestId, answer.Response);
                 break;
             case QuorumOutput.AnswerWithSnapshot answer:
+                if (answer.Position == 0 && answer.Snapshot == _machine.Log.Snapshot)
+                {
+                    _log.VerifySnapshot(answer.Snapshot);
+                }
+
                 var (size, piece) = _log.ReadSnapshot(answer.Snapshot, answer.Position, answer.MaxBytes);
                 Reply(answer.RequestId, answer.Fill(size, piece));
                 break;

@@ -1,0 +1,115 @@
+using System.Buffers.Binary;
+using Milena.Model;
+using Milena.Storage;
+
+namespace Milena.Metadata.Quorum;
+
+/// <summary>A replica's promises: its vote, and the records that it may have acknowledged.</summary>
+internal sealed record QuorumCheckpoint(ElectionState Election, LogExtent Log);
+
+/// <summary>
+/// The file <c>milena-quorum-checkpoint</c>. It shows what the metadata log or <c>quorum-state</c> have lost, and lies beside their folder so that
+/// it outlives that too.
+/// </summary>
+/// <remarks>
+/// Two slots are overwritten in turns, so a write needs one fsync and a torn write leaves the slot before it. A slot, little-endian: CRC-32C of the
+/// rest u32, length of the rest i32, sequence i64, epoch i32, voted id i32 (-1: none), voted directory 16 bytes, last epoch i32, end offset i64,
+/// sole voter u8, count i32, and for each epoch i32 and start offset i64. One writer.
+/// </remarks>
+public sealed class QuorumCheckpointFile(IDisk disk, string directory)
+{
+    public const string FileName = "milena-quorum-checkpoint";
+
+    private const int SlotBytes = 32 << 10;
+    private const int HeaderBytes = 2 * sizeof(int);
+    private const int GuidBytes = 16;
+    private const int NoVote = -1;
+
+    /// <summary>The newest epochs that fit into a slot.</summary>
+    private const int MaxEpochs = 2048;
+
+    private long _sequence;
+
+    public string Path { get; } = System.IO.Path.Combine(directory, FileName);
+
+    public bool Exists => disk.FileExists(Path);
+
+    /// <summary>The newer of the intact slots; null if there is none.</summary>
+    internal QuorumCheckpoint? Read()
+    {
+        var bytes = Exists ? disk.ReadAll(Path) : [];
+        (long Sequence, QuorumCheckpoint? Checkpoint)[] slots = [Decode(bytes), Decode(bytes.AsSpan(Math.Min(bytes.Length, SlotBytes)))];
+        var newest = slots.MaxBy(slot => slot.Sequence);
+        _sequence = newest.Sequence;
+        return newest.Checkpoint;
+    }
+
+    /// <summary>Writes a new file with both slots, which also repairs a damaged one. Durable on return.</summary>
+    internal void Replace(QuorumCheckpoint checkpoint)
+    {
+        var slot = Encode(checkpoint, ++_sequence);
+        disk.Replace(Path, [.. slot, .. new byte[SlotBytes - slot.Length], .. slot], sync: true);
+    }
+
+    /// <summary>Durable on return.</summary>
+    internal void Write(QuorumCheckpoint checkpoint)
+    {
+        if (!Exists)
+        {
+            Replace(checkpoint);
+            return;
+        }
+
+        _sequence++;
+        using var file = disk.Open(Path, FileOpening.Existing);
+        file.Write(_sequence % 2 * SlotBytes, Encode(checkpoint, _sequence));
+        file.Sync();
+    }
+
+    private static byte[] Encode(QuorumCheckpoint checkpoint, long sequence)
+    {
+        var (election, log) = checkpoint;
+        using var stream = new MemoryStream();
+        using var writer = new BinaryWriter(stream);
+        writer.Write(new byte[HeaderBytes]);
+        writer.Write(sequence);
+        writer.Write(election.Epoch);
+        writer.Write(election.Voted?.Id ?? NoVote);
+        writer.Write((election.Voted?.DirectoryId ?? Guid.Empty).ToByteArray());
+        writer.Write(log.End.Epoch);
+        writer.Write(log.End.EndOffset);
+        writer.Write(log.IsSoleVoter);
+        writer.Write(Math.Min(log.Epochs.Length, MaxEpochs));
+        foreach (var start in log.Epochs.TakeLast(MaxEpochs))
+        {
+            writer.Write(start.Epoch);
+            writer.Write(start.StartOffset);
+        }
+
+        var slot = stream.ToArray();
+        BinaryPrimitives.WriteUInt32LittleEndian(slot, Crc32C.Compute(slot.AsSpan(HeaderBytes)));
+        BinaryPrimitives.WriteInt32LittleEndian(slot.AsSpan(sizeof(int)), slot.Length - HeaderBytes);
+        return slot;
+    }
+
+    /// <returns>Sequence 0 and no checkpoint for a damaged slot.</returns>
+    private static (long Sequence, QuorumCheckpoint? Checkpoint) Decode(ReadOnlySpan<byte> slot)
+    {
+        var length = slot.Length < HeaderBytes ? 0 : BinaryPrimitives.ReadInt32LittleEndian(slot[sizeof(int)..]);
+        if (length <= 0 || length > slot.Length - HeaderBytes
+            || Crc32C.Compute(slot.Slice(HeaderBytes, length)) != BinaryPrimitives.ReadUInt32LittleEndian(slot))
+        {
+            return default;
+        }
+
+        using var reader = new BinaryReader(new MemoryStream(slot.Slice(HeaderBytes, length).ToArray()));
+        var sequence = reader.ReadInt64();
+        var epoch = reader.ReadInt32();
+        var voted = new ReplicaKey(reader.ReadInt32(), new Guid(reader.ReadBytes(GuidBytes)));
+        var end = new EpochEnd(reader.ReadInt32(), reader.ReadInt64());
+        var isSoleVoter = reader.ReadBoolean();
+        var epochs = Enumerable.Range(0, reader.ReadInt32()).Select(_ => new EpochStart(reader.ReadInt32(), reader.ReadInt64()));
+        var election = new ElectionState(epoch, null, voted.Id == NoVote ? null : voted);
+        return (sequence, new QuorumCheckpoint(election, new LogExtent(end, [.. epochs], isSoleVoter)));
+    }
+}

@@ -1,0 +1,196 @@
+using Milena.Metadata.Snapshots;
+using Milena.Storage;
+
+namespace Milena.Metadata.Quorum;
+
+/// <summary>Compares a replica's files with its checkpoint before the log is opened, and removes the part of the log that cannot be used.</summary>
+/// <remarks>
+/// Nothing is changed until it is known that the replica may start. Files that held acknowledged records are kept as <c>….damaged</c>.
+/// The checkpoint stays as it is, so the next start comes to the same result after a crash at any step.
+/// </remarks>
+internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpointFile, LogEnvironment environment)
+{
+    private readonly IDisk _disk = environment.Disk;
+    private readonly List<string> _problems = [];
+
+    /// <summary>The newest intact snapshot, if <see cref="Run"/> has read one.</summary>
+    public Snapshot? Snapshot { get; private set; }
+
+    /// <summary>What the replica may have acknowledged and no longer has; null if it lost nothing.</summary>
+    public LogExtent? Lost { get; private set; }
+
+    /// <exception cref="InvalidDataException">The damage cannot be repaired. The message says what can be done.</exception>
+    public void Run()
+    {
+        if (!checkpointFile.Exists)
+        {
+            // The directory is new, or from a version without checkpoints, or an operator has accepted a loss.
+            return;
+        }
+
+        _disk.CreateFolder(folder);
+        if (checkpointFile.Read() is not { } checkpoint)
+        {
+            RequireIntactFiles();
+            return;
+        }
+
+        var election = RestoreElection(checkpoint.Election);
+        // A later epoch in quorum-state means that a version without checkpoints ran meanwhile, which may have replaced uncommitted records.
+        var isCurrent = election.Epoch == checkpoint.Election.Epoch;
+        var segments = SegmentScan.OfFolder(_disk, folder, header => isCurrent && checkpoint.Log.EpochAt(header.BaseOffset) is { } epoch
+            ? header.LeaderEpoch == epoch
+            : header.LeaderEpoch <= election.Epoch);
+        ReadSnapshot();
+        var usable = UsableOf(segments);
+        var end = EndOf(usable);
+        if (!checkpoint.Log.IsCoveredBy(end.Epoch, end.EndOffset))
+        {
+            ReportLoss(checkpoint.Log, end);
+        }
+        else if (usable.Count < segments.Count)
+        {
+            QuorumEvents.SegmentsUnused(environment.Logger, segments.Count - usable.Count, string.Join("; ", _problems));
+        }
+
+        KeepOnly(usable, segments);
+    }
+
+    /// <summary>Without a checkpoint a loss cannot be measured, so any other damage stops the start.</summary>
+    private void RequireIntactFiles()
+    {
+        var segments = SegmentScan.OfFolder(_disk, folder, _ => true);
+        ReadSnapshot();
+        UsableOf(segments);
+        if (segments.Count == 0 || !_disk.FileExists(Path.Combine(folder, QuorumStateFile.FileName)))
+        {
+            _problems.Add($"'{folder}' lacks its log or its {QuorumStateFile.FileName}");
+        }
+
+        if (_problems.Count > 0)
+        {
+            throw new InvalidDataException(
+                $"'{checkpointFile.Path}' is damaged, and {string.Join("; ", _problems)}. It is unknown what this replica has acknowledged. "
+                + "If other nodes have the metadata, empty the directory to start this node as a new one. Otherwise restore it from a backup, "
+                + $"or delete {QuorumCheckpointFile.FileName} to go on with the records before the damage.");
+        }
+
+        QuorumEvents.FileRestored(environment.Logger, checkpointFile.Path);
+    }
+
+    /// <summary>Rewrites <c>quorum-state</c> unless it has the checkpoint's epoch and vote, or later ones.</summary>
+    private ElectionState RestoreElection(ElectionState promised)
+    {
+        var file = new QuorumStateFile(_disk, folder);
+        if (file.TryRead() is { } stored
+            && (stored.Epoch > promised.Epoch || (stored.Epoch == promised.Epoch && (promised.Voted ?? stored.Voted) == stored.Voted)))
+        {
+            return stored;
+        }
+
+        QuorumEvents.FileRestored(environment.Logger, Path.Combine(folder, QuorumStateFile.FileName));
+        file.Write(promised);
+        return promised;
+    }
+
+    private void ReadSnapshot()
+    {
+        var snapshots = new SnapshotFolder(_disk, folder);
+        foreach (var id in snapshots.All().Reverse())
+        {
+            if (snapshots.TryRead(id, out var snapshot, out _))
+            {
+                Snapshot = snapshot;
+                return;
+            }
+
+            _problems.Add($"the snapshot '{Path.Combine(folder, id.FileName)}' is damaged");
+        }
+    }
+
+    /// <summary>The segments that continue the snapshot without a gap. The last of them may end in damage.</summary>
+    private List<SegmentScan> UsableOf(List<SegmentScan> segments)
+    {
+        var snapshotEnd = Snapshot?.Id.EndOffset ?? 0;
+        var first = segments.FindLastIndex(segment => segment.BaseOffset <= snapshotEnd);
+        if (first < 0)
+        {
+            _problems.Add($"'{folder}' has no segment or snapshot with offset {snapshotEnd}");
+            return [];
+        }
+
+        bool IsContinued(int index) => segments[index].Problem is null && segments[index].EndOffset == segments[index + 1].BaseOffset;
+        var last = first;
+        while (last + 1 < segments.Count && IsContinued(last))
+        {
+            last++;
+        }
+
+        while (first > 0 && IsContinued(first - 1))
+        {
+            first--;
+        }
+
+        _problems.AddRange(segments
+            .Where((segment, index) => index + 1 < segments.Count ? !IsContinued(index) : segment.Problem is not null)
+            .Select(segment => $"'{segment.Path}' has {segment.Problem ?? "no successor"} at byte {segment.IntactBytes}"));
+        return segments[first..(last + 1)];
+    }
+
+    private EpochEnd EndOf(List<SegmentScan> usable) => usable
+        .Select(segment => new EpochEnd(segment.LastEpoch, segment.EndOffset))
+        .Append(new EpochEnd(Snapshot?.Id.Epoch ?? 0, Snapshot?.Id.EndOffset ?? 0))
+        .MaxBy(end => (end.Epoch, end.EndOffset));
+
+    private void ReportLoss(LogExtent acknowledged, EpochEnd end)
+    {
+        var cause = _problems.Count > 0 ? string.Join("; ", _problems) : $"the last segment in '{folder}' is too short, or a later one is missing";
+        if (acknowledged.IsSoleVoter)
+        {
+            throw new InvalidDataException(
+                $"The metadata log has lost the offsets {end.EndOffset} to {acknowledged.End.EndOffset - 1}: {cause}. No other voter has them, "
+                + "and the log was left as it is. Restore its folder from a backup or from another node. To go on without these records, "
+                + $"copy the folder and delete '{checkpointFile.Path}': topics and settings from then on will be unknown.");
+        }
+
+        QuorumEvents.RecordsLost(environment.Logger, end.EndOffset, acknowledged.End.EndOffset, cause);
+        Lost = acknowledged;
+    }
+
+    private void KeepOnly(List<SegmentScan> usable, List<SegmentScan> segments)
+    {
+        foreach (var segment in segments.Except(usable).Reverse())
+        {
+            _disk.MoveFile(segment.Path, segment.Path + SnapshotFolder.DamagedSuffix);
+        }
+
+        if (usable is [.., { Problem: not null } last])
+        {
+            Cut(last);
+        }
+
+        // Retention expects the log to reach back to every snapshot.
+        var snapshots = new SnapshotFolder(_disk, folder);
+        var startOffset = usable is [var first, ..] ? first.BaseOffset : Snapshot?.Id.EndOffset ?? 0;
+        foreach (var id in snapshots.All().Where(id => id.EndOffset < startOffset))
+        {
+            snapshots.Delete(id);
+        }
+
+        // Opening the log rebuilds this file. With a damaged epoch in it, intact batches would be cut off.
+        _disk.DeleteFile(Path.Combine(folder, LogFiles.LeaderEpochs));
+        _disk.SyncFolder(folder);
+    }
+
+    private void Cut(SegmentScan segment)
+    {
+        if (Lost is not null)
+        {
+            _disk.Replace(segment.Path + SnapshotFolder.DamagedSuffix, _disk.ReadAll(segment.Path), sync: true);
+        }
+
+        using var file = _disk.Open(segment.Path, FileOpening.Existing);
+        file.SetLength(segment.IntactBytes);
+        file.Sync();
+    }
+}
