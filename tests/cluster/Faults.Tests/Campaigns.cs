@@ -87,6 +87,26 @@ public sealed class Campaigns(ITestOutputHelper output)
     }
 
     [SkippableFact]
+    public void Nothing_acknowledged_is_lost_to_damage_on_one_node_or_to_power_cuts_of_all_seed_1()
+    {
+        Skip.IfNot(TestProfile.IsNightly, MinutesEach);
+        var result = Run(FaultsOptions.Parse(
+            ["--seconds", $"{NightlySeconds}", "--rate", "300", "--kinds", "damage", "--groups", "all", "--set", "milena.durable-acks=true"]));
+        Assert.Empty(result.Violations);
+        Assert.True(result.Accepted > 0);
+    }
+
+    [SkippableFact]
+    public void Without_durable_acknowledgements_a_power_cut_of_all_nodes_loses_records_and_committed_offsets()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it tests the power cut for a minute; PROFILE=nightly has it");
+        Skip.If(Nodes.SmallDisk.WhyNot is not null, Nodes.SmallDisk.WhyNot);
+        var result = Run(new FaultsOptions { Seconds = 1, Seed = 1, Rate = 300, Kinds = ["power-cut-all"] });
+        Assert.Contains(result.Violations, violation => violation.Kind == ViolationKind.Lost);
+        Assert.Contains(result.Violations, violation => violation.Kind == ViolationKind.CommitLost);
+    }
+
+    [SkippableFact]
     public void With_acks_1_a_leader_paused_ahead_of_its_followers_loses_records_and_the_checker_says_which()
     {
         Skip.IfNot(TestProfile.IsNightly, "it tests the checker for half a minute; PROFILE=nightly has it");

@@ -17,7 +17,16 @@ public sealed class FaultsOptionsTests
         Assert.Equal((300, 5, 4), (options.IdlePartitions, options.Nodes, options.Transactions));
     }
 
+    [Fact]
+    public void Damage_stands_for_all_kinds_of_damage_and_power_cuts()
+    {
+        var options = FaultsOptions.Parse(["--kinds", "paused,damage", "--groups", "all"]);
+        Assert.Superset(new HashSet<string> { "paused", "damaged-running", "damaged-power-cut", "power-cut-all" }, options.Kinds.ToHashSet());
+        Assert.True(options.HasAllGroups);
+    }
+
     [Theory]
+    [InlineData("--groups takes classic or all, not 'some'.", "--groups", "some")]
     [InlineData("'now' is no option.", "now")]
     [InlineData("Unknown option '--speed'.", "--speed", "1")]
     [InlineData("The option --seed needs a value.", "--seed")]

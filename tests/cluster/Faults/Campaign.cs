@@ -3,6 +3,7 @@ using System.Globalization;
 using Milena.Bench;
 using Milena.Faults.Checking;
 using Milena.Faults.Copying;
+using Milena.Faults.Damage;
 using Milena.Faults.Kinds;
 using Milena.Faults.Load;
 using Milena.Faults.Nodes;
@@ -51,14 +52,22 @@ public sealed class Campaign
         // Only where one is to be filled: small as they are, much load would fill them unasked.
         var disks = kinds.Any(kind => kind.Needs == Needs.Disks) ? surroundings.Disks : null;
         var hasRegistries = kinds.Any(kind => kind.Needs == Needs.Registries);
+        var damages = kinds.Intersect(DamageFaults.All).Any();
+        var powerCutDisks = kinds.Any(kind => kind.Needs == Needs.PowerCuts) ? surroundings.PowerCutDisks : null;
+        IReadOnlyList<string> settings = [.. damages ? DamageFaults.Settings : [], .. _options.Settings];
         using var cluster = new RealCluster(
-            _options.Nodes, surroundings.Network, disks, surroundings.Clocks, logs.Node, _options.Settings, _options.From, hasRegistries).Start();
+            _options.Nodes, surroundings.Network, disks, surroundings.Clocks, logs.Node, settings, _options.From, hasRegistries, health: damages,
+            powerCutDisks);
+        cluster.Start();
         cluster.CreateTopic(Topic, _options.Partitions);
         var idle = new IdlePartitions(cluster, _options.IdlePartitions, Say);
         using var watch = _options.Logs is null ? null : new ClusterWatch(cluster, Topic, _options.Logs);
         using var load = new LoadOnTopic(new LoadSettings(
             cluster.Bootstrap, Topic, _options.Acks, _options.Writers, _options.Rate, _options.ValueBytes, _histories, _clock, Say, logs.Writer,
-            logs.Group));
+            logs.Group)
+        {
+            HasAllGroups = _options.HasAllGroups,
+        });
         var remade = new Lazy<RemadeLoad>(
             () => new RemadeLoad(cluster, Topic, _clock, new Random(_options.Seed), (kind, what) => Accuse(kind, -1, what)));
         using var registries = new RegistryLoad(cluster, _options.Seed, (kind, what) => Accuse(kind, -1, what));
@@ -67,7 +76,11 @@ public sealed class Campaign
             cluster, Topic, _options.Partitions, _options.Transactions, _options.Seed, () => _clock.Elapsed, (kind, what) => Accuse(kind, -1, what));
         var faults = InflictAll(cluster, idle, kinds, load, remade, registries, copying, transactions);
         registries.Stop();
-        load.Finish();
+        foreach (var problem in load.Finish())
+        {
+            Accuse(ViolationKind.Unavailable, -1, problem);
+        }
+
         var notCopied = copying.Finish(_histories);
         var ofTransactions = transactions?.Finish([.. _histories.Select(history => history.Acknowledged.Max(placed => placed.Offset))]) ?? [];
         if (transactions is not null)
@@ -76,6 +89,11 @@ public sealed class Campaign
         }
 
         cluster.WaitUntilAllInSync(Topic);
+        if (damages)
+        {
+            Audit(cluster);
+        }
+
         var replicas = cluster.Describe(Topic).Select(one => one.ReplicaNodes).ToList();
         Parallel.ForEach(cluster.Nodes, node => node.Stop());
         List<Violation> violations =
@@ -106,6 +124,7 @@ public sealed class Campaign
             load.Assignments)
         {
             Transactions = transactions?.Committed ?? 0,
+            Accepted = load.Accepted,
         };
     }
 
@@ -116,6 +135,7 @@ public sealed class Campaign
         var random = new Random(_options.Seed);
         var deck = new Queue<FaultKind>();
         var faults = new List<Inflicted>();
+        var targets = new DamageTargets(Topic, random);
         var began = _clock.Elapsed;
         cluster.WaitUntilAllInSync(Topic);
         do
@@ -140,7 +160,11 @@ public sealed class Campaign
             var (what, from) = ("", _clock.Elapsed);
             var scene = new Scene(
                 nodes, Topic, _options.Partitions, _options.Acks, dice, remade, registries, copying,
-                () => _histories.Sum(history => (long)history.AcknowledgedCount), Begin, Accuse);
+                () => _histories.Sum(history => (long)history.AcknowledgedCount), Begin, Accuse)
+            {
+                Load = load.Settings,
+                Targets = targets,
+            };
             kind.Inflict(scene);
             nodes.WaitUntilAllInSync(Topic);
             idle.WaitUntilAllInSync();
@@ -162,6 +186,15 @@ public sealed class Campaign
                 (what, from) = (said, _clock.Elapsed);
                 Say($"{kind.Name}: {said}");
             }
+        }
+    }
+
+    private void Audit(RealCluster cluster)
+    {
+        var audit = new ReplicaAudit(cluster, Topic);
+        foreach (var problem in audit.WaitUntilIntact(audit.All()))
+        {
+            Accuse(ViolationKind.NotRepaired, -1, problem);
         }
     }
 

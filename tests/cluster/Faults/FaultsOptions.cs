@@ -36,6 +36,9 @@ public sealed record FaultsOptions
     /// <summary>Applications that copy the load in transactions.</summary>
     public int Transactions { get; init; }
 
+    /// <summary>Whether a group of the consumer protocol and a share group read the load, beside the classic groups.</summary>
+    public bool HasAllGroups { get; init; }
+
     public int Rate { get; init; } = 1000;
 
     public int ValueBytes { get; init; } = 100;
@@ -71,7 +74,10 @@ public sealed record FaultsOptions
           --seconds S        how long faults are inflicted; the last one is ended in peace (default: 60)
           --seed N           chooses kinds, victims and times (default: 1)
           --nodes N          how many nodes, from 3 to 9 (default: 3)
-          --kinds NAME,...   only these kinds of faults, of those below (default: all that this machine permits)
+          --kinds NAME,...   only these kinds of faults, of those below (default: all that this machine permits, but
+                             for damage and power cuts); {DamageFaults.Name} stands for all kinds from damaged-running to power-cut-all
+          --groups classic|all
+                             all: a group of the consumer protocol (KIP-848) and a share group read too (default: classic)
           --partitions N     of the topic, with three replicas each, two of which must have a record (default: 6)
           --idle-partitions N
                              of other topics, with three replicas each, that nobody writes to: faults in a big cluster (default: 0)
@@ -97,7 +103,7 @@ public sealed record FaultsOptions
 
         kinds of faults, in turns and in an order of the seed:
 
-        {string.Join('\n', FaultKind.All.Select(kind => $"  {kind.Name,-18} {kind.Says}"))}
+        {string.Join('\n', FaultKind.All.Select(kind => $"  {kind.Name,-19} {kind.Says}"))}
 
         Each fault ends when all replicas are in sync again. The table has a line for each kind: how many, records acknowledged meanwhile, records
         lost, values duplicated, other violations, and silence in seconds: the longest time between two acknowledgements, in the cluster as a
@@ -135,7 +141,8 @@ public sealed record FaultsOptions
         "--seconds" => this with { Seconds = Integer(name, value, 1, MaxSeconds) },
         "--seed" => this with { Seed = Integer(name, value, 0, int.MaxValue) },
         "--nodes" => this with { Nodes = Integer(name, value, RealCluster.Replicas, MaxNodes) },
-        "--kinds" => this with { Kinds = [.. value.Split(',').Select(Kind)] },
+        "--kinds" => this with { Kinds = [.. value.Split(',').SelectMany(KindsOf)] },
+        "--groups" => this with { HasAllGroups = IsAll(value) },
         "--partitions" => this with { Partitions = Integer(name, value, 1, MaxPartitions) },
         "--idle-partitions" => this with { IdlePartitions = Integer(name, value, 0, MaxIdlePartitions) },
         "--writers" => this with { Writers = Integer(name, value, 1, 100) },
@@ -160,8 +167,13 @@ public sealed record FaultsOptions
         _ => throw Wrong($"--mirror takes equal, moving or speed, not '{name}'."),
     };
 
+    private static bool IsAll(string name) =>
+        name is "classic" or "all" ? name == "all" : throw Wrong($"--groups takes classic or all, not '{name}'.");
+
     private static bool IsKafka(string name) =>
         name is "kafka" or "milena" ? name == "kafka" : throw Wrong($"--source takes kafka or milena, not '{name}'.");
+
+    private static IEnumerable<string> KindsOf(string name) => name == DamageFaults.Name ? DamageFaults.All.Select(kind => kind.Name) : [Kind(name)];
 
     private static string Kind(string name) =>
         FaultKind.All.Any(kind => kind.Name == name) ? name : throw Wrong($"'{name}' is no kind of fault.");

@@ -58,4 +58,7 @@ public sealed record CampaignResult(
 {
     /// <summary>Committed by applications that copy the load; none where there were no such.</summary>
     public int Transactions { get; init; }
+
+    /// <summary>Records that a share group accepted; none where there was no such group.</summary>
+    public int Accepted { get; init; }
 }

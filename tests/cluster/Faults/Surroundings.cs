@@ -47,6 +47,9 @@ internal sealed class Surroundings : IDisposable
 
     public WallClock[]? Clocks { get; }
 
+    /// <summary>Empty unless a chosen kind cuts the power.</summary>
+    public List<PowerCutDisk> PowerCutDisks { get; } = [];
+
     /// <summary>The kinds that the user wants and this machine can do; says which others it leaves out, and why.</summary>
     /// <exception cref="FaultsException">None is left.</exception>
     public IReadOnlyList<FaultKind> Choose(FaultsOptions options, Action<string> say)
@@ -69,8 +72,14 @@ internal sealed class Surroundings : IDisposable
         {
             { Kinds.Count: > 0 } => FaultKind.All.Where(kind => options.Kinds.Contains(kind.Name)),
             { Acks: 1 } => FaultKind.All.Where(kind => kind.Name == "paused-ahead"),
-            _ => FaultKind.All.Where(kind => kind != CopyFaults.Kind && kind != Untouched.Kind && kind != Untouched.WithTopics),
+            _ => FaultKind.All.Where(kind => kind != CopyFaults.Kind && kind != Untouched.Kind && kind != Untouched.WithTopics)
+                .Except(DamageFaults.All),
         };
+        if (wanted.Any(kind => kind.Needs == Needs.PowerCuts))
+        {
+            MountPowerCutDisks(options.Nodes);
+        }
+
         var left = wanted.ToLookup(kind => !_missing.ContainsKey(kind.Needs));
         foreach (var kind in left[false])
         {
@@ -84,11 +93,26 @@ internal sealed class Surroundings : IDisposable
 
     public void Dispose()
     {
-        foreach (var one in (IEnumerable<IDisposable>)[.. Disks ?? [], .. Clocks ?? []])
+        foreach (var one in (IEnumerable<IDisposable>)[.. Disks ?? [], .. Clocks ?? [], .. PowerCutDisks])
         {
             one.Dispose();
         }
 
         Network?.Dispose();
+    }
+
+    private void MountPowerCutDisks(int nodes)
+    {
+        try
+        {
+            while (PowerCutDisks.Count < nodes)
+            {
+                PowerCutDisks.Add(new PowerCutDisk());
+            }
+        }
+        catch (InvalidOperationException e)
+        {
+            _missing.Add(Needs.PowerCuts, e.Message.ReplaceLineEndings(" "));
+        }
     }
 }

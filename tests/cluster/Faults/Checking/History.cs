@@ -49,6 +49,18 @@ public sealed class PartitionHistory(int partition, int firstWriter = 0)
         }
     }
 
+    /// <summary>The highest offset that is acknowledged up to now.</summary>
+    public long LastAcknowledgedOffset
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _acknowledged.Max(placed => placed.Offset);
+            }
+        }
+    }
+
     public void Acknowledge(Placed placed)
     {
         lock (_lock)

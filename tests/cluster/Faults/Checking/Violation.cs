@@ -47,6 +47,12 @@ public enum ViolationKind
 
     /// <summary>An id of the schema registries stands for two schemas, or a schema has two ids.</summary>
     IdReused,
+
+    /// <summary>A replica is still damaged, or lacks records of another one, a minute after the fault.</summary>
+    NotRepaired,
+
+    /// <summary>A share group was given a record again after a broker had confirmed its acceptance.</summary>
+    Redelivered,
 }
 
 /// <param name="At">When the record concerned was acknowledged or read, since the campaign began; at the end where it was neither.</param>

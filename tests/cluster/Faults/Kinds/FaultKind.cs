@@ -21,6 +21,7 @@ public enum Needs
     AnotherBuild,
     SpareNodes,
     Registries,
+    PowerCuts,
 }
 
 /// <summary>One kind of fault.</summary>
@@ -32,6 +33,6 @@ public sealed record FaultKind(string Name, string Says, Bar? Bar, Needs Needs, 
     public static IReadOnlyList<FaultKind> All { get; } =
     [
         .. ProcessFaults.All, .. NetworkFaults.All, .. DiskFaults.All, .. ClockFaults.All, .. Reassignments.All, .. RemadeFaults.All,
-        .. RegistryFaults.All, CopyFaults.Kind, Untouched.Kind, Untouched.WithTopics
+        .. RegistryFaults.All, .. DamageFaults.All, CopyFaults.Kind, Untouched.Kind, Untouched.WithTopics
     ];
 }

@@ -111,7 +111,7 @@ internal static class ProcessFaults
         scene.Cluster.Start(id);
     }
 
-    private static void Stop(Scene scene, int id)
+    public static void Stop(Scene scene, int id)
     {
         if (scene.Cluster.Node(id).Stop() is var code and not 0)
         {

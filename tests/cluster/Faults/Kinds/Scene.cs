@@ -1,5 +1,7 @@
 using Milena.Faults.Checking;
 using Milena.Faults.Copying;
+using Milena.Faults.Damage;
+using Milena.Faults.Load;
 using Milena.Faults.Nodes;
 using Milena.Faults.Registries;
 using Milena.Faults.Remade;
@@ -38,11 +40,19 @@ public sealed class Scene(
 
     public CopyLoad Copying { get; } = copying;
 
+    public required LoadSettings Load { get; init; }
+
+    /// <summary>The same for all faults of a campaign, so that every kind of file has its turn.</summary>
+    public required DamageTargets Targets { get; init; }
+
     public bool LeadersAcknowledgeAlone => acks == 1;
 
     public long Acknowledged => acknowledged();
 
     public void Say(string what) => say(what);
+
+    /// <summary>Prints a step of the fault.</summary>
+    public void Note(string what) => Load.Say($"  {what}");
 
     public void Accuse(ViolationKind kind, int partition, string what) => accuse(kind, partition, what);
 

@@ -68,7 +68,7 @@ internal sealed class GroupMember : LoadConsumer
 
     private void ReadOne(IConsumer<Ignore, byte[]> consumer)
     {
-        if (Next(consumer) is { } read)
+        if (Next(_settings, consumer) is { } read)
         {
             var partition = read.Partition.Value;
             _settings.Histories[partition].Read(Name, new(read.Offset.Value, Value.From(read.Message.Value), _settings.Clock.Elapsed));

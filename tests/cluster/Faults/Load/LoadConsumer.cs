@@ -40,6 +40,7 @@ public abstract class LoadConsumer : IDisposable
     {
         var hasAll = Wait.TryUntil(() => HasAll(last), patience);
         Hangs = !_thread.Stop(closeTime ?? CloseTime);
+        _thread.ThrowIfFailed();
         return (hasAll, Hangs) switch
         {
             (true, _) => null,
@@ -69,9 +70,9 @@ public abstract class LoadConsumer : IDisposable
     /// <remarks>
     /// librdkafka tells its application where the group's offsets could not be fetched, because a coordinator went, though it has another assignment
     /// by then and fetches them for that one (<c>rd_kafka_assignment_handle_OffsetFetch</c>). That error names no topic. One that does, as of a
-    /// damaged batch, ends the campaign.
+    /// damaged batch, is a violation.
     /// </remarks>
-    private protected static ConsumeResult<Ignore, byte[]>? Next(IConsumer<Ignore, byte[]> consumer)
+    private protected ConsumeResult<Ignore, byte[]>? Next(LoadSettings settings, IConsumer<Ignore, byte[]> consumer)
     {
         try
         {
@@ -81,12 +82,20 @@ public abstract class LoadConsumer : IDisposable
         {
             return null;
         }
+        catch (ConsumeException e) when (e.ConsumerRecord.Topic is not null)
+        {
+            settings.Histories[e.ConsumerRecord.Partition.Value].Refuse(Name, settings.Clock.Elapsed, e.Error.Reason);
+            return null;
+        }
     }
 
     private protected IConsumer<Ignore, byte[]> Build(
-        LoadSettings settings, string group, AutoOffsetReset reset, Action<ConsumerBuilder<Ignore, byte[]>>? configure = null)
+        LoadSettings settings, string group, AutoOffsetReset reset, Action<ConsumerBuilder<Ignore, byte[]>>? configure = null,
+        GroupProtocol protocol = GroupProtocol.Classic)
     {
-        var builder = new ConsumerBuilder<Ignore, byte[]>(Config(settings, group, reset))
+        var config = Config(settings, Name, group, reset);
+        config.GroupProtocol = protocol;
+        var builder = new ConsumerBuilder<Ignore, byte[]>(config)
             .SetErrorHandler((_, _) => { })
             .SetLogHandler((_, line) => Logged(settings, line));
         configure?.Invoke(builder);
@@ -102,10 +111,11 @@ public abstract class LoadConsumer : IDisposable
         }
     }
 
-    private ConsumerConfig Config(LoadSettings settings, string group, AutoOffsetReset reset) => new()
+    internal static ConsumerConfig Config(LoadSettings settings, string name, string group, AutoOffsetReset reset) => new()
     {
         BootstrapServers = settings.Bootstrap,
-        ClientId = Name,
+        ClientId = name,
+        CheckCrcs = true,
         GroupId = group,
         EnableAutoCommit = false,
         AutoOffsetReset = reset,

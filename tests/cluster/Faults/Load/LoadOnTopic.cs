@@ -1,3 +1,4 @@
+using Confluent.Kafka;
 using Milena.Faults.Checking;
 using Milena.Faults.Nodes;
 using Milena.Support;
@@ -17,7 +18,8 @@ internal sealed class LoadOnTopic : IDisposable
     private readonly LoadWriter[] _writers;
     private readonly LoadReader _again;
     private readonly GroupMember _member;
-    private readonly SharingGroup _sharing;
+    private readonly List<SharingGroup> _sharing;
+    private readonly ShareLedger _shares;
     private readonly List<LoadConsumer> _consumers;
 
     /// <summary>Starts all, and waits until each partition took some records.</summary>
@@ -27,11 +29,22 @@ internal sealed class LoadOnTopic : IDisposable
         _writers = [.. Enumerable.Range(0, settings.Writers).Select(_ => new LoadWriter(settings))];
         _again = new LoadReader(settings, "the reader that looks again");
         _member = new GroupMember(settings);
-        _sharing = new SharingGroup(settings);
-        _consumers = [new LoadReader(settings, "the reader"), _again, _member, .. _sharing.Consumers];
+        _sharing = [new SharingGroup(settings, GroupProtocol.Classic)];
+        _shares = new ShareLedger(settings.Histories.Count);
+        _consumers = [new LoadReader(settings, "the reader"), _again, _member];
+        if (settings.HasAllGroups)
+        {
+            _sharing.Add(new SharingGroup(settings, GroupProtocol.Consumer));
+            ShareGroupMember.PrepareGroupAsync(settings).GetAwaiter().GetResult();
+            _consumers.AddRange([new ShareGroupMember(settings, _shares, 1), new ShareGroupMember(settings, _shares, 2)]);
+        }
+
+        _consumers.AddRange(_sharing.SelectMany(group => group.Consumers));
         _consumers.ForEach(consumer => consumer.Start());
         WaitForMore();
     }
+
+    public LoadSettings Settings => _settings;
 
     public int Restarts => _writers.Sum(writer => writer.Restarts);
 
@@ -43,11 +56,15 @@ internal sealed class LoadOnTopic : IDisposable
     /// <summary>What a group's only member committed.</summary>
     public CommitLedger Commits => _member.Ledger;
 
-    /// <summary>How often a member of the other group was given partitions.</summary>
-    public int Assignments => _sharing.Assignments;
+    /// <summary>How often a member of the other groups was given partitions.</summary>
+    public int Assignments => _sharing.Sum(group => group.Assignments);
+
+    /// <summary>Records that the share group has accepted. To be read when all has finished.</summary>
+    public int Accepted => _shares.Accepted;
 
     /// <summary>What groups were told of their commits that cannot be. To be read when all has finished.</summary>
-    public IEnumerable<Violation> CommitViolations => [.. _member.Ledger.Violations, .. _sharing.Ledger.Violations];
+    public IEnumerable<Violation> CommitViolations =>
+        [.. _member.Ledger.Violations, .. _sharing.SelectMany(group => group.Ledger.Violations), .. _shares.Violations];
 
     public int Failed => _writers.Sum(writer => writer.Failed);
 
@@ -65,29 +82,46 @@ internal sealed class LoadOnTopic : IDisposable
     public void LookAgain() => _again.GoBack(RecordsSeenAgain);
 
     /// <summary>Ends the writers, then the readers when they have seen all that was acknowledged, and the group when it has committed that.</summary>
-    /// <exception cref="TimeoutException">A reader does not come that far.</exception>
-    public void Finish()
+    /// <returns>What is wrong with each consumer that does not come that far.</returns>
+    public IReadOnlyList<string> Finish()
     {
         Parallel.ForEach(_writers, writer => writer.Stop());
-        var last = _settings.Histories.Select(history => history.Acknowledged.Max(placed => placed.Offset)).ToList();
+        var last = _settings.Histories.Select(history => history.LastAcknowledgedOffset).ToList();
+        List<string> problems = [];
         foreach (var consumer in _consumers.ToList())
         {
-            if (consumer.Finish(last, Patience) is { } successor)
+            try
             {
-                _settings.Say($"{consumer.Name} hangs in its client's library; another one goes on");
-                _consumers.Add(successor);
-                successor.Start();
-                if (successor.Finish(last, Patience) is not null)
-                {
-                    throw new TimeoutException($"{consumer.Name} hangs, and so does the one that went on: that is no chance.");
-                }
+                // After one has timed out, the others have had their time too.
+                Finish(consumer, last, problems.Count == 0 ? Patience : TimeSpan.Zero);
+            }
+            catch (TimeoutException e)
+            {
+                // The checker still has to say whether records are lost.
+                problems.Add(e.Message);
             }
         }
+
+        return problems;
     }
 
     public void Dispose()
     {
         Parallel.ForEach(_writers, writer => writer.Dispose());
         Parallel.ForEach(_consumers, consumer => consumer.Dispose());
+    }
+
+    private void Finish(LoadConsumer consumer, List<long> last, TimeSpan timeout)
+    {
+        if (consumer.Finish(last, timeout) is { } successor)
+        {
+            _settings.Say($"{consumer.Name} hangs in its client's library; another one goes on");
+            _consumers.Add(successor);
+            successor.Start();
+            if (successor.Finish(last, Patience) is not null)
+            {
+                throw new TimeoutException($"{consumer.Name} hangs, and so does the one that went on: that is no chance.");
+            }
+        }
     }
 }

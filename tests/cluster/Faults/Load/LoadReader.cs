@@ -32,16 +32,12 @@ internal sealed class LoadReader : LoadConsumer
     {
         // No record is ever deleted here, so there is no offset to be thrown back from.
         using var consumer = Build(_settings, Name, AutoOffsetReset.Error);
-        consumer.Assign(
-            _settings.Histories.Select(history => new TopicPartitionOffset(_settings.Topic, history.Partition, _next[history.Partition])));
+        Assign(consumer, back: 0);
         while (!IsStopping)
         {
             if (Interlocked.Exchange(ref _goBack, 0) is var back and > 0)
             {
-                foreach (var history in _settings.Histories)
-                {
-                    consumer.Seek(new(_settings.Topic, history.Partition, Math.Max(0, _next[history.Partition] - back)));
-                }
+                Assign(consumer, back);
             }
 
             ReadOne(consumer);
@@ -49,6 +45,10 @@ internal sealed class LoadReader : LoadConsumer
 
         consumer.Close();
     }
+
+    /// <summary>Not a seek, which librdkafka refuses in a partition that an error has stopped.</summary>
+    private void Assign(IConsumer<Ignore, byte[]> consumer, long back) =>
+        consumer.Assign(_next.Select((next, partition) => new TopicPartitionOffset(_settings.Topic, partition, Math.Max(0, next - back))));
 
     private void ReadOne(IConsumer<Ignore, byte[]> consumer)
     {
@@ -66,7 +66,12 @@ internal sealed class LoadReader : LoadConsumer
             // It stays where it was.
             var partition = e.ConsumerRecord.Partition.Value;
             _settings.Histories[partition].Refuse(Name, _settings.Clock.Elapsed, $"offset {_next[partition]}: {e.Error.Reason}");
-            consumer.Seek(new(_settings.Topic, partition, _next[partition]));
+            Thread.Sleep(PollTime);
+            Assign(consumer, back: 0);
+        }
+        catch (ConsumeException e) when (e.ConsumerRecord.Topic is not null)
+        {
+            _settings.Histories[e.ConsumerRecord.Partition.Value].Refuse(Name, _settings.Clock.Elapsed, e.Error.Reason);
         }
     }
 }

@@ -14,4 +14,8 @@ namespace Milena.Faults.Load;
 public sealed record LoadSettings(
     string Bootstrap, string Topic, int Acks, int Writers, double Rate, int ValueBytes, IReadOnlyList<PartitionHistory> Histories, Stopwatch Clock,
     Action<string> Say, Action<string> OnWriterLine,
-    Action<string>? OnGroupLine);
+    Action<string>? OnGroupLine)
+{
+    /// <summary>Whether a group of the consumer protocol (KIP-848) and a share group read too.</summary>
+    public bool HasAllGroups { get; init; }
+}

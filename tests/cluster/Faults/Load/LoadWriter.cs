@@ -52,6 +52,8 @@ internal sealed class LoadWriter : IDisposable
         {
             throw new TimeoutException($"A producer has not ended within {StopPatience}.");
         }
+
+        _thread.ThrowIfFailed();
     }
 
     public void Dispose()

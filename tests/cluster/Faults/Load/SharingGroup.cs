@@ -1,3 +1,4 @@
+using Confluent.Kafka;
 using Milena.Faults.Checking;
 
 namespace Milena.Faults.Load;
@@ -13,15 +14,22 @@ internal sealed class SharingGroup
     private readonly long[] _committed;
     private int _assignments;
 
-    public SharingGroup(LoadSettings settings)
+    public SharingGroup(LoadSettings settings, GroupProtocol protocol)
     {
+        Protocol = protocol;
+        Id = protocol == GroupProtocol.Classic ? "sharing" : "KIP-848";
+        Ledger = new CommitLedger($"the {Id} group");
         _committed = new long[settings.Histories.Count];
         Consumers = [.. Enumerable.Range(1, Members).Select(number => new SharingMember(settings, this, number))];
     }
 
     public IReadOnlyList<SharingMember> Consumers { get; }
 
-    public CommitLedger Ledger { get; } = new("the sharing group");
+    public GroupProtocol Protocol { get; }
+
+    public string Id { get; }
+
+    public CommitLedger Ledger { get; }
 
     /// <summary>How far the group has committed in each partition, for a sentence.</summary>
     public string Progress => string.Join(", ", Enumerable.Range(0, _committed.Length).Select(Committed));

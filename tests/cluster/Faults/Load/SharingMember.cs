@@ -20,11 +20,10 @@ internal sealed class SharingMember : LoadConsumer
     private readonly int _number;
     private readonly Dictionary<int, long> _next = [];
     private readonly Dictionary<int, long> _uncommitted = [];
-    private string _assignment = "";
-    private TimeSpan _assignedAt;
+    private readonly Dictionary<int, (string Name, TimeSpan At)> _assignments = [];
 
     public SharingMember(LoadSettings settings, SharingGroup group, int number)
-        : base($"member {number} of the sharing group") => (_settings, _group, _number) = (settings, group, number);
+        : base($"member {number} of the {group.Id} group") => (_settings, _group, _number) = (settings, group, number);
 
     protected override string Progress => _group.Progress;
 
@@ -38,12 +37,13 @@ internal sealed class SharingMember : LoadConsumer
     {
         using var consumer = Build(
             _settings,
-            "sharing",
+            _group.Id,
             AutoOffsetReset.Earliest,
             builder => builder
                 .SetPartitionsAssignedHandler((_, partitions) => Begin(partitions))
-                .SetPartitionsRevokedHandler((consumer, _) => End(consumer))
-                .SetPartitionsLostHandler((_, _) => Forget()));
+                .SetPartitionsRevokedHandler((consumer, partitions) => End(consumer, partitions))
+                .SetPartitionsLostHandler((_, partitions) => Forget(partitions.Select(partition => partition.TopicPartition))),
+            _group.Protocol);
         var (isMember, since, sinceCommit) = (false, Stopwatch.StartNew(), Stopwatch.StartNew());
         while (!IsStopping)
         {
@@ -69,46 +69,51 @@ internal sealed class SharingMember : LoadConsumer
         consumer.Close();
     }
 
+    /// <summary>In the consumer protocol these are added to those that the member has, and it gives up only some.</summary>
     private void Begin(List<TopicPartition> partitions)
     {
-        Forget();
+        Forget(partitions);
         if (partitions.Count > 0)
         {
-            _assignment = $"assignment {_group.NextAssignment()}, {Name}";
-            _assignedAt = _settings.Clock.Elapsed;
+            var assignment = ($"assignment {_group.NextAssignment()}, {Name}", _settings.Clock.Elapsed);
+            partitions.ForEach(partition => _assignments[partition.Partition.Value] = assignment);
         }
     }
 
-    private void End(IConsumer<Ignore, byte[]> consumer)
+    private void End(IConsumer<Ignore, byte[]> consumer, List<TopicPartitionOffset> partitions)
     {
         Commit(consumer);
-        Forget();
+        Forget(partitions.Select(partition => partition.TopicPartition));
     }
 
-    private void Forget()
+    private void Forget(IEnumerable<TopicPartition> partitions)
     {
-        _next.Clear();
-        _uncommitted.Clear();
+        foreach (var partition in partitions)
+        {
+            _next.Remove(partition.Partition.Value);
+            _uncommitted.Remove(partition.Partition.Value);
+        }
     }
 
     private void ReadOne(IConsumer<Ignore, byte[]> consumer)
     {
-        if (Next(consumer) is not { } read)
+        if (Next(_settings, consumer) is not { } read)
         {
             return;
         }
 
         var (partition, offset, at) = (read.Partition.Value, read.Offset.Value, _settings.Clock.Elapsed);
+        var assignment = _assignments[partition];
         if (!_next.TryGetValue(partition, out var next))
         {
-            _group.Ledger.See(partition, offset == 0 ? null : offset, _assignedAt, at);
+            _group.Ledger.See(partition, offset == 0 ? null : offset, assignment.At, at);
         }
         else if (next > offset)
         {
-            _settings.Histories[partition].Refuse(_assignment, at, $"had come to offset {next}, and is given {offset}");
+            _settings.Histories[partition].Refuse(assignment.Name, at, $"had come to offset {next}, and is given {offset}");
         }
 
-        _settings.Histories[partition].Read(_assignment, new(offset, Value.From(read.Message.Value), at));
+        _settings.Histories[partition].Read(assignment.Name, new(offset, Value.From(read.Message.Value), at));
         _next[partition] = _uncommitted[partition] = offset + 1;
     }
 

@@ -33,6 +33,7 @@ public sealed class RealCluster : IDisposable
     /// <param name="from">The program of another build, as which they begin.</param>
     /// <param name="registries">Whether each node serves the schema registry.</param>
     /// <param name="health">Whether each node serves its health.</param>
+    /// <param name="powerCutDisks">For each node one that holds its log directories; null: they lie on the machine's disk.</param>
     public RealCluster(
         int count = Replicas,
         NodeNetwork? network = null,
@@ -42,14 +43,16 @@ public sealed class RealCluster : IDisposable
         IReadOnlyList<string>? settings = null,
         string? from = null,
         bool registries = false,
-        bool health = false)
+        bool health = false,
+        IReadOnlyList<PowerCutDisk>? powerCutDisks = null)
     {
+        PowerCutDisks = powerCutDisks;
         (Ids, Network, _disks, Clocks, From) = ([.. Enumerable.Range(1, count)], network, disks, clocks, from);
         _clusterPorts = [.. Ids.Select(_ => FreePorts.InARow(2))];
         _registryPorts = registries ? [.. Ids.Select(_ => FreePorts.One())] : null;
         _healthPorts = health ? [.. Ids.Select(_ => FreePorts.One())] : null;
         _settings = [.. (settings ?? []).SelectMany(setting => new[] { "--set", setting })];
-        _nodes = [.. Ids.Select(id => new NodeProcess(port: FreePorts.InARow(1))
+        _nodes = [.. Ids.Select(id => new NodeProcess(powerCutDisks?[id - 1].Folder, port: FreePorts.InARow(1))
         {
             Host = network?.HostOf(id) ?? "127.0.0.1",
             Launcher = [.. network?.LauncherOf(id) ?? [], .. clocks?[id - 1].Launcher ?? []],
@@ -74,6 +77,8 @@ public sealed class RealCluster : IDisposable
     public string? From { get; }
 
     public IReadOnlyList<SmallDisk>? Disks => _disks;
+
+    public IReadOnlyList<PowerCutDisk>? PowerCutDisks { get; }
 
     /// <summary>Where clients find it: all nodes.</summary>
     public string Bootstrap => string.Join(',', _nodes.Select(node => node.Address));
@@ -175,6 +180,63 @@ public sealed class RealCluster : IDisposable
         InOrder(
             Client.AskAny<MetadataResponse>(
                 ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = topic }], AllowAutoTopicCreation = false }));
+
+    public List<MetadataResponse.MetadataResponseTopic> DescribeAll() =>
+        Client.AskAny<MetadataResponse>(ApiKey.Metadata, 12, new MetadataRequest { Topics = null }).Topics;
+
+    /// <summary>Makes a node the preferred leader of those of the partitions that it has a replica of, and elects it.</summary>
+    /// <returns>Whether it has led each of them within the time. It cannot while it is out of sync.</returns>
+    public bool TryLead(int id, IReadOnlyList<TopicPartition> partitions, TimeSpan timeout)
+    {
+        var left = partitions.ToList();
+        return Wait.TryUntil(() => left.RemoveAll(LeadsOrIsElected) >= 0 && left.Count == 0, timeout);
+
+        bool LeadsOrIsElected(TopicPartition partition)
+        {
+            if (Describe(partition.Topic).ElementAtOrDefault(partition.Partition) is not { } state)
+            {
+                return false;
+            }
+
+            if (state.LeaderId == id || !state.ReplicaNodes.Contains(id))
+            {
+                return true;
+            }
+
+            if (state.ReplicaNodes[0] != id)
+            {
+                Reassign(partition.Topic, new Dictionary<int, IReadOnlyList<int>?> { [partition.Partition] = [id, .. state.ReplicaNodes.Except([id])] });
+            }
+
+            Client.AskAny<ElectLeadersResponse>(ApiKey.ElectLeaders, 2, new ElectLeadersRequest
+            {
+                TimeoutMs = CreateTimeoutMs,
+                TopicPartitions = [new() { Topic = partition.Topic, Partitions = [partition.Partition] }],
+            });
+            return false;
+        }
+    }
+
+    /// <summary>The sum of a node's samples of a metric; null where the node does not serve its health or does not respond.</summary>
+    public double? GaugeOf(int id, string name)
+    {
+        if (_healthPorts is null)
+        {
+            return null;
+        }
+
+        try
+        {
+            using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+            var page = http.GetStringAsync(new Uri($"http://{Node(id).Host}:{_healthPorts[id - 1]}/metrics")).GetAwaiter().GetResult();
+            return page.Split('\n').Where(line => line.StartsWith(name, StringComparison.Ordinal))
+                .Sum(line => double.Parse(line[line.LastIndexOf(' ')..], CultureInfo.InvariantCulture));
+        }
+        catch (HttpRequestException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>All nodes have to say so, and of the same leaders: one that was paused still tells for a while what was before.</summary>
     /// <exception cref="TimeoutException">They do not; the message has what each says.</exception>
