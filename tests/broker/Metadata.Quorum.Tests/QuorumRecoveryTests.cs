@@ -62,7 +62,8 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
             catch (InvalidDataException e)
             {
                 refusals++;
-                Assert.Matches($@"lost the offsets \d+ to {EndOffset - 1}: .*__cluster_metadata-0.*delete '.*{QuorumCheckpointFile.FileName}'", e.Message);
+                Assert.Matches(
+                    $@"lost the offsets \d+ to {EndOffset - 1}: .*__cluster_metadata-0.*delete '.*{QuorumCheckpointFile.FileName}'", e.Message);
                 Assert.Equal(before, ContentOf(disk));
             }
         }
@@ -144,7 +145,8 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
             var bytes = intact.Content(path);
             yield return (Copy(intact, other => other != path), $"{path} deleted");
             // Of long runs of zeros, between the checkpoint's slots and in active indexes, only the edges matter.
-            var positions = Enumerable.Range(0, bytes.Length).Where(at => bytes.AsSpan(at, Math.Min(32, bytes.Length - at)).ContainsAnyExcept((byte)0));
+            var positions = Enumerable.Range(0, bytes.Length)
+                .Where(at => bytes.AsSpan(at, Math.Min(32, bytes.Length - at)).ContainsAnyExcept((byte)0));
             foreach (var position in positions)
             {
                 foreach (var bit in Enumerable.Range(8 * position, 8).Where(_ => random.Next(share) == 0))

@@ -20,8 +20,8 @@ public sealed class DamageTests : IDisposable
         string[] files =
         [
             "meta.properties", "milena-founding", "milena-quorum-checkpoint", ".kafka_cleanshutdown", "replication-offset-checkpoint",
-            "__consumer_offsets-1/00.log", "__cluster_metadata-0/00.log", "__cluster_metadata-0/quorum-state", "__cluster_metadata-0/05-01.checkpoint",
-            .. names.Select(name => $"load-0/{name}"),
+            "__consumer_offsets-1/00.log", "__cluster_metadata-0/00.log", "__cluster_metadata-0/quorum-state",
+            "__cluster_metadata-0/05-01.checkpoint", .. names.Select(name => $"load-0/{name}"),
         ];
         var paths = files.Select(file => Write(file, [1])).ToList();
         var targets = new DamageTargets("load", new Random(1));

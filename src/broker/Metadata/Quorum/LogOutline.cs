@@ -58,7 +58,7 @@ public sealed class LogOutline
         ForgetRepairedLoss();
     }
 
-    /// <summary>What to remember, durably, before the log counts as flushed up to its end. While records are lacking, that is what was lost.</summary>
+    /// <summary>What to remember, durably, before the log counts as flushed up to its end. During a repair, that is what was lost.</summary>
     public LogExtent ExtentOf(ReplicaKey self) => Lost is { } lost && !lost.IsCoveredBy(LastEpoch, EndOffset)
         ? lost
         : new LogExtent(new EpochEnd(LastEpoch, EndOffset), [.. _epochs], Voters.Count == 1 && Voters.Contains(self));

@@ -251,8 +251,7 @@ public sealed class QuorumLog : IDisposable
         var intact = IntactBytesOf(bytes, from);
         if (intact == 0 && from < endOffset)
         {
-            var segment = info.Start.SegmentBaseOffset < 0 ? _log.Folder : LogFiles.Path(_log.Folder, info.Start.SegmentBaseOffset, LogFiles.LogSuffix);
-            throw new MetadataDamagedException($"The metadata log is damaged at offset {from}, in '{segment}'.");
+            throw new MetadataDamagedException($"The metadata log in '{_log.Folder}' is damaged at offset {from}.");
         }
 
         return intact == bytes.Length ? bytes : bytes[..intact];

@@ -27,7 +27,8 @@ public sealed class DamageTargets(string topic, Random random)
 
     public IReadOnlyList<DamageTarget> Choose(IEnumerable<string> directories, IReadOnlyCollection<DirectoryPart> parts) =>
     [
-        .. directories.SelectMany(In).Where(target => parts.Contains(target.Part)).GroupBy(target => target.Part).Select(part => ChooseOne([.. part])),
+        .. directories.SelectMany(In).Where(target => parts.Contains(target.Part)).GroupBy(target => target.Part)
+            .Select(part => ChooseOne([.. part])),
     ];
 
     private DamageTarget ChooseOne(List<DamageTarget> targets)

@@ -44,7 +44,7 @@ internal sealed class NodeDamage
         }
     }
 
-    /// <summary>Has the node lead the damaged partitions, and reads those of the load. A coordinator that takes over reads its partition itself.</summary>
+    /// <summary>Has the node lead the damaged partitions, and reads those of the load. A new coordinator reads its partition itself.</summary>
     public void LeadAndRead()
     {
         if (!_scene.Cluster.TryLead(_id, [.. Partitions], LeadTimeout))

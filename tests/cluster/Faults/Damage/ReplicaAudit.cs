@@ -32,7 +32,8 @@ internal sealed class ReplicaAudit(RealCluster cluster, string topic)
         var left = partitions.Distinct().ToList();
         while (true)
         {
-            var problems = left.Select(partition => (Partition: partition, Text: ProblemOf(partition))).Where(found => found.Text is not null).ToList();
+            var problems = left.Select(partition => (Partition: partition, Text: ProblemOf(partition)))
+                .Where(found => found.Text is not null).ToList();
             left = problems.ConvertAll(problem => problem.Partition);
             List<string> texts = [.. problems.Select(problem => $"{problem.Partition}: {problem.Text}"), .. AwaitingRepair()];
             if (texts.Count == 0 || clock.Elapsed > RepairTimeout)

@@ -26,7 +26,7 @@ public sealed class ReplicaContent
         return content;
     }
 
-    /// <summary>The first offset of another replica whose record this one lacks; null if there is none. A later record of a key replaces it.</summary>
+    /// <summary>The first offset of another replica whose record this one lacks; null if none. A later record of a key replaces it.</summary>
     public long? FirstLacking(ReplicaContent other) =>
         other._entries.Where(entry => _entries.GetValueOrDefault(entry.Key, -1) < entry.Value).Min(entry => (long?)entry.Value);
 

@@ -14,6 +14,7 @@ internal static class DamageFaults
     public static IReadOnlyList<string> Settings { get; } =
     [
         "log.roll.ms=8000",
+        "milena.scrub.interval-ms=2000",
         "metadata.log.max.record.bytes.between.snapshots=8192",
         "metadata.max.retention.bytes=65536",
         "offsets.topic.num.partitions=3",
@@ -23,10 +24,10 @@ internal static class DamageFaults
 
     public static IReadOnlyList<FaultKind> All { get; } =
     [
-        new("damaged-running", "files of a running node get flipped bits or zeroed blocks, or are cut or deleted", null, Needs.Nothing, DamageRunning),
+        new("damaged-running", "files of a running node get a flipped bit or zeros, or are cut or deleted", null, Needs.Nothing, DamageRunning),
         new("damaged-killed", "the same, after kill -9 of the node", null, Needs.Nothing, scene => DamageOne(scene, Kill)),
         new("damaged-stopped", "the same, after SIGTERM of the node", null, Needs.Nothing, scene => DamageOne(scene, ProcessFaults.Stop)),
-        new("damaged-two-down", "the same, and another node is killed or paused while the damaged one starts", null, Needs.Nothing, DamageWithOtherDown),
+        new("damaged-two-down", "the same, and another node is killed or paused while it starts", null, Needs.Nothing, DamageWithOtherDown),
         new("damaged-all-killed", "the same, after kill -9 of all nodes", null, Needs.Nothing, scene => DamageOneOfAll(scene, KillAll)),
         new("damaged-all-stopped", "the same, after SIGTERM of all nodes", null, Needs.Nothing, scene => DamageOneOfAll(scene, StopAll)),
         new("damaged-power-cut", "the same, after a power cut of all nodes", null, Needs.PowerCuts, scene => DamageOneOfAll(scene, CutAll)),

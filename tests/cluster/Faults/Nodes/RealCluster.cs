@@ -205,7 +205,8 @@ public sealed class RealCluster : IDisposable
 
             if (state.ReplicaNodes[0] != id)
             {
-                Reassign(partition.Topic, new Dictionary<int, IReadOnlyList<int>?> { [partition.Partition] = [id, .. state.ReplicaNodes.Except([id])] });
+                List<int> replicas = [id, .. state.ReplicaNodes.Except([id])];
+                Reassign(partition.Topic, new Dictionary<int, IReadOnlyList<int>?> { [partition.Partition] = replicas });
             }
 
             Client.AskAny<ElectLeadersResponse>(ApiKey.ElectLeaders, 2, new ElectLeadersRequest
