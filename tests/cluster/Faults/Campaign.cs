@@ -136,6 +136,7 @@ public sealed class Campaign
         var deck = new Queue<FaultKind>();
         var faults = new List<Inflicted>();
         var targets = new DamageTargets(Topic, random);
+        var idleGroups = new IdleGroups(load.Settings);
         var began = _clock.Elapsed;
         cluster.WaitUntilAllInSync(Topic);
         do
@@ -165,6 +166,11 @@ public sealed class Campaign
                 Load = load.Settings,
                 Targets = targets,
             };
+            if (DamageFaults.All.Contains(kind))
+            {
+                idleGroups.CommitAsync().GetAwaiter().GetResult();
+            }
+
             kind.Inflict(scene);
             nodes.WaitUntilAllInSync(Topic);
             idle.WaitUntilAllInSync();
@@ -172,6 +178,11 @@ public sealed class Campaign
             if (remade.IsValueCreated)
             {
                 remade.Value.Check();
+            }
+
+            foreach (var lost in idleGroups.FindLostAsync().GetAwaiter().GetResult())
+            {
+                Accuse(ViolationKind.CommitLost, -1, lost);
             }
 
             registries.Check();
