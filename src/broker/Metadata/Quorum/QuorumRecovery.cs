@@ -22,12 +22,22 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
     /// <exception cref="InvalidDataException">The damage cannot be repaired. The message says what can be done.</exception>
     public void Run()
     {
-        if (!checkpointFile.Exists)
+        // Without a checkpoint the directory is new, or from a version without checkpoints, or an operator has accepted a loss.
+        if (checkpointFile.Exists)
         {
-            // The directory is new, or from a version without checkpoints, or an operator has accepted a loss.
-            return;
+            CompareWithCheckpoint();
         }
 
+        // Opening the log rebuilds this file. With a damaged epoch in it, intact batches would be cut off.
+        var epochs = Path.Combine(folder, LogFiles.LeaderEpochs);
+        if (_disk.FileExists(epochs))
+        {
+            _disk.DeleteFile(epochs);
+        }
+    }
+
+    private void CompareWithCheckpoint()
+    {
         _disk.CreateFolder(folder);
         if (checkpointFile.Read() is not { } checkpoint)
         {
@@ -177,8 +187,6 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
             snapshots.Delete(id);
         }
 
-        // Opening the log rebuilds this file. With a damaged epoch in it, intact batches would be cut off.
-        _disk.DeleteFile(Path.Combine(folder, LogFiles.LeaderEpochs));
         _disk.SyncFolder(folder);
     }
 

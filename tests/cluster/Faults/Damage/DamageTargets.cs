@@ -11,6 +11,7 @@ public enum DirectoryPart
     PartitionFiles,
     DirectoryFiles,
     Quorum,
+    QuorumIndexes,
     Identity,
 }
 
@@ -58,7 +59,7 @@ public sealed class DamageTargets(string topic, Random random)
         TopicPartition? partition = parsed.Topic == TopicNames.ClusterMetadata ? null : parsed;
         var ofRecords = parsed.Topic == topic ? DirectoryPart.LoadRecords : DirectoryPart.InternalRecords;
         DamageTarget Target(string path, DirectoryPart part, string kind) =>
-            new(path, partition is null ? DirectoryPart.Quorum : part, kind, partition);
+            new(path, partition is null ? QuorumPartOf(kind) : part, kind, partition);
         return
         [
             Target(folder, ofRecords, "folder"),
@@ -69,6 +70,9 @@ public sealed class DamageTargets(string topic, Random random)
     }
 
     private static bool HasBytes(string path) => new FileInfo(path) is { Exists: true, Length: > 0 };
+
+    private static DirectoryPart QuorumPartOf(string kind) =>
+        kind is ".index" or ".timeindex" or ".snapshot" or "leader-epoch-checkpoint" ? DirectoryPart.QuorumIndexes : DirectoryPart.Quorum;
 
     private static DirectoryPart PartOf(string name) => name switch
     {

@@ -42,10 +42,11 @@ internal static class DamageFaults
     private static void DamageRunning(Scene scene)
     {
         var id = Victim(scene);
-        var damage = NodeDamage.Inflict(scene, id, DirectoryPart.LoadRecords, DirectoryPart.PartitionFiles);
+        DirectoryPart[] first = [DirectoryPart.LoadRecords, DirectoryPart.PartitionFiles];
+        var damage = NodeDamage.Inflict(scene, id, first);
         damage.LeadAndRead();
         damage.WaitUntilRepaired();
-        damage.Add(DirectoryPart.InternalRecords, DirectoryPart.DirectoryFiles, DirectoryPart.Quorum, DirectoryPart.Identity);
+        damage.Add([.. Enum.GetValues<DirectoryPart>().Except(first)]);
         damage.LeadAndRead();
         // A node whose files vanish may end with an error, and its service manager starts it again.
         if (scene.Cluster.Node(id).IsRunning)
