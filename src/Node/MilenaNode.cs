@@ -58,7 +58,7 @@ public sealed class MilenaNode : IAsyncDisposable
         (_bootstrap, _logger) = (bootstrap, logs.CreateLogger("Milena.Node"));
         _metadata = MetadataService.Open(bootstrap, links, time, logs.CreateLogger("Milena.Metadata"), _ending);
         _brokerSecurity = BrokerSecurity.Of(configuration);
-        var leaders = links.Leaders(new TcpLeaderConnector(configuration.NodeId, _brokerSecurity));
+        var leaders = links.Leaders(new TcpLeaderConnector(configuration.NodeId, _brokerSecurity, configuration.Timeouts));
         _replicas = new ReplicaHost(
             configuration.NodeId,
             directories.Logs,
@@ -69,7 +69,8 @@ public sealed class MilenaNode : IAsyncDisposable
             time,
             logs.CreateLogger("Milena.Replication"),
             recordTime,
-            configuration.Tier?.Open());
+            configuration.Tier?.Open(),
+            configuration.Repair);
         _lifecycle = new BrokerLifecycle(
             configuration.NodeId,
             _metadata.Controller,
@@ -173,7 +174,7 @@ public sealed class MilenaNode : IAsyncDisposable
         var work = new WorkService(_connect, _sql, _metadata.Store, http);
         _reporter = new NodeReporter(
             () => [.. _ports.Listeners?.CertificateEnds ?? [], .. bootstrap.Tls is { } tls ? new[] { ("cluster", tls.CertificateEnd) } : []],
-            _replicas.DiskSpace,
+            _replicas,
             work.Reader,
             configuration.Alerts.Limits);
         _alerts = new AlertsService(

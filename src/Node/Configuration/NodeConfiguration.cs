@@ -59,6 +59,8 @@ public sealed record NodeConfiguration(
     Config Akka,
     IReadOnlyList<string> Unknown)
 {
+    internal FailureTimeouts Timeouts => new(Kafka);
+
     /// <summary>A sentence for each setting that has another value than the node was given.</summary>
     internal IReadOnlyList<string> Corrections { get; init; } = [];
 
@@ -101,6 +103,8 @@ public sealed record NodeConfiguration(
     public bool RegistrySearchesContexts { get; init; }
 
     internal HubSettings Hub { get; init; } = new();
+
+    internal Replication.RepairSettings Repair { get; init; } = Replication.RepairSettings.Default;
 
     /// <summary>The topic for audit events; null for no audit.</summary>
     public string? AuditTopic { get; init; }
@@ -272,6 +276,7 @@ public sealed record NodeConfiguration(
 
         DurabilitySettings.ApplyDurableAcks(own, kafka);
         var corrections = InternalTopicSettings.Correct(kafka);
+        corrections.AddRange(AssignorSettings.Correct(kafka));
         if (kafka.TryGetValue("replica.selector.class", out var selector) && selector.Length > 0
             && !selector.EndsWith(".RackAwareReplicaSelector", StringComparison.Ordinal))
         {
@@ -392,6 +397,7 @@ public sealed record NodeConfiguration(
             RegistrySearchesContexts = Flag(own, NodeKeys.RegistrySearchesContexts, false),
             Console = ConsoleSettings.Read(own),
             Hub = HubSettings.Read(own),
+            Repair = DurabilitySettings.ReadRepair(own),
             AuditTopic = kafka.GetValueOrDefault(NodeKeys.AuditTopic),
             AuditEvents = AuditEventsOf(own.GetValueOrDefault(NodeKeys.AuditEvents) ?? "management"),
             Alerts = AlertSettings.Read(own),

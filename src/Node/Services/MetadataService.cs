@@ -35,6 +35,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     {
         (_node, _log, _logger, _ending) = (node, log, logger, ending);
         Vote = new OwnVote(PhysicalDisk.Instance, node.Directories.Metadata.FullPath, node.Configuration.Kafka);
+        IdleSettings.Watch(Store, node.Configuration.NodeId, logger);
         _snapshots = new SnapshotGenerator(log, () => Store.Current, MetadataLogSettings.From(node.Configuration.Kafka), environment.Clock, logger);
     }
 
@@ -106,7 +107,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
             }
 
             var self = new QuorumIdentity(identity.ClusterId, new ReplicaKey(configuration.NodeId, identity.DirectoryId), [node.Self.Quorum]);
-            var quorum = new QuorumConfiguration(self, identity.FirstVoters, identity.Bootstrap, new QuorumSettings());
+            var quorum = new QuorumConfiguration(self, identity.FirstVoters, identity.Bootstrap, QuorumSettings.From(configuration.Timeouts));
             return new MetadataService(
                 node, ReplicatedMetadataLog.Open(quorum, log, links.Quorum(node.Transport), environment, new Random()), environment, logger, ending);
         }

@@ -98,6 +98,9 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
 
     public bool IsClosed => Volatile.Read(ref _holders) < 0;
 
+    /// <summary>Whether <see cref="StayClosed"/> was called.</summary>
+    public bool IsForbidden => Volatile.Read(ref _staysClosed);
+
     /// <summary>Closes the file if it is not held and has not been used since the last call.</summary>
     /// <returns>False when it stays open.</returns>
     public bool CloseIfIdle()
@@ -175,7 +178,8 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
         return file;
     }
 
-    private bool TryClose()
+    /// <summary>Closes the file unless it is held.</summary>
+    public bool TryClose()
     {
         // Never wait for the lock: the caller may be opening another file, and is closing this one to free a descriptor.
         if (!_lock.TryEnter()) return false;

@@ -42,11 +42,11 @@ public sealed partial class Log
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         WithSegments(() =>
         {
+            LeaderEpochs.Clear();
             CondemnFrom(0);
             Volatile.Write(ref _logStartOffset, offset);
             Volatile.Write(ref _segments, [NewSegment(offset)]);
             DeleteSnapshots(_ => true);
-            LeaderEpochs.Clear();
             EndAt(offset);
         });
         StorageEvents.Truncated(_environment.Logger, TopicPartition, offset);
@@ -115,7 +115,8 @@ public sealed partial class Log
             var last = count == _segments.Length - 1;
             var end = last ? _logEndOffset : _segments[count + 1].BaseOffset;
             if (end > highWatermark || (last && segment.Size == 0)) break;
-            var aged = deletes && IsAged(segment, now);
+            // The newest records of a damaged segment may be the unreadable ones, so the next segment's age decides with it.
+            var aged = deletes && IsAged(segment, now) && (last || !segment.IsDamaged || IsAged(_segments[count + 1], now));
             var exceeds = deletes && retentionBytes >= 0 && excess - segment.Size >= 0;
             var below = end <= _logStartOffset;
             if (!aged && !exceeds && !below) break;
@@ -135,12 +136,14 @@ public sealed partial class Log
         while (gone < _segments.Length - 1 && _segments[gone + 1].BaseOffset <= offset) gone++;
         var old = _segments[..gone];
         if (gone > 0) Volatile.Write(ref _segments, _segments[gone..]);
+        // The epochs first: recovery takes an epoch that begins before the first segment for a sign that a file is lost.
+        LeaderEpochs.TruncateFromStart(offset);
         foreach (var segment in old)
         {
             Condemn(segment);
             _environment.Disk.DeleteFile(LogFiles.Path(Folder, segment.BaseOffset, LogFiles.SnapshotSuffix));
         }
-        LeaderEpochs.TruncateFromStart(offset);
+        if (gone > 0 && _isReplica) DamagedFiles.DeleteBelow(_environment.Disk, Folder, _segments[0].BaseOffset);
         _producers.OnLogStart(offset);
         PublishFirstUnstableOffset();
         LogStartMoved(offset);

@@ -29,6 +29,8 @@ public sealed class FetchReader(BrokerContext broker)
             result.HasErrors |= data.DivergingEpoch.Epoch >= 0;
             result.HasBetter |= data.PreferredReadReplica >= 0;
             result.HasTiered |= state.IsTiered;
+            result.HasLaterSegment |= state.HasLaterSegment;
+            result.WithheldBytes += state.WithheldBytes;
             result.HasNews |= limits.Follower is not null && !state.Knows(data.HighWatermark, data.LogStartOffset);
             if (state.HeldBackFor > TimeSpan.Zero && state.HeldBackFor < result.LookAgainIn)
             {
@@ -96,6 +98,7 @@ public sealed class FetchReader(BrokerContext broker)
         FetchPartitionState state, FetchResponse.PartitionData data, in FetchLimits limits, int maxBytes, bool atLeastOneBatch, bool isFirstLook)
     {
         (state.IsSettled, state.IsServed, state.IsOutrun, state.IsTiered, state.HeldBackFor) = (false, false, false, false, TimeSpan.Zero);
+        (state.WithheldBytes, state.HasLaterSegment) = (0, false);
         if (Locate(state, limits, out var replica) is var error and not ErrorCode.None)
         {
             if (error is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.TopicAuthorizationFailed))
@@ -209,21 +212,26 @@ public sealed class FetchReader(BrokerContext broker)
 
             if (info.Error != ErrorCode.None)
             {
-                return info.Error;
+                return info.Error == ErrorCode.CorruptMessage ? Damaged(replica, offset, data) : info.Error;
             }
 
-            if (slice is not null)
+            if (slice is null)
             {
-                data.Records = new Records(slice);
-                // Read the purged offset again: the cleaner raises it before it swaps in the segment that was just read.
-                TellPurgedOffset(log, data, limits);
+                state.WithheldBytes = Math.Min(info.FirstBatchBytes, state.MaxBytes);
+                return ErrorCode.None;
             }
 
+            data.Records = new Records(slice);
+            // Read the purged offset again: the cleaner raises it before it swaps in the segment that was just read.
+            TellPurgedOffset(log, data, limits);
+            // A slice lies in one segment. Finding that segment's end takes a search, which most fetches do not need.
+            var sliceEnd = limits.Committed || limits.MinBytes > 1 ? Math.Min(end, log.NextSegmentBase(info.Start.SegmentBaseOffset) ?? end) : end;
+            state.HasLaterSegment = sliceEnd < end;
             if (limits.Committed)
             {
-                data.AbortedTransactions = [.. log.AbortedTransactions(offset, end)
+                data.AbortedTransactions = [.. log.AbortedTransactions(offset, sliceEnd)
                     .Select(aborted => new FetchResponse.AbortedTransaction { ProducerId = aborted.ProducerId, FirstOffset = aborted.FirstOffset })];
-                if (slice is not null && log.FirstSegmentOffset > info.Start.SegmentBaseOffset)
+                if (log.FirstSegmentOffset > info.Start.SegmentBaseOffset)
                 {
                     // The segment was deleted meanwhile, together with its list of aborted transactions. The next read finds the new log start.
                     slice.Dispose();
@@ -238,6 +246,22 @@ public sealed class FetchReader(BrokerContext broker)
         state.IsServed = !data.Records.IsEmpty;
         state.IsSettled = isInSync && (state.IsServed || state.FetchOffset >= end);
         return ErrorCode.None;
+    }
+
+    /// <summary>
+    /// The error for a damaged batch. Clients retry KAFKA_STORAGE_ERROR, while the log is checked or another replica takes over. Only the last copy
+    /// answers CORRUPT_MESSAGE, and names the end of the damage in a field that Kafka's consumers ignore.
+    /// </summary>
+    private ErrorCode Damaged(Replica replica, long offset, FetchResponse.PartitionData data)
+    {
+        if (broker.Image.FindTopic(replica.Id.TopicId)?.Find(replica.Id.Partition)?.Replicas.Length != 1
+            || replica.Log.Damage.FirstOrDefault(range => range.From <= offset && offset < range.To) is not { } damage)
+        {
+            return ErrorCode.KafkaStorageError;
+        }
+
+        data.SnapshotId = new() { EndOffset = damage.To };
+        return ErrorCode.CorruptMessage;
     }
 
     /// <summary>Reports to a follower up to which offset tombstones are removed, in a field that Kafka uses only for the metadata log.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
 using Milena.Model;
@@ -10,18 +11,24 @@ namespace Milena.Replication;
 public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directories, DirectoryCordons cordons, DiskSpace space, ILogger logger)
     : IDisposable
 {
-    private readonly Flusher _flusher = new();
+    private readonly Dictionary<string, Flusher> _flushers = directories.All.ToDictionary(directory => directory.FullPath, _ => new Flusher());
 
     /// <summary>
     /// Truncations have their own thread, so that they do not queue behind flushes: a follower cannot change its role until its log is truncated.
     /// </summary>
     private readonly WorkThread _truncating = new("milena.truncate");
 
+    /// <summary>As <see cref="LoadedLogs.Load"/> returns them, until their new logs are created.</summary>
+    private ConcurrentDictionary<ReplicaId, long> _missing = new();
+
     /// <summary>
     /// Every open log of this broker, including those of replicas that are not running. Any log may be closed at any moment, because its replica
     /// is deleted or has moved.
     /// </summary>
     public IEnumerable<Log> All => directories.All.SelectMany(directory => directory.Logs.Values);
+
+    /// <inheritdoc cref="LoadedLogs.Load" path="/summary"/>
+    internal void Load(int threads) => _missing = new(new LoadedLogs(metadata, directories, logger).Load(threads));
 
     /// <summary>Null where the replica has no log, or the metadata does not know its topic.</summary>
     public Log? Find(ReplicaId id) => metadata.Current.FindTopic(id.TopicId) is { } topic
@@ -39,7 +46,13 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
         var topic = image.FindTopic(id.TopicId) ?? throw new InvalidOperationException($"There is no topic with the id {id.TopicId}.");
         var wanted = topic.Find(id.Partition)?.DirectoryOf(metadata.BrokerId) ?? DirectoryIds.Unassigned;
         var partition = new TopicPartition(topic.Name, id.Partition);
-        return directories.Open(partition, id.TopicId, metadata.SettingsOf(partition), wanted, Avoided(image));
+        var log = directories.Open(partition, id.TopicId, metadata.SettingsOf(partition), wanted, Avoided(image));
+        if (_missing.TryRemove(id, out var expectedEndOffset))
+        {
+            log.MarkIncomplete(expectedEndOffset);
+        }
+
+        return log;
     }
 
     /// <summary>The directories that get a new replica only if no other directory is left.</summary>
@@ -73,18 +86,24 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
         }
     });
 
-    /// <summary>Queues a flush if the log is due for one.</summary>
+    /// <summary>Queues a flush that is due and that no acknowledgement waits for: by <c>flush.ms</c>, or after a roll.</summary>
     public void FlushIfDue(Log log)
     {
-        if (log.FlushDue && log.Failure is null)
+        if (!log.MustFlush && log.FlushDue && log.Failure is null)
         {
-            _ = _flusher.Enqueue(log);
+            _ = FlushAsync(log);
         }
     }
 
     /// <summary>Makes all that the log holds now durable.</summary>
-    /// <returns><inheritdoc cref="Flusher.Enqueue" path="/returns"/></returns>
-    public Task FlushAsync(Log log) => _flusher.Enqueue(log);
+    /// <returns><inheritdoc cref="Flusher.FlushAsync" path="/returns"/></returns>
+    public Task FlushAsync(Log log) => FlusherOf(log).FlushAsync(log);
+
+    /// <summary>Makes the records that the log holds now durable, ahead of other flushes.</summary>
+    /// <returns><inheritdoc cref="Flusher.FlushAsync" path="/returns"/></returns>
+    public Task FlushRecordsAsync(Log log) => FlusherOf(log).FlushRecordsAsync(log);
+
+    private Flusher FlusherOf(Log log) => _flushers[Path.GetDirectoryName(log.Folder)!];
 
     /// <inheritdoc cref="Log.AdoptPurgedOffset"/>
     public Task AdoptPurgedOffsetAsync(Log log, long ofLeader) => directories.RunAsync(() => log.AdoptPurgedOffset(ofLeader));
@@ -160,6 +179,9 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
     public void Dispose()
     {
         _truncating.Dispose();
-        _flusher.Dispose();
+        foreach (var flusher in _flushers.Values)
+        {
+            flusher.Dispose();
+        }
     }
 }
