@@ -67,7 +67,7 @@ internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadat
         text.Gauge("milena_log_damaged_replicas", "Replicas on this broker that wait for a repair.")
             .Add(all.Count(replica => replica.Log.NeedsRepair || replica.Log.ExpectedEndOffset > replica.Log.LogEndOffset));
         text.Counter("milena_log_repaired_segments_total", "Damaged segments that this broker has replaced.").Add(repairs.Repaired);
-        text.Counter("milena_log_scrub_passes_total", "How often the background check has read all logs of this broker.").Add(repairs.Scrubber.Passes);
+        text.Counter("milena_log_scrub_passes_total", "How often the background check has read all logs.").Add(repairs.Scrubber.Passes);
     }
 
     private void WriteDisks(MetricsText text)

@@ -37,7 +37,7 @@ public sealed partial class ReplicaActor
     private const long MaxTakeoverPauseMs = 500;
     private const long MaxRepairPauseMs = 30_000;
 
-    /// <summary>After so many failed attempts a follower copies again. No replica may have the range, and new records need their copies too.</summary>
+    /// <summary>After so many failed attempts a follower copies again. Perhaps no replica has the range, and new records need copies.</summary>
     private const int MaxAttemptsOutOfSync = 5;
 
     /// <summary>The role that this replica takes when it has compared its log with the other replicas.</summary>

@@ -232,7 +232,10 @@ public sealed partial class Log
         var path = LogFiles.Path(Folder, restore.EndOffset, LogFiles.SnapshotSuffix);
         var stored = disk.FileExists(path) ? ProducerSnapshot.TryRead(disk.ReadAll(path)) : null;
         var agrees = stored is not null && OpenTransactions(stored).SetEquals(OpenTransactions(ProducerSnapshot.TryRead(restored)!));
-        foreach (var (offset, snapshot) in restore.Snapshots) disk.Replace(LogFiles.Path(Folder, offset, LogFiles.SnapshotSuffix), snapshot, sync: false);
+        foreach (var (offset, snapshot) in restore.Snapshots)
+        {
+            disk.Replace(LogFiles.Path(Folder, offset, LogFiles.SnapshotSuffix), snapshot, sync: false);
+        }
         if (next == Active && next.Size == 0 && (!agrees || restore.Old.Any(segment => segment.WasReplayedAcrossDamage)))
         {
             new ProducerRebuild(_environment, Folder, _segments, _producers).Run(_logEndOffset, force: true);

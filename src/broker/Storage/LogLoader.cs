@@ -225,8 +225,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <returns>False if all segments from here on must be replayed: aborted transactions follow from the batches of all producers.</returns>
     private bool TryOpenTransactions(Segment segment, bool isLast)
     {
-        if (segment.Transactions.TryOpen() && (SummaryOf(segment) is not { } summary || summary.TransactionsChecksum == segment.Transactions.Checksum))
-            return true;
+        var expected = SummaryOf(segment)?.TransactionsChecksum;
+        if (segment.Transactions.TryOpen() && (expected is null || expected == segment.Transactions.Checksum)) return true;
         if (isLast || !recovery.IsReplica) return false;
         // A repair reads only this segment, and the start does not wait for it.
         DistrustTransactions(segment);
@@ -309,7 +309,9 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <returns>False when the log ends in this segment, which was cut.</returns>
     private bool Rebuild(Segment segment, bool replay, long limit, out long endOffset)
     {
-        _report = replay ? _report with { SegmentsChecked = _report.SegmentsChecked + 1 } : _report with { IndexesRebuilt = _report.IndexesRebuilt + 1 };
+        _report = replay
+            ? _report with { SegmentsChecked = _report.SegmentsChecked + 1 }
+            : _report with { IndexesRebuilt = _report.IndexesRebuilt + 1 };
         _rebuilt.Add(segment);
         segment.ResetIndexes(rebuild: true);
         if (replay) segment.Transactions.File.MakeEmptyAndWritable(rebuild: true);

@@ -50,7 +50,7 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
     /// <summary>The last entry, which is a sealed segment's largest timestamp; (-1, base offset) when there is none.</summary>
     public (long Timestamp, long Offset) Last => Count is var count and > 0 ? At(count - 1) : (RecordBatchHeader.None, baseOffset);
 
-    /// <summary>The entry from which to look for the first timestamp of at least <paramref name="timestamp"/>; null for the segment's start.</summary>
+    /// <summary>The entry from which to look for the first timestamp of at least <paramref name="timestamp"/>; null for the start.</summary>
     public (long Timestamp, long Offset)? Floor(long timestamp)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];

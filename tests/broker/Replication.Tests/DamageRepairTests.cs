@@ -100,8 +100,9 @@ public sealed class DamageRepairTests
             await cluster.StopAsync(victim);
             var segments = FilesOf(cluster, victim).Where(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)).ToList();
             var path = segments[random.Next(segments.Count)];
-            // A changed base offset that fits into a gap of compaction cannot be noticed.
-            cluster.DiskOf(victim).SetContent(path, cluster.DiskOf(victim).Content(path)[..(int)random.NextInt64(cluster.DiskOf(victim).FileLength(path))]);
+            // Only cuts: a changed base offset that fits into a gap of compaction cannot be noticed.
+            var content = cluster.DiskOf(victim).Content(path);
+            cluster.DiskOf(victim).SetContent(path, content[..random.Next(content.Length)]);
             cluster.StartNode(victim);
             await RepairedAsync(cluster, Orders, () => $"{path}. {cluster.Describe(Orders)}");
             Assert.All(cluster.Nodes.Values, node => Assert.Equal(state, Compacted_replicas.StateOf(node.Find(Orders)!.Log)));
@@ -198,7 +199,7 @@ public sealed class DamageRepairTests
         await FillAsync(cluster, Single);
         var log = cluster.Nodes[1].Find(Single)!.Log;
         await cluster.StopAsync(1);
-        var segments = cluster.DiskOf(1).Files(log.Folder).Where(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)).Order().ToList();
+        var segments = cluster.DiskOf(1).Files(log.Folder).Where(path => Path.GetExtension(path) == LogFiles.LogSuffix).Order().ToList();
         cluster.DiskOf(1).DeleteFile(deleted == "first segment" ? segments[0] : segments[^1]);
         if (deleted == "folder")
         {
@@ -216,7 +217,8 @@ public sealed class DamageRepairTests
 
     private static TestCluster Start(RepairSettings repair, int seed = 1, params (string, string)[] settings)
     {
-        var cluster = new TestCluster(seed, keepsEligibleLeaders: seed % 2 == 0, settings: [("log.retention.ms", "-1"), .. settings]) { Repair = repair };
+        var cluster = new TestCluster(seed, keepsEligibleLeaders: seed % 2 == 0, settings: [("log.retention.ms", "-1"), .. settings]);
+        cluster.Repair = repair;
         Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
         cluster.Controller.CreateTopic(Orders.Topic, 1, TestCluster.Ids);
         return cluster;
@@ -243,7 +245,8 @@ public sealed class DamageRepairTests
     }
 
     /// <summary>Batches that were appended a moment ago are sent from memory, without a check.</summary>
-    private static void LetAppendsAge(TestCluster cluster) => cluster.Nodes.Values.ToList().ForEach(node => node.LogClock.Shift += TimeSpan.FromSeconds(1));
+    private static void LetAppendsAge(TestCluster cluster) =>
+        cluster.Nodes.Values.ToList().ForEach(node => node.LogClock.Shift += TimeSpan.FromSeconds(1));
 
     private static async Task StopAsync(TestCluster cluster, int victim, Moment moment)
     {
@@ -299,7 +302,7 @@ public sealed class DamageRepairTests
 
     private static List<AbortedTransaction> AbortedOf(Replica replica) => [.. replica.Log.AbortedTransactions(0, replica.Log.LogEndOffset)];
 
-    /// <summary>Reads from the start as a consumer that checks nothing and retries every error, from the preferred broker whenever it can lead.</summary>
+    /// <summary>Reads from the start as a consumer that checks nothing and retries every error, once the preferred broker has led.</summary>
     private static async Task<byte[]> ConsumeAsync(
         TestCluster cluster, TopicPartition partition, int? preferred, long endOffset, List<AbortedTransaction> aborted, Func<string> describe)
     {
@@ -313,7 +316,8 @@ public sealed class DamageRepairTests
                 isElected = true;
             }
 
-            if (cluster.LeaderOf(partition) is not { } leader || leader.Find(partition) is not { Leadership.IsLeader: true } || (preferred > 0 && !isElected))
+            if (cluster.LeaderOf(partition) is not { } leader || leader.Find(partition) is not { Leadership.IsLeader: true }
+                || (preferred > 0 && !isElected))
             {
                 return false;
             }
@@ -321,14 +325,16 @@ public sealed class DamageRepairTests
             var from = offset;
             var (data, read) = await FetchAsync(leader, partition, offset);
             Assert.True(data.ErrorCode != ErrorCode.OffsetOutOfRange, describe());
-            for (var rest = read.AsMemory(); RecordBatchHeader.TryRead(rest.Span, out var header) == ErrorCode.None && header.SizeInBytes <= rest.Length;)
+            var rest = read.AsMemory();
+            while (RecordBatchHeader.TryRead(rest.Span, out var header) == ErrorCode.None && header.SizeInBytes <= rest.Length)
             {
                 bytes.AddRange(rest.Span[..header.SizeInBytes]);
                 offset = header.NextOffset;
                 rest = rest[header.SizeInBytes..];
             }
 
-            if ((await FetchAsync(leader, partition, from, isolationLevel: 1)).Data is { ErrorCode: ErrorCode.None, Records.IsEmpty: false } committed)
+            var (committed, _) = await FetchAsync(leader, partition, from, isolationLevel: 1);
+            if (committed is { ErrorCode: ErrorCode.None, Records.IsEmpty: false })
             {
                 var served = committed.AbortedTransactions!.Select(transaction => (transaction.ProducerId, transaction.FirstOffset)).ToList();
                 var needed = aborted.Where(transaction => transaction.FirstOffset <= from && transaction.LastOffset >= from);

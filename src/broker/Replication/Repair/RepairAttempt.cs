@@ -10,7 +10,7 @@ namespace Milena.Replication;
 /// <param name="KeepsOffsets">Whether the offsets of lost records stay unused. A mirror fetches those records again.</param>
 internal sealed record Takeover(int LeaderEpoch, int MinInSyncReplicas, bool WaitsForAll, bool IsOverdue, bool KeepsOffsets);
 
-/// <summary>One attempt to make a replica's log whole, with the records of other replicas. The replica's actor repeats it until it succeeds.</summary>
+/// <summary>One attempt to make a replica's log whole, with the records of other replicas. The actor repeats it until it succeeds.</summary>
 /// <remarks>
 /// Records are taken only from a log with the same history of leader epochs, and only where this log has none or cannot read its own. The actor makes
 /// every change of the log.

@@ -25,7 +25,8 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
                 while (scanner.MoveNext())
                 {
                     // An epoch counts when the next batch confirms it: one damaged header must not hide all later epochs.
-                    if (previous is { } start && start.Epoch <= scanner.Header.LeaderEpoch) epochs.Assign(start.Epoch, start.StartOffset, write: false);
+                    if (previous is { } start && start.Epoch <= scanner.Header.LeaderEpoch)
+                        epochs.Assign(start.Epoch, start.StartOffset, write: false);
                     previous = new EpochStart(scanner.Header.LeaderEpoch, scanner.Header.BaseOffset);
                 }
             }

@@ -69,7 +69,8 @@ public sealed class LogRestore : IDisposable
     public bool Add(ReadOnlySpan<byte> batches, long commonEndOffset)
     {
         var before = MissingFrom;
-        while (MissingFrom < MissingTo && RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length)
+        while (MissingFrom < MissingTo && RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None
+            && header.SizeInBytes <= batches.Length)
         {
             var batch = batches[..header.SizeInBytes];
             if (RecordBatchHeader.ComputeCrc(batch) != header.Crc || header.NextOffset <= MissingFrom) break;

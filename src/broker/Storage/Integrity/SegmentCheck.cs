@@ -35,7 +35,8 @@ internal sealed record SegmentCheck(ImmutableArray<DamagedRange> Damage, string?
         if (damage.Count > 0) return new SegmentCheck(damage.ToImmutable(), null);
         if (!isFilePresent) return new SegmentCheck([], "its file is deleted");
         if (!segment.Transactions.Verify()) return new SegmentCheck([], "its transaction index is damaged");
-        if (offsets.Current is { } offset && (isSealed || offset.Offset < reader.NextOffset)) return new SegmentCheck([], "its offset index is damaged");
+        if (offsets.Current is { } offset && (isSealed || offset.Offset < reader.NextOffset))
+            return new SegmentCheck([], "its offset index is damaged");
         var isTimeLeft = times.Current is { } left && (isSealed || left.Offset < reader.NextOffset);
         return new SegmentCheck([], isTimeLeft || segment.LargestTimestamp < largestTimestamp ? "its time index is damaged" : null);
     }
