@@ -48,7 +48,6 @@ public sealed partial class Log
         {
             LeaderEpochs.Assign(leaderEpoch, baseOffset);
             RollIfNeeded(header, batch.Length);
-            NoteFresh();
             Active.Write(batch);
             Note(header, marker, Active.Size);
             Publish(header.NextOffset, Active.Size + batch.Length);

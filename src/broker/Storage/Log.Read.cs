@@ -5,17 +5,8 @@ namespace Milena.Storage;
 
 public sealed partial class Log
 {
-    /// <summary>Batches are sent without a check for at most twice this time after their append.</summary>
-    private const long FreshMs = 250;
-
-    private long _freshFromOffset = long.MaxValue;
-    private long _freshSinceMs;
-
     /// <summary>Reads bytes of one segment, starting at the batch that holds <paramref name="offset"/>. Lock-free and thread-safe.</summary>
-    /// <remarks>
-    /// Each whole batch is checked first, because most clients do not check. Only batches that were appended a moment ago are not: they come from
-    /// memory, and followers and live consumers read almost nothing else.
-    /// </remarks>
+    /// <remarks>Each whole batch is checked first: most clients check no CRC, and none can notice a changed offset.</remarks>
     /// <param name="maxOffsetExclusive">No batch from this offset on is returned: the high watermark, the last stable or the log end offset.</param>
     /// <param name="maxBytes">The last batch may be cut to fit, as clients expect; the first one never is.</param>
     /// <param name="atLeastOneBatch">Whether a first batch above <paramref name="maxBytes"/> is returned whole, or not at all (KIP-74).</param>
@@ -24,10 +15,7 @@ public sealed partial class Log
     /// <see cref="ErrorCode.CorruptMessage"/> if the file holds no valid batch there, or <see cref="ErrorCode.NotLeaderOrFollower"/> if the
     /// log was closed meanwhile.
     /// </returns>
-    public LogSlice? Read(long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info) =>
-        Read(new ReadRange(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch, Checks: !IsFresh(offset)), out info);
-
-    private LogSlice? Read(in ReadRange range, out LogReadInfo info)
+    public LogSlice? Read(long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info)
     {
         info = default;
         LogSlice? slice = null;
@@ -37,7 +25,7 @@ public sealed partial class Log
             if (!_readSinceEviction) _readSinceEviction = true;
             try
             {
-                slice = ReadUnguarded(range, out info);
+                slice = ReadUnguarded(new ReadRange(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch), out info);
             }
             catch (Exception error) when (error.IsDiskError())
             {
@@ -48,23 +36,42 @@ public sealed partial class Log
         // A log that was closed during the read has no readable segments. Report an error, so that this is not mistaken for the log's end.
         if (slice is null && Volatile.Read(ref _closed))
         {
-            info = new LogReadInfo(ErrorCode.NotLeaderOrFollower, new LogPosition(range.Offset, -1, -1), 0, LogStartOffset, LogEndOffset);
+            info = new LogReadInfo(ErrorCode.NotLeaderOrFollower, new LogPosition(offset, -1, -1), 0, LogStartOffset, LogEndOffset);
         }
         return slice;
     }
 
-    /// <summary>Bytes between two offsets, counted up to <paramref name="limit"/>: for a fetch that waits for <c>min.bytes</c>.</summary>
+    /// <summary>Bytes between two offsets, counted up to <paramref name="limit"/>. The records are not read.</summary>
     public long BytesBetween(long offset, long maxOffsetExclusive, long limit = long.MaxValue)
     {
+        if (offset < LogStartOffset || offset >= maxOffsetExclusive) return 0;
+        var segments = Segments;
         long bytes = 0;
-        while (offset < maxOffsetExclusive && bytes < limit)
+        for (var i = FloorSegment(segments, offset); i < segments.Length && segments[i].BaseOffset < maxOffsetExclusive && bytes < limit; i++)
         {
-            using var slice = Read(new ReadRange(offset, maxOffsetExclusive, int.MaxValue, AtLeastOneBatch: true, Checks: false), out var info);
-            if (slice is null) break;
-            bytes += slice.Length;
-            offset = NextSegmentBase(info.Start.SegmentBaseOffset) ?? maxOffsetExclusive;
+            var bounds = BoundsOf(segments, i);
+            bytes += Math.Max(0, PositionOf(bounds, maxOffsetExclusive) - PositionOf(bounds, offset));
         }
         return bytes;
+    }
+
+    private int PositionOf(in SegmentBounds bounds, long offset)
+    {
+        if (offset >= bounds.EndOffset) return bounds.Size;
+        if (offset <= bounds.Segment.BaseOffset || !bounds.Segment.TryAcquire()) return 0;
+        try
+        {
+            bounds.Segment.TryLocate(offset, bounds.Size, out var position, out _);
+            return position;
+        }
+        catch (Exception error) when (error.IsDiskError())
+        {
+            throw Fail(error);
+        }
+        finally
+        {
+            Release(bounds.Segment);
+        }
     }
 
     /// <summary>The aborted transactions that a READ_COMMITTED reader of these offsets has to skip.</summary>
@@ -134,9 +141,7 @@ public sealed partial class Log
                 LogSlice? slice = null;
                 try
                 {
-                    slice = range.Checks
-                        ? CheckedSliceOf(bounds, range with { MaxOffset = max }, ref info)
-                        : SliceOf(bounds, range with { MaxOffset = max }, ref info);
+                    slice = SliceOf(bounds, range with { MaxOffset = max }, ref info);
                 }
                 finally
                 {
@@ -152,23 +157,8 @@ public sealed partial class Log
     // The caller holds the segment. A returned slice takes over that hold.
     private LogSlice? SliceOf(in SegmentBounds bounds, in ReadRange range, ref LogReadInfo info)
     {
-        var (segment, end, endOffset, _) = bounds;
-        if (!segment.TryLocate(range.Offset, end, out var position, out var header, trustsIndex: true))
-        {
-            // Report damage, because continuing in the next segment would skip records. Bytes that a concurrent truncation removed are no damage.
-            if (position < end && segment.Size >= end) info = info with { Error = ErrorCode.CorruptMessage };
-            return null;
-        }
-        if (!TryBegin(segment, header, position, range, ref info)) return null;
-        if (range.MaxOffset < endOffset) segment.TryLocate(range.MaxOffset, end, out end, out _, trustsIndex: true);
-        var length = Math.Min(end - position, Math.Max(range.MaxBytes, header.SizeInBytes));
-        return length > 0 ? new LogSlice(this, segment, position, length) : null;
-    }
-
-    private LogSlice? CheckedSliceOf(in SegmentBounds bounds, in ReadRange range, ref LogReadInfo info)
-    {
         var (segment, offset) = (bounds.Segment, range.Offset);
-        if (segment.Damage.Any(damage => damage.From <= offset && offset < damage.To))
+        if (segment.IsDamagedAt(offset))
         {
             info = info with { Error = ErrorCode.CorruptMessage };
             return null;
@@ -191,7 +181,10 @@ public sealed partial class Log
         }
         while (reader.Header.LastOffset < offset);
         var start = reader.Position;
-        if (!TryBegin(segment, reader.Header, start, range, ref info)) return null;
+        if (reader.Header.BaseOffset >= range.MaxOffset) return null;
+        info = info with { Start = new(reader.Header.BaseOffset, segment.BaseOffset, start), FirstBatchBytes = reader.Header.SizeInBytes };
+        // A consumer that gets only a piece of a partition's first batch takes the batch for unreadable, and fails.
+        if (!range.AtLeastOneBatch && info.FirstBatchBytes > range.MaxBytes) return null;
         while (reader.NextOffset < range.MaxOffset)
         {
             if (reader.TryPeek(out var next) && next.BaseOffset >= range.MaxOffset && next.BaseOffset < bounds.EndOffset) break;
@@ -207,31 +200,10 @@ public sealed partial class Log
         return new LogSlice(this, segment, start, reader.Next - start);
     }
 
-    /// <returns>Whether a slice begins with this batch.</returns>
-    private static bool TryBegin(Segment segment, in RecordBatchHeader header, int position, in ReadRange range, ref LogReadInfo info)
-    {
-        if (header.BaseOffset >= range.MaxOffset) return false;
-        info = info with { Start = new LogPosition(header.BaseOffset, segment.BaseOffset, position), FirstBatchBytes = header.SizeInBytes };
-        // A consumer that gets only a piece of a partition's first batch takes the batch for unreadable, and fails.
-        return range.AtLeastOneBatch || header.SizeInBytes <= range.MaxBytes;
-    }
-
     private void NoteFault(Segment segment, BatchReader reader)
     {
         if (!segment.Damage.Any(known => known.Position <= reader.Next && reader.Next <= known.ResumePosition)) Suspect(segment);
     }
-
-    private void NoteFresh()
-    {
-        var now = _environment.NowMs;
-        if (now - _freshSinceMs is >= 0 and < FreshMs && _freshFromOffset <= _logEndOffset) return;
-        Volatile.Write(ref _freshFromOffset, _logEndOffset);
-        Volatile.Write(ref _freshSinceMs, now);
-    }
-
-    // Read the time first: with an older time, a newer offset only causes a needless check.
-    private bool IsFresh(long offset) =>
-        _environment.NowMs - Volatile.Read(ref _freshSinceMs) is >= 0 and < 2 * FreshMs && offset >= Volatile.Read(ref _freshFromOffset);
 
     /// <summary>The end offset of the segment that holds the given offset.</summary>
     /// <returns>Null for the active segment.</returns>
@@ -257,6 +229,5 @@ public sealed partial class Log
     }
 
     /// <param name="MaxOffset">Exclusive.</param>
-    /// <param name="Checks">Whether the batches are read and checked.</param>
-    private readonly record struct ReadRange(long Offset, long MaxOffset, int MaxBytes, bool AtLeastOneBatch, bool Checks);
+    private readonly record struct ReadRange(long Offset, long MaxOffset, int MaxBytes, bool AtLeastOneBatch);
 }

@@ -77,6 +77,15 @@ internal sealed class Segment
 
     public bool IsFilePresent => _size == 0 || _disk.FileLength(Path) >= _size;
 
+    public bool IsDamagedAt(long offset)
+    {
+        foreach (var range in Damage)
+        {
+            if (range.From <= offset && offset < range.To) return true;
+        }
+        return false;
+    }
+
     /// <summary>The time of the segment's last write as retention sees it, in milliseconds.</summary>
     public long RetentionTimestamp(long fallbackMs) => LargestTimestamp >= 0 ? LargestTimestamp : fallbackMs;
 
@@ -132,7 +141,11 @@ internal sealed class Segment
     [SkipLocalsInit]
     public bool TryFindStart(long offset, int end, out int position, out long baseOffset)
     {
-        var damage = Damage.LastOrDefault(range => range.To <= offset);
+        DamagedRange? damage = null;
+        foreach (var range in Damage)
+        {
+            if (range.To <= offset) damage = range;
+        }
         position = damage?.ResumePosition ?? 0;
         baseOffset = damage?.To ?? BaseOffset;
         Span<byte> bytes = stackalloc byte[RecordBatchHeader.Size];
@@ -157,14 +170,12 @@ internal sealed class Segment
     /// <param name="position">
     /// The batch's position. If there is no such batch: <paramref name="end"/>, or the earlier position at which invalid bytes begin.
     /// </param>
-    /// <param name="trustsIndex">True for batches that were just appended, whose index entries are in memory.</param>
     /// <returns>False if there is no such batch before the position <paramref name="end"/>.</returns>
     [SkipLocalsInit]
-    public bool TryLocate(long offset, int end, out int position, out RecordBatchHeader header, bool trustsIndex = false)
+    public bool TryLocate(long offset, int end, out int position, out RecordBatchHeader header)
     {
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
-        if (trustsIndex) position = Offsets.Floor(offset).Position;
-        else TryFindStart(offset, end, out position, out _);
+        TryFindStart(offset, end, out position, out _);
         var scanner = new BatchScanner(File, Math.Clamp(position, 0, end), end, buffer);
         while (scanner.MoveNext())
         {

@@ -239,18 +239,12 @@ public sealed class DamageRepairTests
     private static string Corrupt(TestCluster cluster, int broker, TopicPartition partition, int batch)
     {
         var file = LogFiles.Path(Path.Combine(TestNode.PathOf(1), partition.ToString()), 0, LogFiles.LogSuffix);
-        LetAppendsAge(cluster);
         cluster.DiskOf(broker).CorruptByte(file, (batch * BatchBytes) + 100);
         return file;
     }
 
-    /// <summary>Batches that were appended a moment ago are sent from memory, without a check.</summary>
-    private static void LetAppendsAge(TestCluster cluster) =>
-        cluster.Nodes.Values.ToList().ForEach(node => node.LogClock.Shift += TimeSpan.FromSeconds(1));
-
     private static async Task StopAsync(TestCluster cluster, int victim, Moment moment)
     {
-        LetAppendsAge(cluster);
         switch (moment)
         {
             case Moment.Stopped or Moment.AllStopped:

@@ -52,7 +52,6 @@ public sealed class Many_open_files
         Assert.Equal(0, fixture.Disk.Handles);
         var path = LogFiles.Path(LogFixture.Folder, 0, LogFiles.LogSuffix);
         fixture.Disk.DeleteFile(path);
-        fixture.Time.AdvanceMs(1000);
         Assert.Null(fixture.Log.Read(0, long.MaxValue, 1000, atLeastOneBatch: true, out var info));
         Assert.Equal(ErrorCode.CorruptMessage, info.Error);
         Assert.True(fixture.Log.NeedsRepair);

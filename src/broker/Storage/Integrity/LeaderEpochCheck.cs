@@ -38,7 +38,7 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
     private bool Matches(long offset)
     {
         var segment = segments.FindLast(segment => segment.BaseOffset <= offset)!;
-        return segment.Damage.Any(damage => damage.From <= offset && offset < damage.To)
+        return segment.IsDamagedAt(offset)
             || !segment.TryLocate(offset, segment.Size, out _, out var header)
             || header.LeaderEpoch < 0
             || epochs.EpochOf(header.LastOffset) == header.LeaderEpoch;

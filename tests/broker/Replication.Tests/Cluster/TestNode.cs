@@ -53,7 +53,7 @@ internal sealed class TestNode : IAsyncDisposable
         TimeProvider time, RepairSettings? repair)
     {
         (Id, _controller) = (id, controller);
-        var environment = new LogEnvironment(disk, LogClock, new Random(seed), _directories)
+        var environment = new LogEnvironment(disk, TimeProvider.System, new Random(seed), _directories)
         {
             Logger = Said,
             Aside = action => _ = _directories.RunAsideAsync(action),
@@ -95,9 +95,6 @@ internal sealed class TestNode : IAsyncDisposable
     public int Id { get; }
 
     public Said Said { get; } = new();
-
-    /// <summary>The system's time, which a test may put forward for the logs.</summary>
-    public ShiftedTime LogClock { get; } = new();
 
     public MetadataStore Metadata { get; } = new();
 
