@@ -16,6 +16,8 @@ internal sealed class NodeDamage
 
     private NodeDamage(Scene scene, int id) => (_scene, _id) = (scene, id);
 
+    public bool HasDeletedFolder => _targets.Exists(target => target.Kind == "folder");
+
     private IEnumerable<TopicPartition> Partitions => _targets.Select(target => target.Partition).OfType<TopicPartition>().Distinct();
 
     /// <summary>Damages one file of each of these parts of the node's directories.</summary>

@@ -45,7 +45,12 @@ internal static class DamageFaults
         DirectoryPart[] first = [DirectoryPart.LoadRecords, DirectoryPart.PartitionFiles];
         var damage = NodeDamage.Inflict(scene, id, first);
         damage.LeadAndRead();
-        damage.WaitUntilRepaired();
+        // A folder that vanishes under a running node takes its log directory offline until the next start.
+        if (!damage.HasDeletedFolder)
+        {
+            damage.WaitUntilRepaired();
+        }
+
         damage.Add([.. Enum.GetValues<DirectoryPart>().Except(first)]);
         damage.LeadAndRead();
         // A node whose files vanish may end with an error, and its service manager starts it again.
