@@ -81,7 +81,7 @@ internal static partial class ReplicationEvents
     [LoggerMessage(21, LogLevel.Error, "{Folder}: the old copy of a moved replica cannot be deleted. The next start tries again")]
     public static partial void FolderStays(ILogger logger, string folder, Exception error);
 
-    [LoggerMessage(22, LogLevel.Information, "{Partition}: the segment at offset {BaseOffset} is repaired")]
+    [LoggerMessage(22, LogLevel.Information, "{Partition}: the segment at offset {BaseOffset} is replaced, and can be read again")]
     public static partial void Repaired(ILogger logger, TopicPartition partition, long baseOffset);
 
     [LoggerMessage(23, LogLevel.Warning, "{Partition}: offsets {First} to {Last} were missing here, and are copied from broker {Source}")]

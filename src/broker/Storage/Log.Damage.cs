@@ -64,6 +64,8 @@ public sealed partial class Log
             var batch = EmptyBatch.Create(_logEndOffset, (int)Math.Min(offset - _logEndOffset, int.MaxValue), leaderEpoch);
             if (AppendAsFollower(batch) is { Error: not ErrorCode.None } refused) throw new InvalidOperationException(refused.Message);
         }
+        // New records get a file of their own, so that putting a copy of the old file back overwrites none of them.
+        Roll();
     }
 
     /// <summary>Reads the segments in which readers have met a fault, to learn what is damaged. Blocks on the disk.</summary>

@@ -67,6 +67,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         FindSegments();
         var logEndOffset = RecoverSegments();
         SuspectShortenedSegments();
+        var hasRestoredFiles = DistrustRestoredSegments();
         var storedStart = StoredStartOffset(areEpochsIntact);
         if (recovery.IsReplica) AddLostFirstSegment(storedStart);
         var logStartOffset = Math.Max(storedStart, _segments.Count > 0 ? _segments[0].BaseOffset : 0);
@@ -76,7 +77,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             logEndOffset = logStartOffset;
         }
         var epochCheck = new LeaderEpochCheck(_epochs, _segments, logStartOffset, logEndOffset);
-        if (_epochsDamaged || (!areEpochsIntact && !epochCheck.MatchesBatches())) epochCheck.Rebuild();
+        if (_epochsDamaged || ((!areEpochsIntact || hasRestoredFiles) && !epochCheck.MatchesBatches())) epochCheck.Rebuild();
         else if (_epochsChanged) _epochs.Write(sync: false);
         // After a clean shutdown, keep a last epoch that has no records. It distinguishes a partition that never had records from a
         // partition that has lost them.
@@ -151,6 +152,18 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             // Transactions that were aborted in the lost segment may have begun before it.
             if (isGone && summary.TransactionsChecksum != 0) DistrustTransactions(segment);
         }
+    }
+
+    /// <summary>
+    /// Finds the files that an operator has put back from a copy: they are longer than at the shutdown, or new. The indexes and the list of epochs
+    /// describe the log without their records.
+    /// </summary>
+    private bool DistrustRestoredSegments()
+    {
+        if (!recovery.CleanShutdown || _summaries.Count == 0) return false;
+        var restored = _segments.SkipLast(1).Where(segment => segment.Size > _summaries.GetValueOrDefault(segment.BaseOffset).Size).ToList();
+        restored.ForEach(DistrustTransactions);
+        return restored.Count > 0;
     }
 
     private static void DistrustTransactions(Segment segment)

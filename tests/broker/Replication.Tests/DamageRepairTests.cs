@@ -176,7 +176,13 @@ public sealed class DamageRepairTests
         await TestCluster.UntilAsync("the damage is reported", () => node.Host.Repairs.Damage.Any() && node.Find(Single)!.Leadership.IsLeader);
         var report = Assert.Single(node.Host.Repairs.Damage);
         Assert.Equal((Single, 2L, 3L, false, false), (report.Partition, report.Range.From, report.Range.To, report.IsLost, report.HasOtherReplicas));
-        Assert.Equal(ErrorCode.CorruptMessage, (await FetchAsync(node, Single, 2)).Data.ErrorCode);
+        for (short version = 4; version <= 18; version++)
+        {
+            var (data, _) = await FetchAsync(node, Single, 2, version: version);
+            // Earlier versions cannot carry the end of the damage.
+            Assert.Equal((ErrorCode.CorruptMessage, version >= 12 ? 3 : -1), (data.ErrorCode, data.SnapshotId.EndOffset));
+        }
+
         Assert.Equal(bytes[..(2 * BatchBytes)], TestCluster.Bytes(node.Find(Single)!));
         Assert.Equal(bytes[(3 * BatchBytes)..], TestCluster.Bytes(node.Find(Single)!, from: 3));
 
@@ -211,6 +217,36 @@ public sealed class DamageRepairTests
         await TestCluster.UntilAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
         Assert.Equal(lostTo == 0 ? log.NextSegmentBase(0) : lostTo, Assert.Single(node.Host.Repairs.Damage).Range.To);
         Assert.Equal(ErrorCode.None, (await FetchAsync(node, Single, node.Find(Single)!.Log.LogStartOffset)).Data.ErrorCode);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_lost_end_that_is_put_back_from_a_copy_is_served_with_the_records_written_since(bool isDeleted)
+    {
+        await using var cluster = Start(Scrubbing);
+        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
+        var bytes = await FillAsync(cluster, Single);
+        var folder = cluster.Nodes[1].Find(Single)!.Log.Folder;
+        await cluster.StopAsync(1);
+        var disk = cluster.DiskOf(1);
+        var file = disk.Files(folder).Where(path => Path.GetExtension(path) == LogFiles.LogSuffix).Order().Last();
+        var copy = disk.Content(file);
+        disk.DeleteFile(file);
+        if (!isDeleted)
+        {
+            disk.Replace(file, copy.AsSpan(0, 2 * BatchBytes), sync: true);
+        }
+
+        var node = cluster.StartNode(1);
+        await cluster.AppendAsync(Single, Batches.Plain());
+        var since = TestCluster.Bytes(node.Find(Single)!, from: 30);
+        await cluster.StopAsync(1);
+        disk.Replace(file, copy, sync: true);
+
+        node = cluster.StartNode(1);
+        await TestCluster.UntilAsync("the log is sound", () => node.Find(Single) is { Leadership.IsLeader: true, Log.NeedsRepair: false });
+        Assert.Equal([.. bytes, .. since], TestCluster.Bytes(node.Find(Single)!));
     }
 
     private static int BatchBytes => Batches.Plain(valueBytes: 300).Length;
@@ -342,16 +378,16 @@ public sealed class DamageRepairTests
     }
 
     private static async Task<(FetchResponse.PartitionData Data, byte[] Bytes)> FetchAsync(
-        TestNode node, TopicPartition partition, long offset, sbyte isolationLevel = 0)
+        TestNode node, TopicPartition partition, long offset, sbyte isolationLevel = 0, short? version = null)
     {
         var wanted = new FetchRequest.FetchPartition { Partition = partition.Partition, FetchOffset = offset, PartitionMaxBytes = 1500 };
         var request = new FetchRequest
         {
             MaxBytes = int.MaxValue,
             IsolationLevel = isolationLevel,
-            Topics = [new() { TopicId = node.Find(partition)!.Id.TopicId, Partitions = [wanted] }],
+            Topics = [new() { Topic = partition.Topic, TopicId = node.Find(partition)!.Id.TopicId, Partitions = [wanted] }],
         };
-        var data = ((FetchResponse)await node.AskAsync(ApiKey.Fetch, request)).Responses[0].Partitions[0];
+        var data = ((FetchResponse)await node.AskAsync(ApiKey.Fetch, request, version)).Responses[0].Partitions[0];
         using var records = data.Records;
         var bytes = new byte[records.Length];
         return (data, bytes[..(records.Source?.Read(0, bytes) ?? 0)]);

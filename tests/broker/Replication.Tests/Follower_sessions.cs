@@ -79,6 +79,17 @@ public sealed class Follower_sessions
     }
 
     [Fact]
+    public async Task A_follower_that_had_to_truncate_is_told_the_high_watermark_again()
+    {
+        await using var leader = await StartAsync();
+        await leader.AppendAsync(First);
+        await leader.FetchAsync(At(0, offset: 1), At(1));
+        var diverging = Only(await leader.FetchAsync(At(0, offset: 2)));
+        Assert.Equal(1, diverging.DivergingEpoch.EndOffset);
+        Assert.Equal(diverging.HighWatermark, Only(await leader.FetchAsync(At(0, offset: 1))).HighWatermark);
+    }
+
+    [Fact]
     public async Task A_new_session_of_a_follower_ends_the_one_before()
     {
         await using var leader = await StartAsync();

@@ -35,8 +35,10 @@ public sealed class Retention_and_truncation
         Assert.Equal(ErrorCode.UnknownLeaderEpoch, follower.Log.AppendAsFollower(later, leaderEpoch: 3).Error);
         Assert.Equal(ErrorCode.None, follower.Log.AppendAsFollower(later, leaderEpoch: 4).Error);
 
-        leader.Append(Batches.Plain(2), leaderEpoch: 3);
-        Assert.Equal(ErrorCode.CorruptMessage, follower.Log.AppendAsFollower(LogFixture.ReadAll(leader.Log, from: 6), leaderEpoch: 5).Error);
+        var stale = new LogFixture();
+        stale.Append(Batches.Plain(6), leaderEpoch: 1);
+        stale.Append(Batches.Plain(2), leaderEpoch: 3);
+        Assert.Equal(ErrorCode.CorruptMessage, follower.Log.AppendAsFollower(LogFixture.ReadAll(stale.Log, from: 6), leaderEpoch: 5).Error);
         Assert.Equal(6, follower.Log.LogEndOffset);
     }
 

@@ -203,6 +203,9 @@ public readonly record struct FetchLimits(
 {
     private readonly bool _anyReplica;
 
+    /// <summary>Whether the response's version has the field <c>SnapshotId</c>.</summary>
+    public bool CarriesSnapshotId => Client.ApiVersion >= 12;
+
     /// <summary>True if a follower may serve this fetch. Always false for a follower's own fetch.</summary>
     public bool AnyReplica
     {

@@ -212,7 +212,7 @@ public sealed class FetchReader(BrokerContext broker)
 
             if (info.Error != ErrorCode.None)
             {
-                return info.Error == ErrorCode.CorruptMessage ? Damaged(replica, offset, data) : info.Error;
+                return info.Error == ErrorCode.CorruptMessage ? Damaged(replica, offset, data, limits) : info.Error;
             }
 
             if (slice is null)
@@ -252,7 +252,7 @@ public sealed class FetchReader(BrokerContext broker)
     /// The error for a damaged batch. Clients retry KAFKA_STORAGE_ERROR, while the log is checked or another replica takes over. Only the last copy
     /// answers CORRUPT_MESSAGE, and names the end of the damage in a field that Kafka's consumers ignore.
     /// </summary>
-    private ErrorCode Damaged(Replica replica, long offset, FetchResponse.PartitionData data)
+    private ErrorCode Damaged(Replica replica, long offset, FetchResponse.PartitionData data, in FetchLimits limits)
     {
         if (broker.Image.FindTopic(replica.Id.TopicId)?.Find(replica.Id.Partition)?.Replicas.Length != 1
             || replica.Log.Damage.FirstOrDefault(range => range.From <= offset && offset < range.To) is not { } damage)
@@ -260,14 +260,18 @@ public sealed class FetchReader(BrokerContext broker)
             return ErrorCode.KafkaStorageError;
         }
 
-        data.SnapshotId = new() { EndOffset = damage.To };
+        if (limits.CarriesSnapshotId)
+        {
+            data.SnapshotId = new() { EndOffset = damage.To };
+        }
+
         return ErrorCode.CorruptMessage;
     }
 
     /// <summary>Reports to a follower up to which offset tombstones are removed, in a field that Kafka uses only for the metadata log.</summary>
     private static void TellPurgedOffset(Log log, FetchResponse.PartitionData data, in FetchLimits limits)
     {
-        if (limits.Follower is not null && log.PurgedOffset is var purged and > 0)
+        if (limits is { Follower: not null, CarriesSnapshotId: true } && log.PurgedOffset is var purged and > 0)
         {
             data.SnapshotId = new() { EndOffset = purged };
         }

@@ -74,8 +74,9 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
             || answer.LogStartOffset != _toldLogStartOffset
             || answer.DivergingEpoch.Epoch >= 0
             || answer.PreferredReadReplica >= 0;
-        // After an error the client resets its state of the partition, so next time it must be told in any case.
-        (_toldHighWatermark, _toldLogStartOffset) = answer.ErrorCode == Model.ErrorCode.None
+        // After an error the client resets its state of the partition, so next time it must be told in any case. A follower that must
+        // truncate ignores the high watermark.
+        (_toldHighWatermark, _toldLogStartOffset) = answer.ErrorCode == Model.ErrorCode.None && answer.DivergingEpoch.Epoch < 0
             ? (answer.HighWatermark, answer.LogStartOffset)
             : (-1, -1);
         return mustTell;

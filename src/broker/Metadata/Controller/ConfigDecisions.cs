@@ -231,7 +231,10 @@ public static class AlterConfigsDecision
         };
         if (known is not { } definition)
         {
-            return $"Unknown {target.Type.ToString().ToLowerInvariant()} config name: {change.Name}";
+            var hint = target.Type == ConfigResourceType.Broker && change.Name.StartsWith("milena.", StringComparison.Ordinal)
+                ? ". A node reads its milena.* settings from its configuration when it starts."
+                : "";
+            return $"Unknown {target.Type.ToString().ToLowerInvariant()} config name: {change.Name}{hint}";
         }
 
         if (target.Type == ConfigResourceType.Broker && !DynamicBrokerSettings.Contains(change.Name))

@@ -23,8 +23,8 @@ internal sealed class DamagedRecords : ICheck
         return damage switch
         {
             { IsLost: true } =>
-                "Consumers skip these offsets. Write the records again from their source or a backup; files named *.log.damaged in the partition's "
-                + "folder may hold some of them. Check the disk. This alert ends when the broker restarts.",
+                "Consumers skip these offsets. Stop the broker and put the segment's file back from a copy of the disk, or write the records again; "
+                + "files named *.log.damaged in the partition's folder may hold some of them. Check the disk. This alert ends when the broker restarts.",
             { HasOtherReplicas: true } =>
                 "The broker copies them from another replica. If this alert stays, start the brokers that are down; "
                 + $"if no replica has the records, {acceptLoss}. Check the disk.",
