@@ -95,4 +95,8 @@ internal static partial class ReplicationEvents
 
     [LoggerMessage(26, LogLevel.Warning, "{Folder}: the topic id in partition.metadata was damaged, and is written again")]
     public static partial void TopicIdRepaired(ILogger logger, string folder);
+
+    [LoggerMessage(27, LogLevel.Warning,
+        "{Partition}: milena.repair.accept-loss gives up damaged records that no running replica has. Remove the setting before the next start")]
+    public static partial void AcceptsLoss(ILogger logger, TopicPartition partition);
 }

@@ -31,8 +31,9 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         LogStartIsLost = _logStartOffsets.IsLost && _highWatermarks.HadChecksum,
     };
 
-    /// <summary>The recovery point of each partition, as last written.</summary>
-    public IReadOnlyDictionary<TopicPartition, long> RecoveryPoints => _recoveryPoints.Offsets;
+    /// <summary>The offset up to which each partition had durable or committed records, as last written.</summary>
+    public IEnumerable<KeyValuePair<TopicPartition, long>> KnownEnds =>
+        _recoveryPoints.Offsets.Concat(_highWatermarks.Offsets).AggregateBy(entry => entry.Key, 0L, (end, entry) => Math.Max(end, entry.Value));
 
     /// <summary>
     /// Writes the recovery point file if it was missing or damaged. Call it when the logs are loaded: from then on, a log without an entry

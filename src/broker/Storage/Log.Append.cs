@@ -41,6 +41,8 @@ public sealed partial class Log
         if (header.HasProducerId && CheckProducer(header, origin, marker, entry) is { } answer) return answer;
 
         var baseOffset = _logEndOffset;
+        // A log can have a later epoch than its leader by damage, or if its folder was copied. A batch with a descending epoch could not be read.
+        leaderEpoch = Math.Max(leaderEpoch, LeaderEpochs.Latest ?? leaderEpoch);
         RecordBatchHeader.SetBaseOffset(batch, baseOffset);
         RecordBatchHeader.SetLeaderEpoch(batch, leaderEpoch);
         header = header with { BaseOffset = baseOffset, LeaderEpoch = leaderEpoch };

@@ -132,7 +132,7 @@ public sealed partial class Log : IDisposable
     /// <summary>The number of truncations since the log was opened.</summary>
     internal int Truncations => Volatile.Read(ref _truncations);
 
-    private Segment[] Segments => Volatile.Read(ref _segments);
+    internal Segment[] Segments => Volatile.Read(ref _segments);
     private Segment Active => _segments[^1];
 
     /// <summary>Opens a partition's folder, creates it when it is missing, and repairs what a crash left.</summary>

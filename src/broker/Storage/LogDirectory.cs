@@ -58,7 +58,7 @@ public sealed partial class LogDirectory : IDisposable
 
     public IReadOnlyDictionary<TopicPartition, Log> Logs => _logs;
 
-    /// <summary>The partitions that had a recovery point and no folder when the logs were loaded. After a crash, some were just deleted.</summary>
+    /// <summary>The partitions that had a checkpoint and no folder when the logs were loaded. After a crash, some were just deleted.</summary>
     public IReadOnlyDictionary<TopicPartition, long> MissingLogs { get; private set; } = ImmutableDictionary<TopicPartition, long>.Empty;
 
     /// <summary>Creates the directory if it is missing, locks it, and checks or writes its cluster id and node id.</summary>
@@ -114,7 +114,7 @@ public sealed partial class LogDirectory : IDisposable
     {
         var found = FolderSurvey.Take(_environment.Disk, FullPath);
         foreach (var folder in found.ToDelete) _environment.Disk.DeleteFolder(folder);
-        MissingLogs = _checkpoints.RecoveryPoints.ExceptBy(found.Partitions, entry => entry.Key).ToDictionary();
+        MissingLogs = _checkpoints.KnownEnds.ExceptBy(found.Partitions, entry => entry.Key).ToDictionary();
         var repaired = new ConcurrentDictionary<TopicPartition, RecoveryReport>();
         InParallel(found.Partitions, threads, partition =>
         {

@@ -69,7 +69,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         SuspectShortenedSegments();
         var hasRestoredFiles = DistrustRestoredSegments();
         var storedStart = StoredStartOffset(areEpochsIntact);
-        if (recovery.IsReplica) AddLostFirstSegment(storedStart);
+        if (recovery.IsReplica) AddLostFirstSegment(storedStart, areEpochsIntact);
         var logStartOffset = Math.Max(storedStart, _segments.Count > 0 ? _segments[0].BaseOffset : 0);
         if (_segments.Count == 0 || logEndOffset < logStartOffset)
         {
@@ -79,10 +79,11 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         var epochCheck = new LeaderEpochCheck(_epochs, _segments, logStartOffset, logEndOffset);
         if (_epochsDamaged || ((!areEpochsIntact || hasRestoredFiles) && !epochCheck.MatchesBatches())) epochCheck.Rebuild();
         else if (_epochsChanged) _epochs.Write(sync: false);
+        var committedOffset = recovery.IsForeign ? 0 : recovery.HighWatermark;
+        _expectedEndOffset = ((long[])[_expectedEndOffset, recovery.RecoveryPoint, committedOffset, _summary?.ExpectedEndOffset ?? 0]).Max();
+        var hasLostEnd = recovery.IsReplica && _expectedEndOffset > logEndOffset;
         // After a clean shutdown, keep a last epoch that has no records. It distinguishes a partition that never had records from a
         // partition that has lost them.
-        _expectedEndOffset = Math.Max(_expectedEndOffset, Math.Max(recovery.RecoveryPoint, _summary?.ExpectedEndOffset ?? 0));
-        var hasLostEnd = recovery.IsReplica && _expectedEndOffset > logEndOffset;
         _epochs.TruncateFromEnd(recovery.CleanShutdown && (areEpochsIntact || _summary is null) ? logEndOffset + 1 : logEndOffset);
         _epochs.TruncateFromStart(logStartOffset);
         var producersAreThere = _producersLoaded && _producers.EndOffset <= logEndOffset;
@@ -177,10 +178,14 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         recovery.LogStartIsLost && areEpochsIntact && _storedEpochs is [var first, ..] ? first.StartOffset : recovery.LogStartOffset;
 
     /// <summary>Adds an empty, damaged segment if the log began before its first file, so that other replicas can fill it.</summary>
-    private void AddLostFirstSegment(long storedStart)
+    private void AddLostFirstSegment(long storedStart, bool areEpochsIntact)
     {
-        if (_storedEpochs.IsEmpty || _segments.Count == 0) return;
-        var start = Math.Max(storedStart, _storedEpochs[0].StartOffset);
+        // The list of epochs is more current than the summary, unless it is damaged too.
+        var usesSummary = _storedEpochs.IsEmpty ? _segments.Exists(segment => segment.Size > 0) : recovery.CleanShutdown && !areEpochsIntact;
+        long? known = usesSummary && _summary?.Segments is [var first, ..] ? first.BaseOffset
+            : _storedEpochs is [var epoch, ..] ? epoch.StartOffset : null;
+        if (known is null || _segments.Count == 0) return;
+        var start = Math.Max(storedStart, known.Value);
         if (start >= _segments[0].BaseOffset) return;
         var segment = new Segment(_disk, folder, start, environment.NowMs)
         {
@@ -272,6 +277,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     private void Replay(Segment segment, BatchReader reader)
     {
+        _epochsChanged |= _epochs.Assign(reader.Header.LeaderEpoch, reader.Header.BaseOffset, write: false);
         EndTransactionMarker? marker = reader.Header.IsControl && EndTransactionMarker.TryRead(reader.Batch, out var read) ? read : null;
         if (_producers.Apply(reader.Header, marker) is not { Aborted: true } aborted) return;
         segment.Transactions.Append(
@@ -332,7 +338,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         // Writes reach the disk in any order, so a segment's tail may be missing although the next segment exists.
         var isLast = limit == long.MaxValue;
         var mayEndEarly = isLast || MayBeCompactedByKafka(limit) || !(replay || recovery.IsReplica);
-        using var reader = new BatchReader(new SegmentBounds(segment, segment.Size, limit, mayEndEarly), epochs: null);
+        using var reader = new BatchReader(new SegmentBounds(segment, segment.Size, limit, mayEndEarly), epochs: null)
+        {
+            FollowingEpoch = isLast ? null : FirstEpochOf(_segments[_segments.IndexOf(segment) + 1]),
+        };
         if (replay) reader.Epoch = _epochs.Latest ?? int.MinValue;
         while (true)
         {
@@ -344,7 +353,6 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             if (isBatch)
             {
                 segment.Index(reader.Header, reader.Position, settings.IndexIntervalBytes);
-                _epochsChanged |= _epochs.Assign(reader.Header.LeaderEpoch, reader.Header.BaseOffset, write: false);
                 if (replay) Replay(segment, reader);
                 continue;
             }
@@ -364,6 +372,12 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             if (damage.ResumePosition < segment.Size) SetAside(segment, position, endOffset);
             return Cut(segment, position, endOffset, fault);
         }
+    }
+
+    private static int? FirstEpochOf(Segment segment)
+    {
+        using var reader = new BatchReader(new SegmentBounds(segment, segment.Size, long.MaxValue, MayEndEarly: true), epochs: null, readBytes: 0);
+        return reader.TryPeek(out var header) ? header.LeaderEpoch : null;
     }
 
     /// <summary>No later batch can show that the offset or the epoch of the log's last batch is wrong.</summary>

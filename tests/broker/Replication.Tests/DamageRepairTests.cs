@@ -6,7 +6,7 @@ using Milena.Support;
 namespace Milena.Replication.Tests;
 
 /// <summary>Damaged files on one broker lose and change nothing, and the broker repairs them from the others.</summary>
-public sealed class DamageRepairTests
+public sealed partial class DamageRepairTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
     private static readonly TopicPartition Single = new("single", 0);

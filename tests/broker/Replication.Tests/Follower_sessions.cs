@@ -273,8 +273,15 @@ public sealed class Follower_sessions
 
         public Replica Replica(TopicPartition partition) => _node.Find(partition)!;
 
-        public Task<AppendOutcome> AppendAsync(TopicPartition partition, int valueBytes = 10) =>
-            _node.AppendAsync(partition, Batches.Plain(valueBytes: valueBytes), acks: 1);
+        public async Task<AppendOutcome> AppendAsync(TopicPartition partition, int valueBytes = 10)
+        {
+            var outcome = await _node.AppendAsync(partition, Batches.Plain(valueBytes: valueBytes), acks: 1);
+            // The replica responds first, and then marks the partition in the followers' sessions.
+            var barrier = new ReplicaActor.Barrier(new(TaskCreationOptions.RunContinuationsAsynchronously));
+            Replica(partition).Actor.Tell(barrier, Akka.Actor.ActorRefs.NoSender);
+            await barrier.Reply.Task;
+            return outcome;
+        }
 
         /// <summary>From now on small answers go out no more often than that.</summary>
         public void GatherFor(TimeSpan pause, TimeProvider clock) =>

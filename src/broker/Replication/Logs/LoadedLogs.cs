@@ -55,8 +55,9 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
                     ReplicationEvents.FolderMissing(logger, partition, home.MissingLogs[partition]);
                 }
 
-                // After a crash, the checkpoint may be that of a deleted topic with the same name.
-                missing.Add(new ReplicaId(topic.Id, index, metadata.BrokerId), home is { WasCleanShutdown: true } ? home.MissingLogs[partition] : 0);
+                // After a crash, the checkpoint may be that of a topic with the same name that was deleted seconds before. A false alert does less
+                // harm than an empty log that leads.
+                missing.Add(new ReplicaId(topic.Id, index, metadata.BrokerId), home?.MissingLogs[partition] ?? 0);
             }
         }
 

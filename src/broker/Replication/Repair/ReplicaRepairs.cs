@@ -38,6 +38,10 @@ public sealed class ReplicaRepairs : IDisposable
         _logger = logger;
         Peers = peers;
         Scrubber = new LogScrubber(() => logs.All, settings.Scrub, time, logger);
+        foreach (var partition in settings.AcceptsLoss)
+        {
+            ReplicationEvents.AcceptsLoss(logger, partition);
+        }
     }
 
     public LogScrubber Scrubber { get; }

@@ -46,6 +46,9 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
     /// <summary>The leader epoch of the last intact batch.</summary>
     public int Epoch { get; set; } = int.MinValue;
 
+    /// <summary>The leader epoch of the next segment's first batch, against which this segment's last batch is checked.</summary>
+    public int? FollowingEpoch { get; init; }
+
     public bool IsLast => Next == bounds.Size || NextOffset == bounds.EndOffset;
 
     /// <summary>What is wrong at <see cref="Next"/>; null at the segment's end, and before.</summary>
@@ -146,14 +149,18 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
         var isAfterGap = header.BaseOffset > NextOffset;
         var beginsEpoch = epochs is null && header.LeaderEpoch > Epoch;
         var isLong = header.SizeInBytes > MaxTrustedBytes;
-        if (end == bounds.Size || !(isAfterGap || beginsEpoch || isLong)) return null;
+        if (!(isAfterGap || beginsEpoch || isLong)) return null;
+        if (end == bounds.Size) return beginsEpoch ? FaultOfRaisedEpoch(header, FollowingEpoch) : null;
         if (!TryReadHeader(end, out var following)) return isLong && header.NextOffset < bounds.EndOffset ? "a batch with a wrong length" : null;
         if (isAfterGap && following.BaseOffset < header.NextOffset && following.BaseOffset > NextOffset + header.LastOffsetDelta)
             return $"a batch with the offset {header.BaseOffset}";
-        return beginsEpoch && following.LeaderEpoch < header.LeaderEpoch && following.LeaderEpoch >= Math.Max(Epoch, 0)
-            ? $"a batch of leader epoch {header.LeaderEpoch} before one of epoch {following.LeaderEpoch}"
-            : null;
+        return beginsEpoch ? FaultOfRaisedEpoch(header, following.LeaderEpoch) : null;
     }
+
+    private string? FaultOfRaisedEpoch(in RecordBatchHeader header, int? following) =>
+        following < header.LeaderEpoch && following >= Math.Max(Epoch, 0)
+            ? $"a batch of leader epoch {header.LeaderEpoch} before one of epoch {following}"
+            : null;
 
     private bool TryReadHeader(int position, out RecordBatchHeader header) =>
         RecordBatchHeader.TryRead(Load(position, RecordBatchHeader.Size, BatchScanner.BufferBytes), out header) == ErrorCode.None

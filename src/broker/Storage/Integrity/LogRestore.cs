@@ -88,10 +88,18 @@ public sealed class LogRestore : IDisposable
         return MissingFrom > before;
     }
 
-    /// <summary>Leaves the missing range out, as a gap in the offsets.</summary>
+    /// <summary>Leaves the missing range out, as a gap in the offsets. Only its transaction markers are written again.</summary>
     public void GiveUp()
     {
         Lost = Lost.Add(new DamagedRange(MissingFrom, MissingTo, $"damage in {Path.GetFileName(_current.Segment.Path)}"));
+        foreach (var (offset, (producerId, type)) in LostMarkers.Of(_log, _producers, Math.Max(MissingFrom, _endOffset), MissingTo))
+        {
+            var producer = _producers.Producers.GetValueOrDefault(producerId);
+            var marker = new EndTransactionMarker(type, Math.Max(0, producer?.CoordinatorEpoch ?? 0));
+            var batch = RecordBatchBuilder.BuildMarker(marker, producer?.LastTimestamp ?? 0, producerId, producer?.Epoch ?? 0, offset);
+            RecordBatchHeader.SetLeaderEpoch(batch, EpochAt(offset));
+            Append(batch);
+        }
         MissingFrom = MissingTo;
     }
 
@@ -141,10 +149,12 @@ public sealed class LogRestore : IDisposable
     }
 
     /// <summary>A segment must end where the next one begins, or it counts as damaged.</summary>
-    private void AppendEmptyBatch(long offset)
+    private void AppendEmptyBatch(long offset) => Append(EmptyBatch.Create(offset, offsets: 1, EpochAt(offset)));
+
+    private int EpochAt(long offset) => Math.Max(_log.LeaderEpochs.EpochOf(offset) ?? 0, _epochs.Count > 0 ? _epochs[^1].Epoch : 0);
+
+    private void Append(byte[] batch)
     {
-        var epoch = Math.Max(_log.LeaderEpochs.EpochOf(offset) ?? 0, _epochs.Count > 0 ? _epochs[^1].Epoch : 0);
-        var batch = EmptyBatch.Create(offset, offsets: 1, epoch);
         _ = RecordBatchHeader.TryRead(batch, out var header);
         Append(header, batch);
     }

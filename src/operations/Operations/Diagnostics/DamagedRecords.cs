@@ -6,30 +6,45 @@ internal sealed class DamagedRecords : ICheck
     public IEnumerable<Finding> Look(Facts facts) =>
         from broker in facts.Brokers
         from damage in broker.Report?.Damage ?? []
-        let danger = damage is { HasOtherReplicas: true, IsLost: false } ? Danger.Warning : Danger.Serious
-        select new Finding(danger, Problem(broker.Id, damage), Remedy(damage))
+        let canBeCopied = damage.HasOtherReplicas && !IsDamagedElsewhere(facts, broker.Id, damage)
+        select new Finding(canBeCopied && !damage.IsLost ? Danger.Warning : Danger.Serious, Problem(broker.Id, damage), Remedy(damage, canBeCopied))
         {
             About = $"{broker.Id} {damage.Partition} {damage.From}",
             Subject = Subject.Broker(broker.Id),
         };
 
+    private static bool IsDamagedElsewhere(Facts facts, int brokerId, DamageFacts damage) =>
+        facts.Brokers.Where(broker => broker.Id != brokerId).SelectMany(broker => broker.Report?.Damage ?? [])
+            .Any(other => other.Partition == damage.Partition && other.From < damage.To && damage.From < other.To);
+
     private static string Problem(int brokerId, DamageFacts damage) =>
         $"Broker {brokerId} {(damage.IsLost ? "has lost" : "cannot read")} the records of {damage.Partition} "
         + $"at offsets {damage.From} to {damage.To - 1}: {damage.Reason}.";
 
-    private static string Remedy(DamageFacts damage)
+    private static string Remedy(DamageFacts damage, bool canBeCopied)
     {
+        const string putBack = "Stop the broker and put the segment's file back from a copy of the disk";
         var acceptLoss = $"start the broker with --set milena.repair.accept-loss={damage.Partition} to go on without them";
-        return damage switch
+        var remedy = damage switch
         {
             { IsLost: true } =>
-                "Consumers skip these offsets. Stop the broker and put the segment's file back from a copy of the disk, or write the records again; "
-                + "files named *.log.damaged in the partition's folder may hold some of them. Check the disk. This alert ends when the broker restarts.",
-            { HasOtherReplicas: true } =>
+                $"Consumers skip these offsets. {putBack}, or write the records again; files named *.log.damaged in the partition's folder may "
+                + "hold some of them. This alert ends when the broker restarts.",
+            _ when canBeCopied =>
                 "The broker copies them from another replica. If this alert stays, start the brokers that are down; "
-                + $"if no replica has the records, {acceptLoss}. Check the disk.",
-            _ => $"There is no other replica, and consumers stop at offset {damage.From}. "
-                + $"Stop the broker and put the file back from a copy of the disk, or {acceptLoss}. Check the disk.",
+                + $"if no replica has the records, {acceptLoss}.",
+            { HasOtherReplicas: true } =>
+                $"Another replica is damaged there too. If none is intact, consumers stop at offset {damage.From}. {putBack}, or {acceptLoss}.",
+            _ => $"There is no other replica, and consumers stop at offset {damage.From}. {putBack}, or {acceptLoss}.",
         };
+        return $"{remedy}{EffectOn(damage.Partition)} Check the disk.";
     }
+
+    private static string EffectOn(string partition) => partition[..partition.LastIndexOf('-')] switch
+    {
+        "_schemas" => " The records are schemas: import the lost ones with their ids before any other is registered, or the ids are used again.",
+        "__consumer_offsets" => " The records are committed offsets: without them, groups go back to an earlier commit or reset.",
+        "__transaction_state" => " The records are the state of transactions: without them, one may stay open until an operator aborts it.",
+        _ => "",
+    };
 }

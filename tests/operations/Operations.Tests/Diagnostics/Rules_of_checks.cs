@@ -178,6 +178,9 @@ public sealed class Rules_of_checks
         Finds<DamagedRecords>(Danger.Warning, "cannot read the records of orders-0 at offsets 5 to 7", With(damage), With());
         Finds<DamagedRecords>(Danger.Serious, "orders-0 at offsets 5 to 7", With(damage with { HasOtherReplicas = false }), With());
         Finds<DamagedRecords>(Danger.Serious, "has lost the records", With(damage with { IsLost = true }), With());
+        var one = With(damage);
+        var both = one with { Brokers = [one.Brokers[0], one.Brokers[0] with { Id = 99 }] };
+        Assert.Equal([Danger.Serious, Danger.Serious], new DamagedRecords().Look(both).Select(finding => finding.Danger));
     }
 
     [Fact]
