@@ -73,5 +73,6 @@ internal sealed class LogDirectoriesService(DataDirectories directories, Replica
         ending.Fail($"The disk under {path}, the last log directory that worked, failed: {Advice(error)}");
     }
 
-    private static string Advice(Exception error) => $"{error.Message.TrimEnd('.')}. Mend it, or make room on it, and start the node again.";
+    private static string Advice(Exception error) =>
+        $"{error.Message.TrimEnd('.')}. Repair the disk or free space on it, and start the node again.";
 }

@@ -128,8 +128,9 @@ public sealed partial class Log
             if (restore.HasCopied) Volatile.Write(ref _cleanedOffset, Math.Min(_cleanedOffset, old[0].BaseOffset));
             LowerRecoveryPoint(long.MaxValue);
             LeaderEpochs.Restore(restore.Epochs, restore.EndOffset, _logStartOffset);
-            // Without the markers that compaction has removed, the batches do not tell which transactions are open.
-            if (old[0].BaseOffset >= PurgedOffset) RestoreProducers(restore);
+            // Without the markers that compaction has removed, the batches do not tell which transactions are open. They still tell more than
+            // a replay that has missed some of them.
+            if (old[0].BaseOffset >= PurgedOffset || old.Any(segment => segment.WasReplayedAcrossDamage)) RestoreProducers(restore);
             Repairs++;
             isInstalled = true;
         });
@@ -245,6 +246,7 @@ public sealed partial class Log
         }
         else if (!agrees)
         {
+            next.Transactions.MarkDamaged();
             next.NeedsRewrite = true;
             next.WasReplayedAcrossDamage = true;
         }

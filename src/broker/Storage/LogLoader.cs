@@ -40,6 +40,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     private LogSummary? _summary;
     private Dictionary<long, SegmentSummary> _summaries = [];
     private long _expectedEndOffset;
+    private int _replayedEpoch = int.MinValue;
     private bool _epochsDamaged;
     private bool _epochsChanged;
     private bool _producersLoaded;
@@ -77,7 +78,9 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             logEndOffset = logStartOffset;
         }
         var epochCheck = new LeaderEpochCheck(_epochs, _segments, logStartOffset, logEndOffset);
-        if (_epochsDamaged || ((!areEpochsIntact || hasRestoredFiles) && !epochCheck.MatchesBatches())) epochCheck.Rebuild();
+        // After a crash, the list and the summary may agree and both be out of date.
+        var trustsEpochs = areEpochsIntact && recovery.CleanShutdown && !hasRestoredFiles;
+        if (_epochsDamaged || (!trustsEpochs && !epochCheck.MatchesBatches())) epochCheck.Rebuild();
         else if (_epochsChanged) _epochs.Write(sync: false);
         var committedOffset = recovery.IsForeign ? 0 : recovery.HighWatermark;
         _expectedEndOffset = ((long[])[_expectedEndOffset, recovery.RecoveryPoint, committedOffset, _summary?.ExpectedEndOffset ?? 0]).Max();
@@ -180,8 +183,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <summary>Adds an empty, damaged segment if the log began before its first file, so that other replicas can fill it.</summary>
     private void AddLostFirstSegment(long storedStart, bool areEpochsIntact)
     {
-        // The list of epochs is more current than the summary, unless it is damaged too.
-        var usesSummary = _storedEpochs.IsEmpty ? _segments.Exists(segment => segment.Size > 0) : recovery.CleanShutdown && !areEpochsIntact;
+        // After a crash the summary may name segments that retention has deleted since.
+        var usesSummary = recovery.CleanShutdown && !areEpochsIntact;
         long? known = usesSummary && _summary?.Segments is [var first, ..] ? first.BaseOffset
             : _storedEpochs is [var epoch, ..] ? epoch.StartOffset : null;
         if (known is null || _segments.Count == 0) return;
@@ -226,7 +229,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
                 if (!last || !EndsElsewhere(logEndOffset)) continue;
             }
             if (last) firstUnchecked = Math.Min(firstUnchecked, i);
-            if (i == firstUnchecked) StartCheckingAt(segment);
+            if (i == firstUnchecked) StartCheckingAt(segment, before: i > 0 ? _segments[i - 1] : null);
+            if (i > firstUnchecked && _segments[i - 1].WasReplayedAcrossDamage) ResumeReplayAt(segment, _segments[i - 1]);
             if (Rebuild(segment, replay: i >= firstUnchecked, last ? long.MaxValue : _segments[i + 1].BaseOffset, out logEndOffset))
             {
                 // Seal now to free the indexes' memory: a log may have thousands of segments to rebuild.
@@ -267,16 +271,37 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     // Drop the producer snapshots and leader epochs from this segment on, and rebuild them from the batches. They may describe records that the crash
     // lost, or replaced with records that an earlier truncation had removed.
-    private void StartCheckingAt(Segment segment)
+    private void StartCheckingAt(Segment segment, Segment? before)
     {
         _epochsChanged |= _epochs.TruncateFromEnd(segment.BaseOffset, write: false);
-        DeleteSnapshotsAbove(segment.BaseOffset);
+        // Neither the list nor a batch's epoch has a checksum. The lower of the two cannot make intact batches look like leftovers.
+        if (_epochs.Latest is { } listed && before is not null && before.TryLocate(segment.BaseOffset - 1, before.Size, out _, out var last))
+            _replayedEpoch = Math.Min(listed, last.LeaderEpoch);
+        DeleteSnapshotsAbove(Math.Max(segment.BaseOffset, DurableOffset));
         new ProducerRebuild(environment, folder, _segments, _producers).Run(segment.BaseOffset, force: true);
         _producersLoaded = true;
     }
 
+    /// <summary>
+    /// The replay has missed batches, perhaps markers, and would now join transactions that had ended to later ones. The snapshot from before the
+    /// damage has the right state. Without one, the later transaction indexes are not served until a repair has written them again.
+    /// </summary>
+    private void ResumeReplayAt(Segment segment, Segment before)
+    {
+        var path = LogFiles.Path(folder, segment.BaseOffset, LogFiles.SnapshotSuffix);
+        if (_disk.FileExists(path) && ProducerSnapshot.TryRead(_disk.ReadAll(path)) is not null)
+        {
+            new ProducerRebuild(environment, folder, _segments, _producers).Run(segment.BaseOffset, force: true);
+            before.WasReplayedAcrossDamage = false;
+            return;
+        }
+        segment.WasReplayedAcrossDamage = true;
+        if (_producers.Count > 0) DistrustTransactions(segment);
+    }
+
     private void Replay(Segment segment, BatchReader reader)
     {
+        _replayedEpoch = reader.Header.LeaderEpoch;
         _epochsChanged |= _epochs.Assign(reader.Header.LeaderEpoch, reader.Header.BaseOffset, write: false);
         EndTransactionMarker? marker = reader.Header.IsControl && EndTransactionMarker.TryRead(reader.Batch, out var read) ? read : null;
         if (_producers.Apply(reader.Header, marker) is not { Aborted: true } aborted) return;
@@ -340,16 +365,19 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         var mayEndEarly = isLast || MayBeCompactedByKafka(limit) || !(replay || recovery.IsReplica);
         using var reader = new BatchReader(new SegmentBounds(segment, segment.Size, limit, mayEndEarly), epochs: null)
         {
-            FollowingEpoch = isLast ? null : FirstEpochOf(_segments[_segments.IndexOf(segment) + 1]),
+            FollowingEpoch = isLast ? null : FollowingEpochOf(segment),
         };
-        if (replay) reader.Epoch = _epochs.Latest ?? int.MinValue;
+        if (replay) reader.Epoch = _replayedEpoch;
         while (true)
         {
             var position = reader.Next;
             endOffset = reader.NextOffset;
             var isBatch = reader.MoveNext();
             if (isBatch && isLast && reader.IsLast && DoubtAboutLast(reader.Header, endOffset) is { } doubt)
+            {
+                if (endOffset < DurableOffset) SetAside(segment, position, endOffset);
                 return Cut(segment, position, endOffset, doubt);
+            }
             if (isBatch)
             {
                 segment.Index(reader.Header, reader.Position, settings.IndexIntervalBytes);
@@ -369,15 +397,19 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
                 KeepAsDamage(segment, damage, replay);
                 continue;
             }
-            if (damage.ResumePosition < segment.Size) SetAside(segment, position, endOffset);
+            if (damage.ResumePosition < segment.Size || (endOffset < DurableOffset && position < segment.Size)) SetAside(segment, position, endOffset);
             return Cut(segment, position, endOffset, fault);
         }
     }
 
-    private static int? FirstEpochOf(Segment segment)
+    /// <returns>Null if the stored list confirms that the segment has a later epoch: the next one is then left over from a truncation.</returns>
+    private int? FollowingEpochOf(Segment segment)
     {
-        using var reader = new BatchReader(new SegmentBounds(segment, segment.Size, long.MaxValue, MayEndEarly: true), epochs: null, readBytes: 0);
-        return reader.TryPeek(out var header) ? header.LeaderEpoch : null;
+        var next = _segments[_segments.IndexOf(segment) + 1];
+        using var reader = new BatchReader(new SegmentBounds(next, next.Size, long.MaxValue, MayEndEarly: true), epochs: null, readBytes: 0);
+        return reader.TryPeek(out var header) && !_storedEpochs.Any(start => start.Epoch > header.LeaderEpoch && start.StartOffset < next.BaseOffset)
+            ? header.LeaderEpoch
+            : null;
     }
 
     /// <summary>No later batch can show that the offset or the epoch of the log's last batch is wrong.</summary>
@@ -406,7 +438,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
     }
 
-    /// <summary>Intact committed batches follow the bad one. They cannot stay in the log, and may be the last copy.</summary>
+    /// <summary>Durable or intact committed batches are cut off. They cannot stay in the log, and may be the last copy.</summary>
     private void SetAside(Segment segment, int position, long offset)
     {
         DamagedFiles.Keep(_disk, segment, position, offset);

@@ -22,7 +22,7 @@ public sealed class FolderTierStore(string root) : ITierStore
             await using (var file = new FileStream(unfinished, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0))
             {
                 await content.CopyToAsync(file, cancellation).ConfigureAwait(false);
-                file.Flush(flushToDisk: true);
+                Storage.PhysicalDisk.SyncFile(file.SafeFileHandle);
             }
 
             File.Move(unfinished, path, overwrite: true);

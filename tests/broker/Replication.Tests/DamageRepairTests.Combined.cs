@@ -75,6 +75,68 @@ public sealed partial class DamageRepairTests
         Assert.Equal(bytes[(next * BatchBytes)..], TestCluster.Bytes(node.Find(Single)!, from: next)[..^BatchBytes]);
     }
 
+    [Fact]
+    public async Task A_raised_epoch_in_the_list_costs_no_record_after_a_crash()
+    {
+        await using var cluster = Start(Scrubbing);
+        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
+        var bytes = await FillAsync(cluster, Single);
+        var folder = cluster.Nodes[1].Find(Single)!.Log.Folder;
+        await cluster.StopAsync(1);
+        cluster.DiskOf(1).DeleteFile(Path.Combine(TestNode.PathOf(1), LogDirectory.CleanShutdownFile));
+        cluster.DiskOf(1).Replace(Path.Combine(folder, LogFiles.LeaderEpochs), "0\n1\n4 0\n"u8, sync: true);
+        var node = cluster.StartNode(1);
+        await TestCluster.UntilAsync("the replica leads", () => node.Find(Single) is { Leadership.IsLeader: true });
+        Assert.Equal(bytes, TestCluster.Bytes(node.Find(Single)!));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_replay_across_a_lost_commit_marker_does_not_abort_its_transaction(bool losesSnapshot)
+    {
+        await using var cluster = Start(NoScrubbing);
+        await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, transactional: true));
+        await cluster.AppendAsync(Orders, Batches.Marker(7, 0, commit: true));
+        await cluster.SyncedAsync(Orders);
+        var log = cluster.Nodes[3].Find(Orders)!.Log;
+        while (log.SegmentCount == 1)
+        {
+            await cluster.AppendAsync(Orders, Batches.Plain(valueBytes: 300));
+        }
+
+        await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 1, transactional: true));
+        await cluster.AppendAsync(Orders, Batches.Marker(7, 0, commit: false));
+        await cluster.SyncedAsync(Orders);
+        var (aborted, next) = (AbortedOf(cluster.Nodes[3].Find(Orders)!), log.NextSegmentBase(0)!.Value);
+        await StopAsync(cluster, victim: 3, Moment.AllStopped);
+        var disk = cluster.DiskOf(3);
+        var file = LogFiles.Path(log.Folder, 0, LogFiles.LogSuffix);
+        disk.Replace(file, disk.Content(file).AsSpan(0, Batches.Idempotent(7, 0, 0, transactional: true).Length + 5), sync: true);
+        disk.DeleteFile(Path.Combine(TestNode.PathOf(1), LogDirectory.CleanShutdownFile));
+        disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.RecoveryPoints));
+        if (losesSnapshot)
+        {
+            disk.DeleteFile(LogFiles.Path(log.Folder, next, LogFiles.SnapshotSuffix));
+        }
+
+        var node = cluster.StartNode(3);
+        await TestCluster.UntilAsync("the log is open", () => node.Find(Orders) is not null);
+        if (losesSnapshot)
+        {
+            Assert.True(node.Find(Orders)!.Log.NeedsRepair);
+        }
+        else
+        {
+            Assert.Equal(aborted, node.Find(Orders)!.Log.AbortedTransactions(next, long.MaxValue));
+        }
+
+        cluster.StartNode(1);
+        cluster.StartNode(2);
+        await TestCluster.UntilAsync("the log is repaired", () => !node.Find(Orders)!.Log.NeedsRepair);
+        Assert.Equal(aborted, AbortedOf(node.Find(Orders)!));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -14,7 +14,7 @@ public static class Rendering
     [
         "TopicId", "ClusterId", "Port", "ErrorMessage", "LogAppendTimeMs", "ProducerId", "MemberId", "Leader", "ThrottleTimeMs",
         "FinalizedFeaturesEpoch",
-        "SessionId", "LeaderEpoch", "LogDir", "TotalBytes", "UsableBytes", "BatchIndexErrorMessage",
+        "SessionId", "LeaderEpoch", "LogDir", "TotalBytes", "UsableBytes", "BatchIndexErrorMessage", "StatusDetail",
     ];
 
     /// <summary>How far each log has come, and when: free where it says anything at all.</summary>

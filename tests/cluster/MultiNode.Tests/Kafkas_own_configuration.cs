@@ -10,7 +10,7 @@ public sealed class Kafkas_own_configuration : IDisposable
     private const string Shipped = """
         #################### A heading ####################
 
-        # A comment, with a full stop. The settings follow
+        # A comment with a full stop. The settings follow
         process.roles=broker,controller
         node.id=3
         controller.quorum.bootstrap.servers=localhost:9093

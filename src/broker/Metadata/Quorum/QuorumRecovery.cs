@@ -159,8 +159,9 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
         {
             throw new InvalidDataException(
                 $"The metadata log has lost the offsets {end.EndOffset} to {acknowledged.End.EndOffset - 1}: {cause}. No other voter has them, "
-                + "and the log was left as it is. Restore its folder from a backup or from another node. To go on without these records, "
-                + $"copy the folder and delete '{checkpointFile.Path}': topics and settings from then on will be unknown.");
+                + "and the log was left as it is. Restore its folder from a current copy. To go on without these records, or from an older copy, "
+                + $"save the folder and delete '{checkpointFile.Path}': later topics and settings will be unknown, and the logs of those topics are "
+                + "renamed to *-stray.");
         }
 
         QuorumEvents.RecordsLost(environment.Logger, end.EndOffset, acknowledged.End.EndOffset, cause);

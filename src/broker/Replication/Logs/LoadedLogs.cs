@@ -64,11 +64,11 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
         return missing;
     }
 
-    /// <summary>Topic ids are random, so an id that differs from the topic's in one character is that id, damaged.</summary>
+    /// <summary>Topic ids are random, so an id that differs from the topic's in a few characters is that id, damaged.</summary>
     private void RepairTopicId(Log log)
     {
         if (log.TopicId is { } stored && metadata.Current.FindTopic(log.TopicPartition.Topic) is { } topic
-            && Model.Uuid.ToText(stored).Zip(Model.Uuid.ToText(topic.Id)).Count(pair => pair.First != pair.Second) == 1)
+            && Model.Uuid.ToText(stored).Zip(Model.Uuid.ToText(topic.Id)).Count(pair => pair.First != pair.Second) is > 0 and <= 4)
         {
             log.WriteTopicId(topic.Id);
             ReplicationEvents.TopicIdRepaired(logger, log.Folder);

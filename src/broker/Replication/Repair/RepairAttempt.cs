@@ -63,7 +63,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         // As in Raft, the log with the latest epoch, and the longest of those, has all committed records.
         var ahead = responses.Select(response => response.Log).OfType<PeerLog>().Where(ContinuesLog)
             .OrderByDescending(peer => peer.LastEpoch).ThenByDescending(peer => peer.EndOffset).ToList();
-        var from = _log.LogEndOffset;
+        var (from, expectedEnd) = (_log.LogEndOffset, _log.ExpectedEndOffset);
         foreach (var peer in ahead.TakeWhile(peer => peer.LastEpoch == ahead[0].LastEpoch))
         {
             if (await CopyEndAsync(peer, elected.LeaderEpoch).ConfigureAwait(false))
@@ -72,7 +72,8 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
             }
         }
 
-        if (!givesUp && ahead.Count > 0 && _log.LogEndOffset < ahead[0].EndOffset)
+        var hasEmptiedLog = _log.ExpectedEndOffset > expectedEnd;
+        if ((!givesUp || hasEmptiedLog) && ahead.Count > 0 && _log.LogEndOffset < ahead[0].EndOffset)
         {
             return false;
         }
@@ -140,6 +141,8 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         // The other log may start inside a batch.
         if (copiesAll || (log.LogStartOffset == log.LogEndOffset && first.BaseOffset < log.LogEndOffset))
         {
+            // If the other replica now goes away, this one must not lead with a part of the log.
+            log.MarkIncomplete(Math.Max(log.ExpectedEndOffset, read.EndOffset));
             log.TruncateFullyAndStartAt(Math.Min(offset, first.BaseOffset));
             log.Flush();
         }

@@ -50,6 +50,22 @@ public sealed class PhysicalDisk : IDisk
 
     public IReadOnlyList<string> Folders(string folder) => WithDescriptor(() => Directory.GetDirectories(folder));
 
+    /// <exception cref="IOException">The bytes may not be on the disk.</exception>
+    public static void SyncFile(SafeFileHandle handle)
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            RandomAccess.FlushToDisk(handle);
+            return;
+        }
+        // The runtime's own call returns normally when fsync fails.
+        while (LibC.SyncData(handle) != 0)
+        {
+            var error = Marshal.GetLastPInvokeError();
+            if (error != LibC.Interrupted) throw new IOException($"A sync failed: {Marshal.GetPInvokeErrorMessage(error)}.", error);
+        }
+    }
+
     public void SyncFolder(string path)
     {
         // Windows has no such call, and its file systems journal names themselves.
@@ -141,20 +157,7 @@ public sealed class PhysicalDisk : IDisk
 
         public SafeFileHandle Handle => handle;
 
-        public void Sync()
-        {
-            if (!OperatingSystem.IsLinux())
-            {
-                RandomAccess.FlushToDisk(handle);
-                return;
-            }
-            // The runtime's own call returns normally when fsync fails.
-            while (LibC.SyncData(handle) != 0)
-            {
-                var error = Marshal.GetLastPInvokeError();
-                if (error != LibC.Interrupted) throw new IOException($"A sync failed: {Marshal.GetPInvokeErrorMessage(error)}.", error);
-            }
-        }
+        public void Sync() => SyncFile(handle);
 
         public void Evict(long position, long length)
         {

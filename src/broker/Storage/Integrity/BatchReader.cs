@@ -122,11 +122,15 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
             var magics = _buffer.Span[(position - _bufferedFrom + RecordBatchHeader.MagicAt).._buffered];
             var distance = magics.IndexOf(RecordBatchHeader.CurrentMagic);
             position += distance < 0 ? magics.Length - 1 : distance;
-            if (distance >= 0 && FaultAt(position, out header) is null) return true;
+            if (distance >= 0 && FaultAt(position, out header) is null && !MayBeRecordValue(position, header)) return true;
         }
         header = default;
         return false;
     }
+
+    /// <summary>A record's value may be an intact batch. The rest of the record follows it then, and no header.</summary>
+    private bool MayBeRecordValue(int position, in RecordBatchHeader header) => header.BaseOffset == NextOffset
+        || (position + header.SizeInBytes is var end && end < bounds.Size && !TryReadHeader(end, out _));
 
     private string? FaultAt(int position, out RecordBatchHeader header)
     {
