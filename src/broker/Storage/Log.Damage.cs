@@ -51,17 +51,27 @@ public sealed partial class Log
     /// <summary>Notes that the log has all committed records that any replica can give.</summary>
     public void MarkComplete()
     {
-        Volatile.Write(ref _expectedEndOffset, 0);
         _mayBeIncomplete = false;
+        if (Interlocked.Exchange(ref _expectedEndOffset, 0) <= LogEndOffset) return;
+        try
+        {
+            // The stored end would be missed again after the next crash.
+            Guarded(WriteSummary);
+        }
+        catch (LogIOException)
+        {
+            // The log has reported to the error sink, which takes the replica offline.
+        }
     }
 
     /// <summary>Moves the log's end forward without records, so that the offsets of lost records are not used again.</summary>
     public void SkipTo(long offset, int leaderEpoch)
     {
         if (_logStartOffset == _logEndOffset && offset > _logEndOffset) TruncateFullyAndStartAt(offset);
+        var epoch = Math.Max(leaderEpoch, LeaderEpochs.Latest ?? leaderEpoch);
         while (_logEndOffset < offset)
         {
-            var batch = EmptyBatch.Create(_logEndOffset, (int)Math.Min(offset - _logEndOffset, int.MaxValue), leaderEpoch);
+            var batch = EmptyBatch.Create(_logEndOffset, (int)Math.Min(offset - _logEndOffset, int.MaxValue), epoch);
             if (AppendAsFollower(batch) is { Error: not ErrorCode.None } refused) throw new InvalidOperationException(refused.Message);
         }
         // New records get a file of their own, so that putting a copy of the old file back overwrites none of them.

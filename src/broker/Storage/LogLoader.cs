@@ -80,7 +80,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         var epochCheck = new LeaderEpochCheck(_epochs, _segments, logStartOffset, logEndOffset);
         // After a crash, the list and the summary may agree and both be out of date.
         var trustsEpochs = areEpochsIntact && recovery.CleanShutdown && !hasRestoredFiles;
-        if (_epochsDamaged || (!trustsEpochs && !epochCheck.MatchesBatches())) epochCheck.Rebuild();
+        var latestEpoch = _epochsDamaged || _storedEpochs.IsEmpty || (recovery.CleanShutdown && !areEpochsIntact) ? null : _epochs.Latest;
+        if (_epochsDamaged || (!trustsEpochs && !epochCheck.MatchesBatches())) epochCheck.Rebuild(latestEpoch);
         else if (_epochsChanged) _epochs.Write(sync: false);
         var committedOffset = recovery.IsForeign ? 0 : recovery.HighWatermark;
         _expectedEndOffset = ((long[])[_expectedEndOffset, recovery.RecoveryPoint, committedOffset, _summary?.ExpectedEndOffset ?? 0]).Max();
@@ -183,8 +184,9 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <summary>Adds an empty, damaged segment if the log began before its first file, so that other replicas can fill it.</summary>
     private void AddLostFirstSegment(long storedStart, bool areEpochsIntact)
     {
-        // After a crash the summary may name segments that retention has deleted since.
-        var usesSummary = recovery.CleanShutdown && !areEpochsIntact;
+        // A summary from before the last shutdown may name segments that retention has deleted since.
+        var usesSummary = recovery.CleanShutdown && !areEpochsIntact && _summary?.Segments is [.., var last]
+            && _segments is [.., var active] && last.BaseOffset == active.BaseOffset;
         long? known = usesSummary && _summary?.Segments is [var first, ..] ? first.BaseOffset
             : _storedEpochs is [var epoch, ..] ? epoch.StartOffset : null;
         if (known is null || _segments.Count == 0) return;
@@ -238,7 +240,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
                 continue;
             }
             // Delete all later segments: their records were appended after the lost ones, and would leave a hole.
-            DeleteSegmentsAfter(i, keepsFiles: IsCommitted(logEndOffset));
+            DeleteSegmentsAfter(i, keepsFiles: MayBeCommitted(logEndOffset));
             break;
         }
         return logEndOffset;
@@ -267,7 +269,9 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     private bool EndsElsewhere(long logEndOffset) =>
         recovery is { IsReplica: true, CheckpointIsLost: false, RecoveryPoint: > 0 } && logEndOffset != recovery.RecoveryPoint;
 
-    private bool IsCommitted(long offset) => recovery.IsReplica && offset < Math.Max(recovery.HighWatermark, recovery.RecoveryPoint);
+    /// <summary>The checkpoints lag by seconds. If every record is synced, those after them may have been acknowledged as durable too.</summary>
+    private bool MayBeCommitted(long offset) =>
+        recovery.IsReplica && (settings.FlushMessages == 1 || offset < Math.Max(recovery.HighWatermark, recovery.RecoveryPoint));
 
     // Drop the producer snapshots and leader epochs from this segment on, and rebuild them from the batches. They may describe records that the crash
     // lost, or replaced with records that an earlier truncation had removed.
@@ -390,7 +394,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
                 if (position < segment.Size) Cut(segment, position, endOffset, "records that the next segment replaces");
                 return true;
             }
-            if (!IsCommitted(endOffset) && endOffset >= DurableOffset) return Cut(segment, position, endOffset, fault);
+            if (!MayBeCommitted(endOffset) && endOffset >= DurableOffset) return Cut(segment, position, endOffset, fault);
             var damage = reader.SkipDamage();
             if (damage.To <= DurableOffset)
             {
@@ -406,6 +410,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     private int? FollowingEpochOf(Segment segment)
     {
         var next = _segments[_segments.IndexOf(segment) + 1];
+        if (next.Size == 0) return _storedEpochs is [.., var latest] && recovery is { IsReplica: true, IsForeign: false } ? latest.Epoch : null;
         using var reader = new BatchReader(new SegmentBounds(next, next.Size, long.MaxValue, MayEndEarly: true), epochs: null, readBytes: 0);
         return reader.TryPeek(out var header) && !_storedEpochs.Any(start => start.Epoch > header.LeaderEpoch && start.StartOffset < next.BaseOffset)
             ? header.LeaderEpoch

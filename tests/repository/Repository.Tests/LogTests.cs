@@ -93,7 +93,7 @@ public sealed partial class LogTests
 
             Assert.Equal(1, node.WaitForExit());
             Assert.Contains(data.FullName, Assert.Single(TroubleOf(node)), StringComparison.Ordinal);
-            Assert.Matches(@"(?m)^milena: The disk under .* failed: No space left on device.* make room on it", node.Output);
+            Assert.Matches(@"(?m)^milena: The disk under .* failed: No space left on device.* free space on it", node.Output);
         }
         finally
         {

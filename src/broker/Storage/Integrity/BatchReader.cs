@@ -128,9 +128,10 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
         return false;
     }
 
-    /// <summary>A record's value may be an intact batch. The rest of the record follows it then, and no header.</summary>
+    /// <summary>A record's value may be an intact batch. The rest of the record then follows it, not a header or preallocated space.</summary>
     private bool MayBeRecordValue(int position, in RecordBatchHeader header) => header.BaseOffset == NextOffset
-        || (position + header.SizeInBytes is var end && end < bounds.Size && !TryReadHeader(end, out _));
+        || (position + header.SizeInBytes is var end && end < bounds.Size && !TryReadHeader(end, out _)
+            && Load(end, RecordBatchHeader.Size, readBytes) is var rest && (rest.IsEmpty || rest.ContainsAnyExcept((byte)0)));
 
     private string? FaultAt(int position, out RecordBatchHeader header)
     {

@@ -10,8 +10,9 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
     public bool MatchesBatches() => epochs.Starts.SelectMany(start => (long[])[start.StartOffset - 1, start.StartOffset])
         .Concat([startOffset, endOffset - 1]).Where(offset => offset >= startOffset && offset < endOffset).Distinct().All(Matches);
 
+    /// <param name="latestEpoch">The limit for the log's last batch, which no other batch confirms; null if none is known.</param>
     [SkipLocalsInit]
-    public void Rebuild()
+    public void Rebuild(int? latestEpoch)
     {
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
         epochs.Clear();
@@ -31,7 +32,7 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
                 }
             }
         }
-        if (previous is { } last) epochs.Assign(last.Epoch, last.StartOffset, write: false);
+        if (previous is { } last && last.Epoch <= (latestEpoch ?? int.MaxValue)) epochs.Assign(last.Epoch, last.StartOffset, write: false);
         epochs.Write(sync: false);
     }
 

@@ -91,8 +91,11 @@ public sealed class LogRestore : IDisposable
     /// <summary>Leaves the missing range out, as a gap in the offsets. Only its transaction markers are written again.</summary>
     public void GiveUp()
     {
-        Lost = Lost.Add(new DamagedRange(MissingFrom, MissingTo, $"damage in {Path.GetFileName(_current.Segment.Path)}"));
-        foreach (var (offset, (producerId, type)) in LostMarkers.Of(_log, _producers, Math.Max(MissingFrom, _endOffset), MissingTo))
+        var markers = LostMarkers.Of(_log, _producers, Math.Max(MissingFrom, _endOffset), MissingTo);
+        var open = string.Join(", ", _producers.Producers.Values.Where(producer => producer.InTransaction).Select(producer => producer.ProducerId));
+        var doubt = markers is null && open.Length > 0 ? $"; the outcome of a transaction may be lost with them, for the producers {open}" : "";
+        Lost = Lost.Add(new DamagedRange(MissingFrom, MissingTo, $"damage in {Path.GetFileName(_current.Segment.Path)}{doubt}"));
+        foreach (var (offset, (producerId, type)) in markers ?? [])
         {
             var producer = _producers.Producers.GetValueOrDefault(producerId);
             var marker = new EndTransactionMarker(type, Math.Max(0, producer?.CoordinatorEpoch ?? 0));

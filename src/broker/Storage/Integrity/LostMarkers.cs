@@ -11,17 +11,19 @@ namespace Milena.Storage;
 internal static class LostMarkers
 {
     /// <param name="before">The producers' state at <paramref name="from"/>.</param>
-    /// <returns>In the order of their offsets. Empty if a transaction index is damaged too.</returns>
-    public static SortedList<long, (long ProducerId, ControlRecordType Type)> Of(Log log, ProducerStates before, long from, long to)
+    /// <returns>In the order of their offsets. Null if a transaction index is damaged too.</returns>
+    public static SortedList<long, (long ProducerId, ControlRecordType Type)>? Of(Log log, ProducerStates before, long from, long to)
     {
         var markers = new SortedList<long, (long, ControlRecordType)>();
         var segments = log.Segments;
         var first = Math.Max(0, Array.FindLastIndex(segments, segment => segment.BaseOffset <= from));
-        if (!segments.Skip(first).All(segment => segment.Transactions.Verify())) return markers;
+        if (!segments.Skip(first).All(segment => segment.Transactions.Verify())) return null;
+        // In this order, a transaction that is aborted meanwhile counts as open or as aborted, and never as committed.
+        var now = log.DescribeProducers().ToDictionary(producer => producer.ProducerId);
         var aborted = log.AbortedTransactions(from, long.MaxValue);
         foreach (var entry in aborted.Where(entry => entry.LastOffset < to)) markers[entry.LastOffset] = (entry.ProducerId, ControlRecordType.Abort);
         var offset = from;
-        foreach (var producerId in Committed(before, log.DescribeProducers().ToDictionary(producer => producer.ProducerId), aborted))
+        foreach (var producerId in Committed(before, from, now, aborted))
         {
             while (markers.ContainsKey(offset)) offset++;
             if (offset < to) markers[offset] = (producerId, ControlRecordType.Commit);
@@ -34,15 +36,15 @@ internal static class LostMarkers
     /// another marker. The range may have fewer offsets than that, so those come first that would otherwise be aborted or stay open.
     /// </summary>
     private static IEnumerable<long> Committed(
-        ProducerStates before, Dictionary<long, ProducerDescription> now, ImmutableArray<AbortedTransaction> aborted)
+        ProducerStates before, long offset, Dictionary<long, ProducerDescription> now, ImmutableArray<AbortedTransaction> aborted)
     {
         var nextAbort = aborted.GroupBy(entry => entry.ProducerId).ToDictionary(all => all.Key, all => all.Min(entry => entry.FirstOffset));
         return
             from producer in before.Producers.Values
             let next = nextAbort.GetValueOrDefault(producer.ProducerId, long.MaxValue)
             let latest = now.TryGetValue(producer.ProducerId, out var found) ? found : (ProducerDescription?)null
-            where producer.InTransaction && next > producer.TransactionFirstOffset
-                && latest?.TransactionFirstOffset != producer.TransactionFirstOffset
+            let isStillOpen = latest?.TransactionFirstOffset >= 0 && latest?.TransactionFirstOffset < offset
+            where producer.InTransaction && next > producer.TransactionFirstOffset && !isStillOpen
             orderby next, latest?.LastTimestamp
             select producer.ProducerId;
     }
