@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Storage;
 
 namespace Milena.Tier;
@@ -22,7 +23,7 @@ public sealed class FolderTierStore(string root) : ITierStore
             await using (var file = new FileStream(unfinished, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0))
             {
                 await content.CopyToAsync(file, cancellation).ConfigureAwait(false);
-                Storage.PhysicalDisk.SyncFile(file.SafeFileHandle);
+                DiskSync.SyncFile(file);
             }
 
             File.Move(unfinished, path, overwrite: true);

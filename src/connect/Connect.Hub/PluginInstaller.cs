@@ -1,3 +1,4 @@
+using Milena.Model;
 using NuGet.Packaging;
 using NuGet.Packaging.Core;
 using NuGet.Packaging.Signing;
@@ -114,6 +115,7 @@ public sealed class PluginInstaller(string root)
             }
 
             File.Delete(mark);
+            DiskSync.SyncFolder(unfinished);
             Directory.Move(unfinished, target);
             return Read(target) ?? throw new HubException($"{target} has lost its description. Remove the folder, and install {identity.Id} again.");
         }
@@ -188,7 +190,7 @@ public sealed class PluginInstaller(string root)
                 await using var source = reader.GetStream(path);
                 await source.CopyToAsync(target, cancellation);
                 // A folder with its final name counts as whole, also after a loss of power.
-                written.Flush(flushToDisk: true);
+                DiskSync.SyncFile(written);
                 room -= target.Length;
             }
         }

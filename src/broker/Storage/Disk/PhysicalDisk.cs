@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using Milena.Model;
 
 namespace Milena.Storage;
 
@@ -50,32 +51,11 @@ public sealed class PhysicalDisk : IDisk
 
     public IReadOnlyList<string> Folders(string folder) => WithDescriptor(() => Directory.GetDirectories(folder));
 
-    /// <exception cref="IOException">The bytes may not be on the disk.</exception>
-    public static void SyncFile(SafeFileHandle handle)
+    public void SyncFolder(string path) => WithDescriptor(() =>
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            RandomAccess.FlushToDisk(handle);
-            return;
-        }
-        // The runtime's own call returns normally when fsync fails.
-        while (LibC.SyncData(handle) != 0)
-        {
-            var error = Marshal.GetLastPInvokeError();
-            if (error != LibC.Interrupted) throw new IOException($"A sync failed: {Marshal.GetPInvokeErrorMessage(error)}.", error);
-        }
-    }
-
-    public void SyncFolder(string path)
-    {
-        // Windows has no such call, and its file systems journal names themselves.
-        if (OperatingSystem.IsWindows()) return;
-        var descriptor = WithDescriptor(() => OpenFolder(path));
-        var result = LibC.Fsync(descriptor);
-        var error = Marshal.GetLastPInvokeError();
-        _ = LibC.Close(descriptor);
-        if (result != 0) throw new IOException($"Cannot sync the folder '{path}' (errno {error}).");
-    }
+        DiskSync.SyncFolder(path);
+        return true;
+    });
 
     public (long TotalBytes, long UsableBytes) Space(string folder)
     {
@@ -106,14 +86,6 @@ public sealed class PhysicalDisk : IDisk
         if (!OperatingSystem.IsLinux() || LibC.Lock(file, LibC.LockOpenFile, new LibC.FileLock { Type = LibC.WriteLock }) == 0) return true;
         // Ignore other errors, because some systems have no such lock. .NET ignores a missing flock in the same way.
         return Marshal.GetLastPInvokeError() != HeldByAnother;
-    }
-
-    private static int OpenFolder(string path)
-    {
-        var descriptor = LibC.Open(path, LibC.ReadOnly);
-        if (descriptor >= 0) return descriptor;
-        var error = Marshal.GetLastPInvokeError();
-        throw new IOException($"Cannot open the folder '{path}' to sync it (errno {error}).", error);
     }
 
     /// <exception cref="LogIOException">All file descriptors are in use. This is no disk failure.</exception>
@@ -157,7 +129,7 @@ public sealed class PhysicalDisk : IDisk
 
         public SafeFileHandle Handle => handle;
 
-        public void Sync() => SyncFile(handle);
+        public void Sync() => DiskSync.SyncFile(handle);
 
         public void Evict(long position, long length)
         {
@@ -171,9 +143,7 @@ public sealed class PhysicalDisk : IDisk
 
 internal static partial class LibC
 {
-    public const int ReadOnly = 0;
     public const int DontNeed = 4;
-    public const int Interrupted = 4;
 
     public const int LockOpenFile = 37;
     public const short WriteLock = 1;
@@ -181,25 +151,12 @@ internal static partial class LibC
     [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
     public static partial int Lock(SafeFileHandle descriptor, int command, in FileLock fileLock);
 
-    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int Open(string path, int flags);
-
-    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    public static partial int Fsync(int descriptor);
-
-    /// <summary>Syncs a file's bytes and length, but not its times.</summary>
-    [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
-    public static partial int SyncData(SafeFileHandle descriptor);
-
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle descriptor, nint offset, nint length, int advice);
 
     /// <summary>If the first two arguments are 0, Linux applies the priority to the calling thread only.</summary>
     [LibraryImport("libc", EntryPoint = "setpriority")]
     public static partial int SetPriority(int which, int who, int niceness);
-
-    [LibraryImport("libc", EntryPoint = "close")]
-    public static partial int Close(int descriptor);
 
     /// <summary>The <c>struct flock</c> of 64-bit Linux: a range of a file. If start and length are 0, it covers the whole file.</summary>
     [StructLayout(LayoutKind.Sequential)]

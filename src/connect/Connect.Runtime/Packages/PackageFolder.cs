@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Milena.Client;
 using Milena.Http;
+using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
@@ -55,11 +56,11 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
         await using (var file = File.Create(next))
         {
             await JsonSerializer.SerializeAsync(file, packages, JsonSerializerOptions.Web);
-            file.Flush(flushToDisk: true);
+            DiskSync.SyncFile(file);
         }
 
         File.Move(next, _copy, overwrite: true);
-        FolderSync.Run(options.Folder);
+        DiskSync.SyncFolder(options.Folder);
         var errors = new List<string>();
         foreach (var folder in Directory.GetDirectories(options.Folder).Except([_scratch, .. packages.Select(PathOf)]))
         {
@@ -88,7 +89,7 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
                 var (bundle, unpacked) = (Path.Combine(scratch, "bundle"), Path.Combine(scratch, "unpacked"));
                 await files.DownloadAsync(package.Upload, bundle, cancellation);
                 await options.Bundles.UnpackAsync(bundle, unpacked, cancellation);
-                FolderSync.Run(unpacked);
+                DiskSync.SyncFolder(unpacked);
                 Directory.Move(unpacked, PathOf(package));
                 return null;
             });

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Milena.Connect.Api;
+using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
@@ -122,11 +123,11 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
             }
 
             file.Write(JavaMap.Write([.. offsets.Select(one => (Encoding.UTF8.GetBytes(one.Key), one.Value))]).Span);
-            file.Flush(flushToDisk: true);
+            DiskSync.SyncFile(file);
         }
 
         File.Move(next, _path, overwrite: true);
-        FolderSync.Run(Path.GetDirectoryName(_path)!);
+        DiskSync.SyncFolder(Path.GetDirectoryName(_path)!);
         _stored = offsets;
     }
 }

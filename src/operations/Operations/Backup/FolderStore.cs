@@ -1,8 +1,13 @@
+using System.Collections.Concurrent;
+using Milena.Model;
+
 namespace Milena.Operations.Backup;
 
 /// <summary>A backup in a folder.</summary>
 public sealed class FolderStore(string folder) : IBackupStore
 {
+    private readonly ConcurrentDictionary<string, bool> _writtenFolders = new();
+
     public string Name => folder;
 
     public string PathOf(string file) => Path.Combine([folder, .. file.Split('/')]);
@@ -33,16 +38,30 @@ public sealed class FolderStore(string folder) : IBackupStore
         await using (var file = new FileStream($"{path}.new", FileMode.Create))
         {
             await file.WriteAsync(text, cancellation).ConfigureAwait(false);
-            file.Flush(flushToDisk: true);
+            DiskSync.SyncFile(file);
         }
 
+        // The names of the files must be durable before the manifest that lists them, and the manifest before replaced files are deleted.
+        foreach (var written in _writtenFolders.Keys)
+        {
+            DiskSync.SyncFolder(written);
+        }
+
+        _writtenFolders.Clear();
         File.Move($"{path}.new", path, overwrite: true);
+        DiskSync.SyncFolder(folder);
     }
 
     public IBackupFile Create(string file)
     {
         var path = PathOf(file);
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        var parts = file.Split('/');
+        for (var depth = 0; depth < parts.Length; depth++)
+        {
+            _writtenFolders[Path.Combine([folder, .. parts[..depth]])] = true;
+        }
+
         return new FileOfFolder(new FileStream(path, FileMode.Create));
     }
 
@@ -69,7 +88,7 @@ public sealed class FolderStore(string folder) : IBackupStore
 
         public Task CompleteAsync(CancellationToken cancellation)
         {
-            file.Flush(flushToDisk: true);
+            DiskSync.SyncFile(file);
             return Task.CompletedTask;
         }
 
