@@ -32,6 +32,19 @@ public sealed class Guids_tags_and_metadata(MilenaFixture milena) : IClassFixtur
     }
 
     [Theory]
+    [InlineData("/schemas/ids/1")]
+    [InlineData("/subjects/users/versions/1")]
+    public async Task The_guid_is_the_same_in_every_format(string path)
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        registry.Http.DefaultRequestHeaders.Add("Confluent-Accept-Unknown-Properties", "true");
+        var body = new JsonObject { ["schemaType"] = "PROTOBUF", ["schema"] = "syntax = \"proto3\"; message User { int32 id = 1; }" };
+        var guid = (string?)(await registry.PostAsync("/subjects/users/versions", body)).Json["guid"];
+        Assert.NotNull(guid);
+        Assert.Equal(guid, (string?)(await registry.GetAsync($"{path}?format=serialized")).Json["guid"]);
+    }
+
+    [Theory]
     [InlineData("Confluent-Accept-Unknown-Properties", "true")]
     [InlineData("User-Agent", "curl/8.5.0")]
     public async Task All_clients_but_old_ones_for_Java_get_all_members(string header, string value)

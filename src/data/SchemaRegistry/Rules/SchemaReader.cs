@@ -66,7 +66,9 @@ internal sealed class SchemaReader
     /// </summary>
     /// <param name="format">Null or any other value for the text as it is.</param>
     public SchemaVersion ReadAs(RegistryState state, SchemaVersion version, string? format) =>
-        format is Resolved or "serialized" ? version with { Schema = Read(state, version).TextAs(format) } : version;
+        format is Resolved or "serialized"
+            ? version with { Schema = Read(state, version).TextAs(format), RegisteredText = version.Schema }
+            : version;
 
     private static List<ReferencedSchema> Resolve(
         RegistryState state,

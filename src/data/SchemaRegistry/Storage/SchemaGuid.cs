@@ -21,7 +21,7 @@ internal sealed class SchemaGuid : IDisposable
     public static Guid Of(SchemaVersion version)
     {
         using var guid = new SchemaGuid();
-        guid.Add(version.Schema);
+        guid.Add(version.RegisteredText ?? version.Schema);
         Span<byte> number = stackalloc byte[sizeof(int)];
         foreach (var reference in version.References ?? [])
         {

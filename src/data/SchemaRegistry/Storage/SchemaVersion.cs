@@ -26,6 +26,10 @@ internal sealed record SchemaVersion(
     [JsonExtensionData]
     public Dictionary<string, JsonElement>? Other { get; set; }
 
+    /// <summary>The text as registered, if <see cref="Schema"/> has another format. The GUID is a hash of this text.</summary>
+    [JsonIgnore]
+    public string? RegisteredText { get; init; }
+
     [JsonIgnore]
     public string Type => SchemaType ?? SchemaTypes.Avro;
 
