@@ -85,7 +85,8 @@ internal static class ConsumeCommand
 
             if (output.DamagedBatches > 0)
             {
-                throw new CommandException($"The output lacks records that are damaged. Ranges skipped: {output.DamagedBatches}.", ExitCodes.Failure);
+                throw new CommandException(
+                    $"The output lacks records that are damaged or deleted. Ranges skipped: {output.DamagedBatches}.", ExitCodes.Failure);
             }
         }, "Nothing is committed, and no group notices.")
         { topic, from, last, follow, max, partitions, key, value, header, where, keyFormat, valueFormat, valuesOnly, registry };

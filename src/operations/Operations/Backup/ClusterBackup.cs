@@ -66,7 +66,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             var partitions = new List<BackupPartition>();
             foreach (var some in topic.OrderBy(one => one.Partition).Chunk(PartitionsAtOnce))
             {
-                if (await CopyUnlessDeletedAsync(some, passed => progress?.Invoke(done + passed, total), cancellation)
+                if (await CopyUnlessDeletedAsync(some, missing, passed => progress?.Invoke(done + passed, total), cancellation)
                     .ConfigureAwait(false) is not { } copied)
                 {
                     break;
@@ -192,6 +192,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var ends = await FindEndsAsync(
             partitions.ToLookup(one => IsCompacted(settings.Values[ConfigResource.Topic(one.Topic)])), missing, cancellation).ConfigureAwait(false);
         var stretches = new List<Stretch>();
+        var missed = new List<TopicPartition>();
         foreach (var partition in partitions)
         {
             var (topic, end, start) = (described.Values[partition.Topic], ends[partition], starts.Values[partition].Offset ?? 0);
@@ -212,6 +213,11 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             if (isAnew)
             {
                 (copied, copies) = (null, copies + 1);
+            }
+
+            if (start > copied?.End)
+            {
+                missed.Add(partition);
             }
 
             // Also save the retention that the topic inherits from the broker. The target cluster may have a shorter one, and would delete old
@@ -246,6 +252,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                     store.NumberOf(copies), isAnew, offsets, shares));
         }
 
+        missing.AddRange(missed.GroupBy(partition => partition.Topic).Select(topic =>
+            $"Records of the topic '{topic.Key}' were deleted before any run had copied them, in {topic.Count()} of its partitions. "
+                + "To keep such records, back up more often than the topic's retention."));
         stretches.RemoveAll(one => refused.ContainsKey(one.Topic.Name));
         return stretches;
     }
@@ -361,13 +370,13 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// <returns>Null where the topic was deleted meanwhile.</returns>
     /// <inheritdoc cref="CopyAsync"/>
     private async Task<IReadOnlyList<(Stretch Stretch, IReadOnlyList<BackupFile> Files)>?> CopyUnlessDeletedAsync(
-        Stretch[] stretches, Action<long> passed, CancellationToken cancellation)
+        Stretch[] stretches, List<string> missing, Action<long> passed, CancellationToken cancellation)
     {
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var watching = WatchAsync(stretches[0].Topic, reading);
         try
         {
-            var copied = await CopyAsync(stretches, passed, reading.Token, cancellation).ConfigureAwait(false);
+            var copied = await CopyAsync(stretches, missing, passed, reading.Token, cancellation).ConfigureAwait(false);
             // The topic may have been deleted and created again between two checks of the watcher. The copy then has the new topic's records.
             return await IsReplacedAsync(stretches[0].Topic, cancellation).ConfigureAwait(false) ? null : copied;
         }
@@ -416,10 +425,11 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     }
 
     /// <summary>Copies offset ranges of one topic.</summary>
+    /// <param name="missing">Gets a sentence for each range that is deleted before it is read.</param>
     /// <param name="passed">Receives the number of offsets done.</param>
     /// <param name="reading">Cancels only the reading: files that were read to the end are still completed.</param>
     private async Task<IReadOnlyList<(Stretch Stretch, IReadOnlyList<BackupFile> Files)>> CopyAsync(
-        Stretch[] stretches, Action<long> passed, CancellationToken reading, CancellationToken cancellation)
+        Stretch[] stretches, List<string> missing, Action<long> passed, CancellationToken reading, CancellationToken cancellation)
     {
         var topic = stretches[0].Topic.Name;
         var writers = new Dictionary<int, PartitionFileWriter>();
@@ -431,14 +441,21 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                     first => store.Create(BackupTopic.NameOf(topic, stretch.Partition, first, stretch.Copy)), stretch.From);
             }
 
-            await using var windows = new WindowReader(client, topic, stretches.Length, readCommitted: true);
+            await using var windows = new WindowReader(client, topic, stretches.Length, readCommitted: true, reportsDeleted: true);
             var reached = stretches.ToDictionary(one => one.Partition, one => one.From);
-            await foreach (var (record, damage) in windows.StreamAsync(
+            await foreach (var raw in windows.StreamAsync(
                 stretches.ToDictionary(one => one.Partition, one => (one.From, one.End)), _ => { }, reading).ConfigureAwait(false))
             {
+                var (record, damage) = raw;
+                if (raw.IsDeleted)
+                {
+                    missing.Add(damage!);
+                    continue;
+                }
+
                 if (damage is not null)
                 {
-                    throw new BackupException($"{record.TopicPartition} cannot be read at offset {record.Offset}: {damage}");
+                    throw new BackupException($"{damage} The backup is as it was. 'milena doctor' says how to repair the records or give them up.");
                 }
 
                 if (record.Offset < reached[record.Partition])

@@ -50,11 +50,17 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
         }
 
         var left = query.MaxRecords;
-        await using var windows = new WindowReader(client, query.Topic, bounds.Count);
+        await using var windows = new WindowReader(client, query.Topic, bounds.Count, reportsDeleted: true);
         var stretches = bounds.ToDictionary(
             one => one.Key, one => (isFromNow ? one.Value.To : one.Value.From, follow ? long.MaxValue : one.Value.To));
         await foreach (var raw in windows.StreamAsync(stretches, _ => { }, cancellation).ConfigureAwait(false))
         {
+            // What is deleted before the first read leaves no gap: the output begins where the partition now does.
+            if (raw.IsDeleted && !isFromNow && raw.Record.Offset == bounds[raw.Record.Partition].From)
+            {
+                continue;
+            }
+
             var record = await _decoder.DecodeAsync(raw, query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(false);
             if (query.Filter.Accepts(record))
             {

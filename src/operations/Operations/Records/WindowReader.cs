@@ -6,7 +6,9 @@ namespace Milena.Operations.Records;
 
 /// <summary>Reads offset ranges of partitions. Repeated calls reuse the same connections.</summary>
 /// <param name="readCommitted">Whether records of aborted transactions are left out.</param>
-internal sealed class WindowReader(MilenaClient client, string topic, int partitions, bool readCommitted = false) : IAsyncDisposable
+/// <param name="reportsDeleted">Whether a record stands for each range that is deleted before it is read. If not, such a range is skipped.</param>
+internal sealed class WindowReader(MilenaClient client, string topic, int partitions, bool readCommitted = false, bool reportsDeleted = false)
+    : IAsyncDisposable
 {
     private const int MaxAnswerBytes = 16 << 20;
 
@@ -20,6 +22,7 @@ internal sealed class WindowReader(MilenaClient client, string topic, int partit
         MaxWaitingBytes = MaxAnswerBytes,
         MaxWait = TimeSpan.FromMilliseconds(100),
         ReadCommitted = readCommitted,
+        OffsetReset = reportsDeleted ? OffsetReset.None : OffsetReset.Earliest,
     });
 
     /// <summary>The exclusive end offset of each range that is still being read.</summary>
@@ -124,6 +127,10 @@ internal sealed class WindowReader(MilenaClient client, string topic, int partit
         {
             return [];
         }
+        catch (OffsetLostException e)
+        {
+            return await ResumeAsync(e, cancellation).ConfigureAwait(false);
+        }
         catch (UnreadableRecordException e)
         {
             // Go on after the damaged batch, which would otherwise be fetched forever. Callers must report the record that stands for it.
@@ -135,5 +142,27 @@ internal sealed class WindowReader(MilenaClient client, string topic, int partit
                     e.Message)
             ];
         }
+    }
+
+    /// <summary>Goes on where the log was truncated, or else where it starts now.</summary>
+    private async Task<IReadOnlyList<RawRecord>> ResumeAsync(OffsetLostException lost, CancellationToken cancellation)
+    {
+        var next = lost.EndOffset ?? await FindStartAsync(lost.Partition, cancellation).ConfigureAwait(false);
+        _consumer.Seek(lost.Partition, next);
+        if (lost.Offset is not { } from || from >= next || !_open.TryGetValue(lost.Partition.Partition, out var to))
+        {
+            return [];
+        }
+
+        var record = new ConsumedRecord<byte[], byte[]>(topic, lost.Partition.Partition, from, default, null, null, []);
+        var reason = $"{lost.Partition}: offsets {from} to {Math.Min(next, to) - 1} were deleted, by retention or on request, before they were read.";
+        return [new RawRecord(record, reason) { IsDeleted = true }];
+    }
+
+    private async Task<long> FindStartAsync(TopicPartition partition, CancellationToken cancellation)
+    {
+        var wanted = new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Earliest };
+        var starts = await client.Admin.ListOffsetsAsync(wanted, cancellation: cancellation).ConfigureAwait(false);
+        return starts[partition].Offset ?? 0;
     }
 }
