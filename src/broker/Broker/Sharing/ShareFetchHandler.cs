@@ -187,6 +187,12 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
                     atLeastOneBatch = false;
                     isDone = true;
                 }
+                else if (partition.FindBlockingDamage() is { } damage)
+                {
+                    var message = $"The offsets {damage.From} to {damage.To - 1} are damaged, and the partition has no other replica.";
+                    answer.Failed(id, new ShareRequests.Outcome(ErrorCode.CorruptMessage, message));
+                    isDone = true;
+                }
             }
             catch (LogIOException)
             {

@@ -27,6 +27,7 @@ internal sealed partial class SharedPartition : IDisposable
     private readonly ITimer _timer;
     private SharePartition? _partition;
     private object? _limitsOf;
+    private long? _damagedOffset;
     private long _timerDueMs = long.MaxValue;
 
     public SharedPartition(
@@ -90,6 +91,17 @@ internal sealed partial class SharedPartition : IDisposable
             var read = Acquire(_partition, member, maxRecords, maxBytes, atLeastOneBatch, isStrict, committed);
             Follow();
             return read;
+        }
+    }
+
+    /// <summary>The damaged range at which the group stands, if no other replica can repair it.</summary>
+    public DamagedRange? FindBlockingDamage()
+    {
+        lock (_gate)
+        {
+            return _damagedOffset is { } offset && _broker.Image.FindTopic(Id.TopicId)?.Find(Id.Partition)?.Replicas.Length == 1
+                ? Replica.Log.Damage.FirstOrDefault(range => range.From <= offset && offset < range.To)
+                : null;
         }
     }
 
@@ -163,6 +175,7 @@ internal sealed partial class SharedPartition : IDisposable
     {
         var log = Replica.Log;
         partition.LogStartMoved(log.LogStartOffset);
+        _damagedOffset = null;
         while (partition.NextOffset(NowMs) is { } from)
         {
             var end = committed ? Math.Min(Replica.HighWatermark, Replica.LastStableOffset) : Replica.HighWatermark;
@@ -170,6 +183,7 @@ internal sealed partial class SharedPartition : IDisposable
             var slice = from < end ? log.Read(from, end, maxBytes, atLeastOneBatch, out info) : null;
             if (slice is null)
             {
+                _damagedOffset = info.Error == ErrorCode.CorruptMessage ? from : null;
                 return null;
             }
 

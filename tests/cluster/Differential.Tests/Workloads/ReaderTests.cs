@@ -137,6 +137,25 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         Assert.Contains($"{topic.Name}-1", failure.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_share_consumer_gets_an_error_at_a_damaged_batch_of_the_only_replica()
+    {
+        using var server = node.StartNode();
+        await using var client = MilenaClient.Connect(server.Address);
+        await client.Admin.CreateTopicAsync("jobs", partitions: 1);
+        await client.SendAsync("jobs", "first", new string('a', 1000));
+        await client.SendAsync("jobs", "second", "b");
+        using (var file = File.OpenHandle(Path.Combine(server.Data, "jobs-0", $"{0:D20}.log"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+        {
+            RandomAccess.Write(file, "DAMAGE"u8, fileOffset: 70);
+        }
+
+        await SucceedAsync(server, "config", "set", "group", "workers", "share.auto.offset.reset=earliest");
+        await using var consumer = client.CreateShareConsumer<string, string>(["jobs"], "workers");
+        var failure = await Assert.ThrowsAsync<ClientException>(async () => await consumer.NextBatchAsync(_timeout.Token));
+        Assert.Equal(ErrorCode.CorruptMessage, failure.Code);
+    }
+
     [Theory]
     [MemberData(nameof(Seeds))]
     public async Task The_search_of_the_console_finds_everything_in_both_directions(int seed)

@@ -43,7 +43,9 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// <exception cref="UnreadableRecordException">
     /// A record is damaged, or its key or value is not what the serde expects. It goes back to the group, and reading can continue.
     /// </exception>
-    /// <exception cref="ClientException">The group refuses this consumer.</exception>
+    /// <exception cref="ClientException">
+    /// The group refuses this consumer. Or a broker cannot serve one partition; the next call then continues with the others.
+    /// </exception>
     public async ValueTask<ConsumedRecord<TKey, TValue>> NextAsync(CancellationToken cancellation = default)
     {
         AcceptInHand();

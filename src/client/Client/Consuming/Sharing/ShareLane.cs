@@ -8,10 +8,10 @@ namespace Milena.Client;
 /// <param name="take">Gets what was fetched.</param>
 /// <param name="moved">Called when a partition's leader may have changed.</param>
 /// <param name="failed">Called on a permanent error.</param>
+/// <param name="partitionFailed">Called on an error of one partition that new metadata does not fix. The others are still read.</param>
 internal sealed partial class ShareLane(
     ClusterLink cluster, string group, string member, int broker, ShareConsumerOptions options, int lane, Action<AcquiredRecords> take,
-    Action moved, Action<Exception> failed,
-    CancellationToken stopping)
+    Action moved, Action<Exception> failed, Action<ClientException> partitionFailed, CancellationToken stopping)
 {
     public const sbyte Gap = 0;
 
@@ -267,7 +267,11 @@ internal sealed partial class ShareLane(
 
             _known = wanted;
             _epoch = _epoch == int.MaxValue ? 1 : _epoch + 1;
-            Read(answer, answers);
+            if (!Read(answer, answers))
+            {
+                // The broker responds at once while the error lasts.
+                await Task.Delay(cluster.Backoff.After(1), cluster.Options.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
         }
         finally
         {
@@ -275,10 +279,12 @@ internal sealed partial class ShareLane(
         }
     }
 
-    private void Read(SharedFetchAnswer answer, Answers answers)
+    /// <returns>False if a partition has failed, and no other one has records.</returns>
+    private bool Read(SharedFetchAnswer answer, Answers answers)
     {
         var lasts = cluster.Options.Time.GetTimestamp() + (answer.Message.AcquisitionLockTimeoutMs * cluster.Options.Time.TimestampFrequency / 1000);
         var (refused, hasMoved) = (ErrorCode.None, false);
+        var (hasFailed, hasRecords) = (false, false);
         foreach (var topic in answer.Message.Responses)
         {
             foreach (var data in topic.Partitions)
@@ -286,8 +292,17 @@ internal sealed partial class ShareLane(
                 refused = refused == ErrorCode.None ? data.AcknowledgeErrorCode : refused;
                 hasMoved |= data.ErrorCode != ErrorCode.None;
                 var partition = _known.FirstOrDefault(one => one.TopicId == topic.TopicId && one.Partition.Partition == data.PartitionIndex);
+                if (data.ErrorCode is ErrorCode.CorruptMessage or ErrorCode.TopicAuthorizationFailed or ErrorCode.InvalidRequest
+                    && partition != default)
+                {
+                    hasFailed = true;
+                    var reason = string.IsNullOrEmpty(data.ErrorMessage) ? $"{data.ErrorCode}." : data.ErrorMessage;
+                    partitionFailed(new ClientException(data.ErrorCode, $"{partition.Partition} cannot be read: {reason}"));
+                }
+
                 if (data.AcquiredRecords.Count > 0 && partition != default)
                 {
+                    hasRecords = true;
                     answer.Keep();
                     lock (_gate)
                     {
@@ -304,6 +319,8 @@ internal sealed partial class ShareLane(
         {
             moved();
         }
+
+        return hasRecords || !hasFailed;
     }
 
     private async Task AcknowledgeAsync(Answers answers)

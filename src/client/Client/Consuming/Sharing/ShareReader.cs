@@ -22,6 +22,7 @@ internal sealed class ShareReader : IAsyncDisposable
     private IReadOnlyCollection<SharePartitionKey> _partitions = [];
     private Task _moving = Task.CompletedTask;
     private volatile Exception? _failure;
+    private ClientException? _partitionFailure;
     private volatile bool _isDisposed;
 
     public ShareReader(ClusterLink cluster, string group, ShareConsumerOptions options)
@@ -71,7 +72,7 @@ internal sealed class ShareReader : IAsyncDisposable
     public async Task WaitAsync(CancellationToken cancellation)
     {
         ObjectDisposedException.ThrowIf(_isDisposed || _cluster.Closing.IsCancellationRequested, typeof(ShareConsumer<,>));
-        if (_failure is { } failure)
+        if ((_failure ?? Interlocked.Exchange(ref _partitionFailure, null)) is { } failure)
         {
             throw failure;
         }
@@ -137,7 +138,7 @@ internal sealed class ShareReader : IAsyncDisposable
             {
                 if (!_lanes.TryGetValue(broker, out var lane))
                 {
-                    lane = new ShareLane(_cluster, _group, _memberId, broker, _options, _lane, Add, Moved, Fail, _closing.Token);
+                    lane = new ShareLane(_cluster, _group, _memberId, broker, _options, _lane, Add, Moved, Fail, FailOnce, _closing.Token);
                     _lanes.Add(broker, lane);
                 }
 
@@ -190,6 +191,14 @@ internal sealed class ShareReader : IAsyncDisposable
     {
         _ready.Enqueue(records);
         _news.Release();
+    }
+
+    private void FailOnce(ClientException failure)
+    {
+        if (Interlocked.Exchange(ref _partitionFailure, failure) is null)
+        {
+            _news.Release();
+        }
     }
 
     private void Fail(Exception failure)
