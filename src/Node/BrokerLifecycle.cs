@@ -16,10 +16,9 @@ namespace Milena.Node;
 /// <remarks>A running broker is fenced when it was cut off from the others or too slow for them. It keeps asking until it is unfenced.</remarks>
 public sealed partial class BrokerLifecycle : IAsyncDisposable
 {
-    /// <summary>How long a stopping or draining node waits for other brokers to take over its leaderships.</summary>
+    /// <summary>The built-in value of <see cref="HandOverTimeout"/>.</summary>
     public static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(3);
 
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The first pause is short, because a sole node elects itself within milliseconds.</summary>
@@ -68,6 +67,11 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         (_offlineDirectories, _cordonedDirectories, _tellWithin) = (offlineDirectories, cordonedDirectories, tellWithin);
         metadata.Observe(_ => _changes.Writer.TryWrite(true));
     }
+
+    /// <summary>How long a stopping or draining node waits for other brokers to take over its leaderships.</summary>
+    public TimeSpan HandOverTimeout => _controller.Timeouts.ForResponse(LeaveTimeout);
+
+    private TimeSpan RequestTimeout => _controller.Timeouts.ForResponse(TimeSpan.FromSeconds(5));
 
     /// <summary>The epoch of this incarnation, -1 before it is registered.</summary>
     public long Epoch => Interlocked.Read(ref _epoch);
@@ -283,7 +287,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
             _failed(
                 $"The disk under {first.FullPath} failed, and the controller could not be told so within {_tellWithin.TotalMilliseconds:0} ms "
                     + "(log.dir.failure.timeout.ms): until it knows, "
-                + "no other node leads what lies there. Mend the disk, or the way to the controller, and start the node again.");
+                    + "no other node leads its partitions. Fix the disk, or the connection to the controller, and start the node again.");
         }
 
         return left < RequestTimeout ? left : RequestTimeout;

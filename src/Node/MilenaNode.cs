@@ -305,8 +305,8 @@ public sealed class MilenaNode : IAsyncDisposable
         () => _metadata.Store.Current,
         () => _metadata.Status,
         _replicas.MinInSyncReplicasOf,
-        () => _lifecycle.LeaveAsync(BrokerLifecycle.LeaveTimeout),
-        () => _lifecycle.ReturnAsync(BrokerLifecycle.LeaveTimeout))
+        () => _lifecycle.LeaveAsync(_lifecycle.HandOverTimeout),
+        () => _lifecycle.ReturnAsync(_lifecycle.HandOverTimeout))
     {
         JudgeAsync = _alerts.JudgeAsync,
     };

@@ -69,7 +69,7 @@ internal sealed class LogDirectoriesService(DataDirectories directories, Replica
     /// <summary>The node has nothing left to serve. Other brokers take over its partitions first, if the controller can be told.</summary>
     private async Task EndWithoutDirectoriesAsync(string path, Exception error)
     {
-        await lifecycle.LeaveAsync(BrokerLifecycle.LeaveTimeout);
+        await lifecycle.LeaveAsync(lifecycle.HandOverTimeout);
         ending.Fail($"The disk under {path}, the last log directory that worked, failed: {Advice(error)}");
     }
 

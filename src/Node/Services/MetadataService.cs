@@ -34,6 +34,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     private MetadataService(NodeBootstrap node, ReplicatedMetadataLog log, LogEnvironment environment, ILogger logger, NodeEnding ending)
     {
         (_node, _log, _logger, _ending) = (node, log, logger, ending);
+        Controller = new ControllerClient { Timeouts = node.Configuration.Timeouts };
         Vote = new OwnVote(PhysicalDisk.Instance, node.Directories.Metadata.FullPath, node.Configuration.Kafka);
         IdleSettings.Watch(Store, node.Configuration.NodeId, logger);
         _snapshots = new SnapshotGenerator(log, () => Store.Current, MetadataLogSettings.From(node.Configuration.Kafka), environment.Clock, logger);
@@ -48,7 +49,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
 
     public MetadataStore Store { get; } = new();
 
-    public ControllerClient Controller { get; } = new();
+    public ControllerClient Controller { get; }
 
     public ReplicatedMetadataLog Quorum => _log;
 

@@ -36,7 +36,7 @@ internal sealed class RegistrationService(
     {
         if (!ending.HasEnded)
         {
-            await lifecycle.LeaveToOthersAsync(BrokerLifecycle.LeaveTimeout);
+            await lifecycle.LeaveToOthersAsync(lifecycle.HandOverTimeout);
         }
     }
 

@@ -41,7 +41,7 @@ internal static partial class ReplicationEvents
 
     [LoggerMessage(20, LogLevel.Error,
         "The records of {Count} partitions lie in a log directory that cannot be used: {Partitions}. They are not served from here. "
-        + "Mend {Directories}, or make room there if its disk is full, and start the node again")]
+        + "Fix {Directories}, or free space there if its disk is full, and start the node again")]
     public static partial void ReplicasOffline(ILogger logger, int count, string partitions, string directories);
 
     [LoggerMessage(10, LogLevel.Information, "{Partition}: moves from {Source} to {Target}")]

@@ -137,7 +137,7 @@ public sealed class Failing_directories
         // What an actor logs is written a little later.
         await TestCluster.UntilAsync(
             "it says what is to be done",
-            () => node.Said.ToString().Contains($"Mend {TestNode.PathOf(2)}, or make room there", StringComparison.Ordinal));
+            () => node.Said.ToString().Contains($"Fix {TestNode.PathOf(2)}, or free space there", StringComparison.Ordinal));
         Assert.DoesNotContain("accept the loss", node.Said.ToString(), StringComparison.Ordinal);
         Assert.All(lost, partition => Assert.DoesNotContain(1, cluster.Controller.Find(partition).Isr));
         await cluster.CrashAsync(1, losesPower: false);

@@ -66,7 +66,7 @@ public sealed class Telling_of_failed_directories() : TestKit(QuietSystem.Patien
         Assert.True(_time.GetElapsedTime(began, at) >= TellWithin, "It has ended too early.");
         Assert.Equal(
             $"The disk under {Path.GetFullPath(Paths[0])} failed, and the controller could not be told so within 30000 ms (log.dir.failure.timeout.ms): until it knows, "
-            + "no other node leads what lies there. Mend the disk, or the way to the controller, and start the node again.",
+            + "no other node leads its partitions. Fix the disk, or the connection to the controller, and start the node again.",
             reason);
     }
 

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Milena.Metadata.Controller.Remote;
 using Milena.Metadata.Log;
 using Milena.Protocol;
+using Milena.Settings;
 
 namespace Milena.Metadata.Controller;
 
@@ -13,6 +14,9 @@ public sealed class ControllerClient
 
     /// <param name="Ended">Completes when the actor has stopped. Akka then drops the requests in its mailbox, and all later ones.</param>
     private sealed record Local(IActorRef Actor, Task Ended);
+
+    /// <summary>By which callers lengthen their built-in timeouts for a decision.</summary>
+    public FailureTimeouts Timeouts { get; init; } = FailureTimeouts.Default;
 
     /// <summary>The controller, while it runs on this node.</summary>
     public IActorRef? Controller

@@ -11,7 +11,7 @@ namespace Milena.Metadata.Controller;
 public sealed class MetadataCatchUp(ControllerClient controller, TimeProvider time)
 {
     /// <summary>Enough for the election of another controller.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _gate = new();
@@ -36,7 +36,7 @@ public sealed class MetadataCatchUp(ControllerClient controller, TimeProvider ti
         }
 
         var began = time.GetTimestamp();
-        while (Patience - time.GetElapsedTime(began) is var left && left > TimeSpan.Zero)
+        while (controller.Timeouts.ForResponse(Timeout) - time.GetElapsedTime(began) is var left && left > TimeSpan.Zero)
         {
             try
             {
