@@ -12,6 +12,7 @@ public sealed partial class Log
 {
     private readonly bool _isReplica;
     private readonly long _gapsBelow;
+    private readonly long _committedAtStart;
     private volatile bool _mayBeIncomplete;
     private long _expectedEndOffset;
 
@@ -26,6 +27,9 @@ public sealed partial class Log
 
     /// <summary>An end offset that the log is known to have had on disk. If the log ends below it, records are lost.</summary>
     public long ExpectedEndOffset => Volatile.Read(ref _expectedEndOffset);
+
+    /// <summary>Whether the checkpoint that the log was opened with shows that some records of its lost end were committed.</summary>
+    public bool HasLostCommittedEnd => Math.Min(_committedAtStart, ExpectedEndOffset) > LogEndOffset;
 
     /// <summary>Up to this offset a cleaner may have removed records.</summary>
     public long CompactedOffset => Math.Max(Volatile.Read(ref _cleanedOffset), PurgedOffset);
@@ -91,7 +95,7 @@ public sealed partial class Log
     /// True to take every record from another replica. Batches of two replicas that have compacted differently must not be mixed: one may lack the
     /// tombstone or the transaction marker for a record that the other still has.
     /// </param>
-    /// <returns>Null if the log has no such sealed segment.</returns>
+    /// <returns>Null if the log has no such sealed segment, or if an earlier one must be repaired first.</returns>
     public LogRestore? BeginRestore(long baseOffset, bool copiesAll) => Guarded(() =>
     {
         Segment[] segments;
@@ -103,6 +107,7 @@ public sealed partial class Log
             truncations = _truncations;
             var damaged = Array.FindIndex(segments, segment => segment.BaseOffset == baseOffset);
             if (_closed || damaged < 0 || damaged == segments.Length - 1) return null;
+            if (segments[damaged].Damage.IsEmpty && LacksEarlierTransactions(segments[damaged])) return null;
             old = [.. (copiesAll ? Enumerable.Range(0, segments.Length - 1) : [damaged]).Select(index => BoundsOf(segments, index))];
             // The log holds each of its segments, so this cannot fail under the lock.
             foreach (var bounds in old) bounds.Segment.TryAcquire();
@@ -133,6 +138,7 @@ public sealed partial class Log
         {
             if (restore.Truncations != _truncations || !Holds(old)) return;
             if (!restore.Lost.IsEmpty) KeepDamagedFiles(old);
+            if (LacksEarlierTransactions(old[0])) Array.ForEach(restore.New, DistrustReplay);
             Swap(old, restore.New);
             // The other replica may have compacted less. Counting a truncation also ends a compaction pass that has read the old segments.
             if (restore.HasCopied) Volatile.Write(ref _cleanedOffset, Math.Min(_cleanedOffset, old[0].BaseOffset));
@@ -224,6 +230,21 @@ public sealed partial class Log
         }
     }
 
+    /// <summary>
+    /// Whether the segment needs a new transaction index, and the transactions that are open at its start are unknown because of earlier damage.
+    /// An index written now could show a committed transaction, whose marker is damaged, as a part of a later one that was aborted.
+    /// </summary>
+    private bool LacksEarlierTransactions(Segment segment) =>
+        segment.Transactions.IsDamaged && Damage.Any(range => range.From < segment.BaseOffset)
+        && (segment.WasReplayedAcrossDamage || !_environment.Disk.FileExists(LogFiles.Path(Folder, segment.BaseOffset, LogFiles.SnapshotSuffix)));
+
+    private static void DistrustReplay(Segment segment)
+    {
+        segment.Transactions.MarkDamaged();
+        segment.NeedsRewrite = true;
+        segment.WasReplayedAcrossDamage = true;
+    }
+
     /// <summary>The intact batches are in the new segments. What was given up may still be of use to an operator.</summary>
     private void KeepDamagedFiles(Segment[] segments)
     {
@@ -256,9 +277,7 @@ public sealed partial class Log
         }
         else if (!agrees)
         {
-            next.Transactions.MarkDamaged();
-            next.NeedsRewrite = true;
-            next.WasReplayedAcrossDamage = true;
+            DistrustReplay(next);
         }
 
         static HashSet<(long, long)> OpenTransactions(List<ProducerState> producers) =>

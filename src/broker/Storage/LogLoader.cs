@@ -81,7 +81,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         // After a crash, the list and the summary may agree and both be out of date.
         var trustsEpochs = areEpochsIntact && recovery.CleanShutdown && !hasRestoredFiles;
         var latestEpoch = _epochsDamaged || _storedEpochs.IsEmpty || (recovery.CleanShutdown && !areEpochsIntact) ? null : _epochs.Latest;
-        if (_epochsDamaged || (!trustsEpochs && !epochCheck.MatchesBatches())) epochCheck.Rebuild(latestEpoch);
+        var rebuildsEpochs = _epochsDamaged || (!trustsEpochs && !epochCheck.MatchesBatches());
+        if (rebuildsEpochs) epochCheck.Rebuild(latestEpoch);
         else if (_epochsChanged) _epochs.Write(sync: false);
         var committedOffset = recovery.IsForeign ? 0 : recovery.HighWatermark;
         _expectedEndOffset = ((long[])[_expectedEndOffset, recovery.RecoveryPoint, committedOffset, _summary?.ExpectedEndOffset ?? 0]).Max();
@@ -103,7 +104,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         {
             GapsBelow = gapsBelow,
             MayBeIncomplete = recovery.IsReplica
-                && (!recovery.CleanShutdown || recovery.CheckpointIsLost || hasLostEnd || _summary is { MayBeIncomplete: true }),
+                && (!recovery.CleanShutdown || recovery.CheckpointIsLost || hasLostEnd || rebuildsEpochs || _summary is { MayBeIncomplete: true }),
             ExpectedEndOffset = hasLostEnd ? _expectedEndOffset : 0,
         };
     }

@@ -29,6 +29,8 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
 
     public IndexFile File => _entries;
 
+    public bool IsDamaged => _isDamaged;
+
     /// <summary>The offset of the last marker; -1 if there is none.</summary>
     public long LastOffset => _entries.Count is var count and > 0 ? At(count - 1).LastOffset : -1;
 

@@ -30,9 +30,7 @@ public sealed partial class DamageRepairTests
         var folder = cluster.Nodes[3].Find(Orders)!.Log.Folder;
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
         var disk = cluster.DiskOf(3);
-        // What a crash leaves: committed records, of which none is known to be flushed.
-        disk.DeleteFile(Path.Combine(TestNode.PathOf(1), LogDirectory.CleanShutdownFile));
-        disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.RecoveryPoints));
+        ForgetCleanShutdown(disk);
         disk.DeleteFile(FilesOf(cluster, 3).Last(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)));
         if (losesFolder)
         {
@@ -65,8 +63,7 @@ public sealed partial class DamageRepairTests
         cluster.DiskOf(1).DeleteFile(Path.ChangeExtension(file, LogFiles.IndexSuffix));
         if (isReplayed)
         {
-            cluster.DiskOf(1).DeleteFile(Path.Combine(TestNode.PathOf(1), LogDirectory.CleanShutdownFile));
-            cluster.DiskOf(1).DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.RecoveryPoints));
+            ForgetCleanShutdown(cluster.DiskOf(1));
         }
 
         var node = cluster.StartNode(1);
@@ -91,9 +88,10 @@ public sealed partial class DamageRepairTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_replay_across_a_lost_commit_marker_does_not_abort_its_transaction(bool losesSnapshot)
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_replay_across_a_lost_commit_marker_does_not_abort_its_transaction(bool losesSnapshot, bool isSealed)
     {
         await using var cluster = Start(NoScrubbing);
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, transactional: true));
@@ -108,13 +106,18 @@ public sealed partial class DamageRepairTests
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 1, transactional: true));
         await cluster.AppendAsync(Orders, Batches.Marker(7, 0, commit: false));
         await cluster.SyncedAsync(Orders);
+        while (isSealed && log.SegmentCount < 3)
+        {
+            await cluster.AppendAsync(Orders, Batches.Plain(valueBytes: 300));
+            await cluster.SyncedAsync(Orders);
+        }
+
         var (aborted, next) = (AbortedOf(cluster.Nodes[3].Find(Orders)!), log.NextSegmentBase(0)!.Value);
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
         var disk = cluster.DiskOf(3);
         var file = LogFiles.Path(log.Folder, 0, LogFiles.LogSuffix);
         disk.Replace(file, disk.Content(file).AsSpan(0, Batches.Idempotent(7, 0, 0, transactional: true).Length + 5), sync: true);
-        disk.DeleteFile(Path.Combine(TestNode.PathOf(1), LogDirectory.CleanShutdownFile));
-        disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.RecoveryPoints));
+        ForgetCleanShutdown(disk);
         if (losesSnapshot)
         {
             disk.DeleteFile(LogFiles.Path(log.Folder, next, LogFiles.SnapshotSuffix));
@@ -124,7 +127,9 @@ public sealed partial class DamageRepairTests
         await TestCluster.UntilAsync("the log is open", () => node.Find(Orders) is not null);
         if (losesSnapshot)
         {
-            Assert.True(node.Find(Orders)!.Log.NeedsRepair);
+            // With the marker missing, any index of the later segment would be a guess.
+            Assert.Null(node.Find(Orders)!.Log.BeginRestore(next, copiesAll: false));
+            Assert.Contains(next, node.Find(Orders)!.Log.DamagedSegments);
         }
         else
         {
@@ -168,4 +173,111 @@ public sealed partial class DamageRepairTests
         Assert.Equal((2L, 7L, commits ? ControlRecordType.Commit : ControlRecordType.Abort), (header.BaseOffset, header.ProducerId, marker.Type));
         Assert.Equal(aborted, AbortedOf(node.Find(Single)!));
     }
+
+    [Fact]
+    public async Task Committed_records_that_all_replicas_lose_in_a_power_cut_are_reported_and_keep_their_offsets()
+    {
+        await using var cluster = Start(NoScrubbing);
+        await FillAsync(cluster, Orders);
+        await StopAsync(cluster, victim: 3, Moment.AllStopped);
+        foreach (var id in TestCluster.Ids)
+        {
+            ForgetCleanShutdown(cluster.DiskOf(id));
+            cluster.DiskOf(id).DeleteFile(LastSegmentOf(cluster, id, Orders));
+            cluster.StartNode(id);
+        }
+
+        Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
+        Assert.Contains(cluster.LeaderOf(Orders)!.Host.Repairs.Damage, damage => damage is { IsLost: true, Range.To: 30 });
+    }
+
+    /// <param name="victim">Broker 3 leads next.</param>
+    [Theory]
+    [InlineData(3, "crash")]
+    [InlineData(3, "crash, empty segment")]
+    [InlineData(3, "crash, no epochs")]
+    [InlineData(3, "crash, no epochs, empty segment")]
+    [InlineData(3, "no epochs")]
+    [InlineData(2, "crash, no epochs")]
+    [InlineData(2, "no epochs")]
+    public async Task A_raised_epoch_of_the_last_batch_costs_no_record(int victim, string circumstances)
+    {
+        await using var cluster = Start(Scrubbing);
+        var bytes = await FillAsync(cluster, Orders);
+        await StopAsync(cluster, victim: 3, Moment.AllStopped);
+        var disk = cluster.DiskOf(victim);
+        var file = LastSegmentOf(cluster, victim, Orders);
+        var folder = Path.GetDirectoryName(file)!;
+        var content = disk.Content(file);
+        if (circumstances.Contains("crash", StringComparison.Ordinal))
+        {
+            ForgetCleanShutdown(disk);
+            content = content[..^BatchBytes];
+        }
+
+        RecordBatchHeader.SetLeaderEpoch(content.AsSpan(content.Length - BatchBytes), 1 << 16);
+        disk.Replace(file, content, sync: true);
+        if (circumstances.Contains("no epochs", StringComparison.Ordinal))
+        {
+            disk.DeleteFile(Path.Combine(folder, LogFiles.LeaderEpochs));
+        }
+
+        if (circumstances.Contains("empty segment", StringComparison.Ordinal))
+        {
+            disk.Replace(LogFiles.Path(folder, 29, LogFiles.LogSuffix), [], sync: true);
+        }
+
+        Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
+        Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
+        await RepairedAsync(cluster, Orders, () => cluster.Describe(Orders));
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)[..bytes.Length]));
+    }
+
+    [Fact]
+    public async Task A_transaction_that_is_still_open_is_not_committed_by_a_range_that_is_given_up()
+    {
+        await using var cluster = Start(Scrubbing with { AcceptsLoss = new HashSet<TopicPartition> { Single } });
+        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
+        var first = Batches.Idempotent(7, 0, 0, transactional: true);
+        foreach (var batch in (byte[][])[first, Batches.Plain(valueBytes: 300), Batches.Plain(valueBytes: 300)])
+        {
+            await cluster.AppendAsync(Single, batch);
+        }
+
+        var folder = cluster.Nodes[1].Find(Single)!.Log.Folder;
+        await cluster.StopAsync(1);
+        cluster.DiskOf(1).CorruptByte(LogFiles.Path(folder, 0, LogFiles.LogSuffix), first.Length + 100);
+        var node = cluster.StartNode(1);
+        await TestCluster.UntilAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
+        Assert.Equal(first.Length + BatchBytes, TestCluster.Bytes(node.Find(Single)!).Length);
+        Assert.Equal(0, node.Find(Single)!.Log.FirstUnstableOffset);
+    }
+
+    [Fact]
+    public async Task With_durable_acknowledgements_what_a_recovery_cuts_off_is_kept_in_a_file()
+    {
+        await using var cluster = Start(NoScrubbing, settings: ("log.flush.interval.messages", "1"));
+        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
+        var bytes = await FillAsync(cluster, Single);
+        await cluster.StopAsync(1);
+        var disk = cluster.DiskOf(1);
+        var file = LastSegmentOf(cluster, 1, Single);
+        disk.CorruptByte(file, disk.Content(file).Length - BatchBytes - 10);
+        ForgetCleanShutdown(disk);
+        disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.HighWatermarks));
+        var node = cluster.StartNode(1);
+        await TestCluster.UntilAsync("the log is open", () => node.Find(Single) is not null);
+        var kept = Assert.Single(disk.AllFiles, path => path.EndsWith(LogFiles.DamagedSuffix, StringComparison.Ordinal));
+        Assert.Equal(bytes[^BatchBytes..], disk.Content(kept)[^BatchBytes..]);
+    }
+
+    /// <summary>What a crash leaves: committed records, of which none is known to be flushed.</summary>
+    private static void ForgetCleanShutdown(FaultyDisk disk)
+    {
+        disk.DeleteFile(Path.Combine(TestNode.PathOf(1), LogDirectory.CleanShutdownFile));
+        disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.RecoveryPoints));
+    }
+
+    private static string LastSegmentOf(TestCluster cluster, int broker, TopicPartition partition) => cluster.DiskOf(broker)
+        .Files(Path.Combine(TestNode.PathOf(1), partition.ToString())).Where(path => Path.GetExtension(path) == LogFiles.LogSuffix).Order().Last();
 }

@@ -136,7 +136,7 @@ public sealed class FetchReader(BrokerContext broker)
         data.HighWatermark = highWatermark;
         data.LastStableOffset = lastStable;
         data.LogStartOffset = limits.Follower is null ? replica.StartOffset : log.LogStartOffset;
-        if (state.LastFetchedEpoch >= 0 && Diverges(replica, state, data))
+        if (state.LastFetchedEpoch >= 0 && Diverges(replica, state, data, isFollower: limits.Follower is not null))
         {
             return ErrorCode.None;
         }
@@ -403,9 +403,12 @@ public sealed class FetchReader(BrokerContext broker)
         state.CurrentLeaderEpoch >= 0 && (state.LastFetchedEpoch >= 0 || state.FetchOffset <= log.LogStartOffset);
 
     /// <summary>Whether the client's log diverges from the local log below its fetch offset. The client must then truncate first (KIP-595).</summary>
-    private static bool Diverges(Replica replica, FetchPartitionState state, FetchResponse.PartitionData data)
+    private static bool Diverges(Replica replica, FetchPartitionState state, FetchResponse.PartitionData data, bool isFollower)
     {
-        var (epoch, endOffset) = replica.Log.EndOffsetForEpoch(state.LastFetchedEpoch);
+        // Only damage gives a follower's batch an epoch that has not begun yet. An unknown epoch in the response would not make it truncate.
+        var isImpossible = isFollower && state.CurrentLeaderEpoch >= 0 && state.LastFetchedEpoch > state.CurrentLeaderEpoch;
+        var asked = isImpossible ? Math.Min(state.LastFetchedEpoch, replica.Log.LeaderEpochs.Latest ?? int.MaxValue) : state.LastFetchedEpoch;
+        var (epoch, endOffset) = replica.Log.EndOffsetForEpoch(asked);
         if (epoch == state.LastFetchedEpoch && endOffset >= state.FetchOffset)
         {
             return false;

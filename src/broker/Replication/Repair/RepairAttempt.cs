@@ -60,10 +60,16 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
             return false;
         }
 
+        var expectedEnd = _log.ExpectedEndOffset;
+        var peers = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
+        foreach (var peer in peers.Where(peer => peer.LastEpoch < _log.LeaderEpochs.Latest && peer.EndOffset >= _log.LogEndOffset))
+        {
+            await DropLastBatchIfRelabeledAsync(peer, elected.LeaderEpoch).ConfigureAwait(false);
+        }
+
         // As in Raft, the log with the latest epoch, and the longest of those, has all committed records.
-        var ahead = responses.Select(response => response.Log).OfType<PeerLog>().Where(ContinuesLog)
-            .OrderByDescending(peer => peer.LastEpoch).ThenByDescending(peer => peer.EndOffset).ToList();
-        var (from, expectedEnd) = (_log.LogEndOffset, _log.ExpectedEndOffset);
+        var ahead = peers.Where(ContinuesLog).OrderByDescending(peer => peer.LastEpoch).ThenByDescending(peer => peer.EndOffset).ToList();
+        var from = _log.LogEndOffset;
         foreach (var peer in ahead.TakeWhile(peer => peer.LastEpoch == ahead[0].LastEpoch))
         {
             if (await CopyEndAsync(peer, elected.LeaderEpoch).ConfigureAwait(false))
@@ -72,14 +78,14 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
             }
         }
 
-        var hasEmptiedLog = _log.ExpectedEndOffset > expectedEnd;
-        if ((!givesUp || hasEmptiedLog) && ahead.Count > 0 && _log.LogEndOffset < ahead[0].EndOffset)
+        var hasDroppedRecords = _log.ExpectedEndOffset > expectedEnd;
+        if ((!givesUp || hasDroppedRecords) && ahead.Count > 0 && _log.LogEndOffset < ahead[0].EndOffset)
         {
             return false;
         }
 
-        // What no other replica had was not committed, unless one replica was enough for that.
-        var wasUncommitted = IsEnoughToJudge(responses);
+        // What no other replica had was not committed, unless one replica was enough for that, or all have lost it in a power cut.
+        var wasUncommitted = IsEnoughToJudge(responses) && !_log.HasLostCommittedEnd;
         if (ReplicaRepairs.LostEndOf(_log) is not { } lost || wasUncommitted || !elected.KeepsOffsets)
         {
             return true;
@@ -92,6 +98,37 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
         repairs.NoteLost(replica, lost);
         return true;
+    }
+
+    /// <summary>
+    /// A batch's checksum does not cover its epoch, and no later batch confirms that of the last one. A raised epoch would make this log look like
+    /// the most advanced. So if the other replica has the same batch in an earlier epoch, the batch is copied from there.
+    /// </summary>
+    private async Task DropLastBatchIfRelabeledAsync(PeerLog peer, int leaderEpoch)
+    {
+        var (offset, end) = (peer.CommonEndOffset(_log), _log.LogEndOffset);
+        if (offset >= end || await repairs.OnDiskAsync(() => ReadOwnBatch(offset)).ConfigureAwait(false) is not { } own
+            || own.BaseOffset != offset || own.NextOffset != end
+            || await ReadAsync(peer.BrokerId, leaderEpoch, offset).ConfigureAwait(false) is not { } read
+            || RecordBatchHeader.TryRead(read.Batches.Span, out var other) != ErrorCode.None
+            || (other.BaseOffset, other.NextOffset, other.Crc) != (offset, end, own.Crc))
+        {
+            return;
+        }
+
+        await ChangeAsync(Drop, leaderEpoch).ConfigureAwait(false);
+
+        void Drop(Log log)
+        {
+            log.MarkIncomplete(Math.Max(log.ExpectedEndOffset, end));
+            log.TruncateTo(offset);
+        }
+    }
+
+    private RecordBatchHeader? ReadOwnBatch(long offset)
+    {
+        using var slice = _log.Read(offset, _log.LogEndOffset, maxBytes: 1, atLeastOneBatch: true, out _);
+        return slice is not null && RecordBatchHeader.TryRead(slice.ToArray(), out var header) == ErrorCode.None ? header : null;
     }
 
     private bool IsEnoughToJudge(PeerResponse[] responses) =>
