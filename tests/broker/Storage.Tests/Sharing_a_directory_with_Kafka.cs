@@ -35,8 +35,8 @@ public sealed class Sharing_a_directory_with_Kafka : IDiskErrorSink, IDisposable
     public void Kafka_refuses_the_directory_of_a_running_node_until_the_node_lets_it_go()
     {
         Assert.True(TryOpen(out var directory, out var problem), problem);
-        // A lock of the whole process would end with any descriptor of the file.
-        Assert.Equal(0, LibC.Close(LibC.Open(LockFile, LibC.ReadOnly)));
+        // A lock of the whole process would end with any descriptor of the file. The runtime opens one here, and closes it again.
+        Assert.Throws<IOException>(() => File.OpenRead(LockFile));
         using (var refused = StartJava())
         {
             Assert.Equal("refused", refused.StandardOutput.ReadLine());

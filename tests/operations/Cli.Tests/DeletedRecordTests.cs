@@ -69,7 +69,8 @@ public sealed class DeletedRecordTests(MilenaFixture milena) : CommandTest(milen
         }
     }
 
-    private MilenaClient ConnectAndDeleteAfterFirstFetch() => MilenaClient.Connect(
-        new WatchedCarrier { Answered = (key, _) => key == ApiKey.Fetch ? Client.Admin.DeleteRecordsAsync(_partition, NewStart) : Task.CompletedTask },
-        Server);
+    private MilenaClient ConnectAndDeleteAfterFirstFetch() => MilenaClient.Connect(new WatchedCarrier { Answered = DeleteAfterFetchAsync }, Server);
+
+    private Task DeleteAfterFetchAsync(ApiKey key, IRequestMessage request) =>
+        key == ApiKey.Fetch ? Client.Admin.DeleteRecordsAsync(_partition, NewStart) : Task.CompletedTask;
 }
