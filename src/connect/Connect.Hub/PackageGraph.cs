@@ -144,7 +144,7 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
         return package;
     }
 
-    /// <exception cref="HubException">The host provides the package, but in a version that does not fit.</exception>
+    /// <exception cref="HubException">The host provides the package, but in too old a version.</exception>
     private bool IsProvided(PackageIdentity by, PackageDependency dependency)
     {
         if (!provided.TryGetValue(dependency.Id, out var version))
@@ -152,9 +152,11 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
             return false;
         }
 
+        // The API only grows, so an upper bound does not count: three releases called themselves 0.1.0, and their plug-ins may ask for just that.
+        var atLeast = new VersionRange(dependency.VersionRange.MinVersion, dependency.VersionRange.IsMinInclusive);
         // The fourth number of a version only tells builds of the same API apart.
-        var build = dependency.VersionRange.MinVersion?.Revision ?? 0;
-        return version is null || dependency.VersionRange.Satisfies(NuGetVersion.Parse(build == 0 ? version : $"{version}.{build}"))
+        var build = atLeast.MinVersion?.Revision ?? 0;
+        return version is null || atLeast.Satisfies(NuGetVersion.Parse(build == 0 ? version : $"{version}.{build}"))
             ? true
             : throw new HubException(
                 $"{by} needs {dependency.Id} {dependency.VersionRange.PrettyPrint()}, and this program has {version}. "

@@ -10,7 +10,7 @@ public sealed class Installing_plugins : IDisposable
     private const string Api = "Milena.Connect.Api";
     private const string Tags = "milena-connect transform";
 
-    private static readonly Dictionary<string, string?> Provided = new(StringComparer.OrdinalIgnoreCase) { [Api] = "0.1.0" };
+    private static readonly Dictionary<string, string?> Provided = new(StringComparer.OrdinalIgnoreCase) { [Api] = "0.4.0" };
 
     private readonly string _root = Directory.CreateTempSubdirectory("milena-hub-").FullName;
 
@@ -187,7 +187,7 @@ public sealed class Installing_plugins : IDisposable
         PackSay("4.0.0", "1.0", ("Acme.Missing", "1.0"));
 
         await AssertRefusedAsync("1.0.0", "Acme.Say.1.0.0 needs (>= 3.0.0)");
-        await AssertRefusedAsync("2.0.0", "this program has 0.1.0");
+        await AssertRefusedAsync("2.0.0", "this program has 0.4.0");
         await AssertRefusedAsync("3.0.0", "Other.1.0.0 needs (= 1.0.0)");
         await AssertRefusedAsync("4.0.0", "Acme.Missing, which no source has");
         await AssertRefusedAsync("5.0.0", "There is: 1.0.0, 2.0.0");

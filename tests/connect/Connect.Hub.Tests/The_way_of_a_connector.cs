@@ -95,7 +95,7 @@ public sealed partial class The_way_of_a_connector : IDisposable
         _folder = Checkout.InProject("Connect.Api");
         var packed = Path.Combine(_root, "milena");
         // "dotnet add package" takes the highest version of any source, and the machine's cache may hold one of an earlier build.
-        await RunAsync($"dotnet pack --no-build -c {Checkout.Configuration} -o {packed} -p:PackageVersion=0.1.0.{int.MaxValue}");
+        await RunAsync($"dotnet pack --no-build -c {Checkout.Configuration} -o {packed} -p:MilenaBuild={int.MaxValue}");
         var cache = (await RunAsync("dotnet nuget locals global-packages --list")).Split(": ")[^1].Trim();
         await File.WriteAllTextAsync(Path.Combine(_root, "nuget.config"), $"""
             <configuration>

@@ -15,6 +15,9 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
     /// <inheritdoc cref="Connector.Databases"/>
     internal IEnumerable<DatabaseDialect> Databases { get; init; } = [];
 
+    /// <summary>Whether it is part of the program, and not from a folder.</summary>
+    internal bool IsBuiltIn { get; init; }
+
     /// <exception cref="ConfigException">The class cannot be instantiated: its constructor fails, or a dependency is missing.</exception>
     public T Create<T>()
         where T : class

@@ -37,7 +37,7 @@ public sealed partial class PluginCatalog
         _builtIn =
         [
             .. assemblies.Prepend(typeof(PluginCatalog).Assembly).SelectMany(assembly => assembly.GetExportedTypes()).Select(Plugin.Of)
-                .OfType<Plugin>().Select(WithDatabases)
+                .OfType<Plugin>().Select(plugin => WithDatabases(plugin) with { IsBuiltIn = true })
         ];
         _now = new Content(_builtIn, []);
         Look(atOnce: true);
@@ -215,6 +215,6 @@ public sealed partial class PluginCatalog
 
         /// <summary>If several classes share a short name, the first one wins. Built-in classes come first.</summary>
         public Plugin? Find(PluginKind kind, string name, PluginVersions versions) => !_byName.TryGetValue((kind, name), out var all) ? null
-            : all.Where(one => one.ClassName == all[0].ClassName && versions.Allow(one.Version)).MaxBy(one => PluginVersions.Of(one.Version));
+            : all.Where(one => one.ClassName == all[0].ClassName && versions.Allow(one)).MaxBy(one => PluginVersions.Of(one.Version));
     }
 }

@@ -13,6 +13,9 @@ internal sealed partial class PluginVersions
 {
     private const string Latest = "latest";
 
+    /// <summary>Built-in plug-ins had this version up to release 0.3.0, and stored configurations may name it.</summary>
+    private const string FirstBuiltInVersion = "0.1.0";
+
     private readonly List<VersionRange> _ranges = [];
 
     private PluginVersions()
@@ -39,10 +42,12 @@ internal sealed partial class PluginVersions
         return versions._ranges.Count > 0 ? versions : throw Wrong(given);
     }
 
-    public bool Allow(string version) => _ranges.Count == 0 || _ranges.Exists(range => range.Satisfies(Of(version)));
+    public bool Allow(Plugin plugin) => Allow(plugin.Version) || (plugin.IsBuiltIn && Allow(FirstBuiltInVersion));
 
     /// <summary>Parses a version for comparisons. An invalid version sorts before all others.</summary>
     public static NuGetVersion Of(string version) => NuGetVersion.TryParse(version, out var parsed) ? parsed : new NuGetVersion(0, 0, 0, "0");
+
+    private bool Allow(string version) => _ranges.Count == 0 || _ranges.Exists(range => range.Satisfies(Of(version)));
 
     private static ConfigException Wrong(string text) =>
         new($"'{text}' is no version of a plug-in, such as 1.2.0, and no range of them, such as [1.2,2.0).");

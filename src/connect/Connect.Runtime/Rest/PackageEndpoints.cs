@@ -162,7 +162,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     {
         try
         {
-            return plugins.Exists(plugin => plugin.Names.Contains(name) && PluginVersions.Parse(versions).Allow(plugin.Version));
+            return plugins.Exists(plugin => plugin.Names.Contains(name) && PluginVersions.Parse(versions).Allow(plugin));
         }
         catch (ConfigException)
         {
