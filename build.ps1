@@ -1,16 +1,9 @@
 #!/usr/bin/env pwsh
-# The repository's commands by name; ./build.ps1 help lists them. For PowerShell 7 on Windows and Linux.
-# Written with the language, .NET calls and native commands alone: without cmdlets it needs no modules, and a test runs it in a bare engine.
-[CmdletBinding(PositionalBinding = $false)]
-param(
-    [Parameter(Position = 0)] [string] $Target = 'help',
-    [ValidateSet('Debug', 'Release')] [string] $Configuration = 'Release',
-    [string] $Output = '',
-    [switch] $DryRun,
-    [Parameter(ValueFromRemainingArguments)] [string[]] $More = @()
-)
+# The repository's commands by name; ./build.ps1 help lists them. For PowerShell 7.4 or later on Windows and Linux.
+# It has no param block: PowerShell would take dotnet's options, such as -p:X=1 or -v, for parameters of the script.
 
 $ErrorActionPreference = 'Stop'
+$PSNativeCommandArgumentPassing = 'Standard'
 $usageError = 2
 $help = @'
 build.ps1: what one does with this repository, by name
@@ -19,16 +12,54 @@ usage: ./build.ps1 TARGET [-Configuration Debug|Release] [-Output FOLDER] [-DryR
 
   build     compile everything
   test      run the tests                   ./build.ps1 test --filter FullyQualifiedName~Storage
-  bench     run tests/benchmarks/Benchmarks            ./build.ps1 bench --filter '*'
+  bench     run tests/benchmarks/Benchmarks ./build.ps1 bench --filter '*'
   publish   lay the node into a folder that runs where the .NET runtime is installed
   pack      the NuGet packages into out/packages
+  release   archives, packages, notice and checksums into out/release; on Linux
   clean     remove every bin, obj and out
   help      this text
 
   -Configuration   Release unless said otherwise
-  -Output          the folder of publish and pack: out/milena and out/packages unless said otherwise
+  -Output          the folder of publish, pack and release: out/milena, out/packages and out/release unless said otherwise
   -DryRun          print what would be done, and do nothing
 '@
+
+function Fail([string] $Message) {
+    [Console]::Error.WriteLine("build.ps1: $Message Try: ./build.ps1 help")
+    exit $usageError
+}
+
+# Started from another shell. PowerShell has split $args at colons, but the process has the words as they came.
+function ArgumentsOfProcess {
+    $words = [Environment]::GetCommandLineArgs()
+    $script = [Array]::FindIndex($words, [Predicate[string]] { $args[0].EndsWith([IO.Path]::GetFileName($PSCommandPath)) })
+    $words | Select-Object -Skip ($script + 1)
+}
+
+# Called within PowerShell, whose parser makes two values of -p:X=1, an array of a,b and a number of 1.10, and drops the first bare --.
+function ArgumentsOfCall([object[]] $Values, [string] $Statement) {
+    $call = [Management.Automation.Language.Parser]::ParseInput($Statement, [ref] $null, [ref] $null).Find(
+        { $args[0] -is [Management.Automation.Language.CommandAst] }, $false)
+    $typed = [Collections.Generic.Queue[object]]::new([object[]] @($call.CommandElements | Select-Object -Skip 1))
+    $option, $isSeparated = '', $false
+    for ($index = 0; $index -lt $Values.Count; $index++) {
+        if (-not $option -and $Values[$index] -is [string] -and $Values[$index] -match '^-[^:]+:$') {
+            $option = $Values[$index]
+            continue
+        }
+
+        if (-not $isSeparated -and $typed.Count -and $typed.Peek().Extent.Text -eq '--') {
+            $isSeparated = $true
+            $typed.Dequeue().Extent.Text
+        }
+
+        $isList = $typed.Count -and $typed.Dequeue() -is [Management.Automation.Language.ArrayLiteralAst]
+        # A number remembers how it was typed.
+        $texts = @($Values[$index] | ForEach-Object { if ($null -ne $_) { $_.psobject.ToString() } })
+        if ($option -or $isList) { $option + ($texts -join ',') } else { $texts }
+        $option = ''
+    }
+}
 
 # Runs a program, or says so; the first one that fails ends the script with its exit code.
 function Run {
@@ -36,8 +67,9 @@ function Run {
         return [string]::Join(' ', $args.ForEach({ if ("$_" -match '[\s*]') { "'$_'" } else { "$_" } }))
     }
 
-    $program, $arguments = $args
-    & $program @arguments
+    # On Linux, PowerShell expands wildcards in every argument that is not written in quotes.
+    $quoted = (1..($args.Count - 1)).ForEach({ '"$($args[{0}])"' -f $_ })
+    & ([scriptblock]::Create("& `$args[0] $quoted")) @args
     if ($LASTEXITCODE -ne 0) { exit $LASTEXITCODE }
 }
 
@@ -69,6 +101,12 @@ function Pack {
     }
 }
 
+function Release {
+    $folder = if ($Output) { $Output } else { 'out/release' }
+    if (-not $Output) { Remove $folder }
+    Run bash deploy/release.sh $folder -c $Configuration @More
+}
+
 # Projects lie at several depths.
 function RemoveBuilt([string] $Folder) {
     foreach ($path in [IO.Directory]::GetDirectories([IO.Path]::Combine($PSScriptRoot, $Folder))) {
@@ -84,9 +122,28 @@ function Clean {
     Remove 'out'
 }
 
+$words = @(if ($MyInvocation.Line) { ArgumentsOfCall $args $MyInvocation.Statement } else { ArgumentsOfProcess })
+$Target, $Configuration, $Output, $DryRun, $More = '', 'Release', '', $false, @()
+for ($index = 0; $index -lt $words.Count; $index++) {
+    $word = $words[$index]
+    if ($More -contains '--') { $More += $word }
+    elseif ($word -eq '-DryRun') { $DryRun = $true }
+    elseif ($word -match '^-(?<name>Configuration|c|Output|o|Target)(:(?<value>.*))?$') {
+        $value = $Matches.value ?? $words[++$index] ?? (Fail "$word needs a value.")
+        switch -Wildcard ($Matches.name) {
+            'c*' { $Configuration = $value }
+            'o*' { $Output = $value }
+            't*' { $Target = $value }
+        }
+    }
+    elseif (-not $Target -and -not $word.StartsWith('-')) { $Target = $word }
+    else { $More += $word }
+}
+
+if ($Configuration -notin 'Debug', 'Release') { Fail "the configuration is '$Configuration'; it may be Debug or Release." }
+
 # dotnet reads global.json from the folder that it is started in.
-$ExecutionContext.SessionState.Path.PushCurrentLocation('build')
-$null = $ExecutionContext.SessionState.Path.SetLocation($PSScriptRoot)
+Push-Location -LiteralPath $PSScriptRoot
 try {
     switch ($Target) {
         'build' { Run dotnet build Cluster.sln -c $Configuration @More }
@@ -94,14 +151,12 @@ try {
         'bench' { Bench }
         'publish' { Run dotnet publish src/Node -c $Configuration -o $(if ($Output) { $Output } else { 'out/milena' }) @More }
         'pack' { Pack }
+        'release' { Release }
         'clean' { Clean }
-        'help' { $help }
-        default {
-            [Console]::Error.WriteLine("build.ps1: there is no target '$Target'. Try: ./build.ps1 help")
-            exit $usageError
-        }
+        { $_ -in '', 'help' } { $help }
+        default { Fail "there is no target '$Target'." }
     }
 }
 finally {
-    $null = $ExecutionContext.SessionState.Path.PopLocation('build')
+    Pop-Location
 }

@@ -1,49 +1,59 @@
-using System.Globalization;
-using System.Management.Automation;
-using System.Management.Automation.Runspaces;
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using Milena.Conformance.Tests;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>Runs build.ps1 in PowerShell's engine, which comes as a package: neither PowerShell nor its modules need be installed.</summary>
+/// <summary>Runs build.ps1 in the PowerShell of <c>.config/dotnet-tools.json</c>, which it restores.</summary>
 internal static class BuildScript
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
+    private static readonly Lazy<string> Restored = new(Restore);
 
     public static string File => Checkout.PathOf("build.ps1");
+
+    /// <summary>The assembly that <c>dotnet</c> runs as <c>pwsh</c>.</summary>
+    public static string PowerShell => Restored.Value;
 
     public sealed record Result(IReadOnlyList<string> Output, string Error, int ExitCode)
     {
         public string Text => string.Join('\n', Output);
     }
 
-    /// <param name="arguments">What is typed after the script's name.</param>
+    /// <param name="arguments">What is typed after the script's name, within PowerShell.</param>
     /// <param name="script">A copy in another folder, which is then the one that it works in.</param>
-    public static async Task<Result> RunAsync(string arguments, string? script = null)
+    public static Task<Result> RunAsync(string arguments, string? script = null) =>
+        StartAsync("dotnet", PowerShell, "-NoProfile", "-NonInteractive", "-Command", $"& '{script ?? File}' {arguments}; exit $LASTEXITCODE");
+
+    public static async Task<Result> StartAsync(string program, params string[] arguments)
     {
-        // The second default holds the engine's own commands alone, which are all that the package brings.
-        using var runspace = RunspaceFactory.CreateRunspace(InitialSessionState.CreateDefault2());
-        runspace.Open();
-        using var shell = PowerShell.Create(runspace);
-        shell.AddScript($"& '{script ?? File}' {arguments}");
-        var standardError = Console.Error;
-        var error = new StringWriter();
-        Console.SetError(TextWriter.Synchronized(error));
+        var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
+        start.Environment["POWERSHELL_TELEMETRY_OPTOUT"] = "1";
+        start.Environment["POWERSHELL_UPDATECHECK"] = "Off";
+        // A process that stayed for later builds would hold the output open.
+        start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
+        using var process = Process.Start(start)!;
+        var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         try
         {
-            var output = await shell.InvokeAsync().WaitAsync(Timeout);
-            var problems = error.ToString() + string.Join('\n', shell.Streams.Error);
-            var exitCode = Convert.ToInt32(runspace.SessionStateProxy.GetVariable("LASTEXITCODE") ?? 0, CultureInfo.InvariantCulture);
-            return new Result([.. output.Select(line => line.ToString())], problems, exitCode);
+            await Task.WhenAll(process.WaitForExitAsync(), output, error).WaitAsync(Timeout);
         }
         catch (TimeoutException)
         {
-            shell.Stop();
-            throw new TimeoutException($"build.ps1 {arguments} did not end within {Timeout}.");
+            process.Kill(entireProcessTree: true);
+            throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {Timeout}.");
         }
-        finally
-        {
-            Console.SetError(standardError);
-        }
+
+        return new Result((await output).Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries), await error, process.ExitCode);
+    }
+
+    private static string Restore()
+    {
+        var manifest = Checkout.PathOf(".config", "dotnet-tools.json");
+        Clients.Run("dotnet", null, ["tool", "restore", "--tool-manifest", manifest]);
+        var cache = Clients.Run("dotnet", null, ["nuget", "locals", "global-packages", "--list"]).Split(": ")[^1].Trim();
+        var version = (string)JsonNode.Parse(System.IO.File.ReadAllText(manifest))!["tools"]!["powershell"]!["version"]!;
+        return Path.Combine(cache, "powershell", version, "tools", "net10.0", "any", OperatingSystem.IsWindows() ? "win" : "unix", "pwsh.dll");
     }
 }
