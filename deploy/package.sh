@@ -2,7 +2,7 @@
 # Builds packages of the node that bring the .NET runtime with them, for this machine's kind of processor:
 #   deploy/package.sh file|tar|deb|rpm [FOLDER [OPTIONS]]   into out/ unless said otherwise; prints the file's name
 # The options are for dotnet publish, -c Release where there are none.
-# "file" is the whole program as one executable; with PROCESSOR=aarch64 or x86_64 it is for that processor.
+# "file" is the whole program as one executable, and its notice beside it; with PROCESSOR=aarch64 or x86_64 it is for that processor.
 # Needs the .NET SDK, dpkg-deb for a Debian package, and rpmbuild for an rpm, whose release is RPM_RELEASE or 1.
 set -euo pipefail
 # MSBuild otherwise leaves a process for later builds, which keeps the output open: a program that reads it would wait for a quarter of an hour.
@@ -32,6 +32,7 @@ if [ "$kind" = file ]; then
   dotnet publish src/Node "${options[@]}" -p:MilenaOneFile=$target -o "$tree" -v quiet >&2
   # A new file, not the old one rewritten: a node may be running from it.
   install -m 755 "$tree/milena" "$output/$name"
+  install -m 644 "$tree/THIRD-PARTY-NOTICES.txt" "$output/$name.THIRD-PARTY-NOTICES.txt"
   echo "$output/$name"
   exit
 fi
@@ -42,6 +43,7 @@ mkdir -p "$program/runtime/host/fxr"
 
 dotnet publish src/Node "${options[@]}" -o "$program/lib" -v quiet >&2
 rm -f "$program"/lib/*.pdb
+mv "$program/lib/THIRD-PARTY-NOTICES.txt" "$program/"
 # The runtime that the SDK itself runs on is the one that the program was compiled ahead of time for.
 runtime=$(dotnet --list-runtimes | sed -n 's/^Microsoft\.AspNetCore\.App \(10\.[^ ]*\) \[\(.*\)\]$/\1 \2/p' | tail -1)
 [ -n "$runtime" ] || { echo 'milena: the .NET SDK here has no ASP.NET Core runtime 10.' >&2; exit 1; }

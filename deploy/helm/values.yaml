@@ -1,4 +1,4 @@
-# The image that deploy/image/Dockerfile builds. appVersion of the chart is the tag unless one stands here.
+# The image that deploy/image/Dockerfile builds. Without a tag it is "latest", as docker build names it.
 image:
   repository: milena
   tag: ""

@@ -38,7 +38,7 @@ spec:
                   matchLabels: { app.kubernetes.io/name: milena, app.kubernetes.io/instance: {{ .Release.Name }} }
       containers:
         - name: milena
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default "latest" }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           # The name of a pod ends in its number, from 0.
           command:

@@ -5,7 +5,7 @@ namespace Milena.Repository.Tests;
 [Trait("Set", "Full")]
 public sealed class BuildScriptTests
 {
-    private static readonly string[] Targets = ["build", "test", "bench", "publish", "pack", "clean", "help"];
+    private static readonly string[] Targets = ["build", "test", "bench", "publish", "pack", "release", "clean", "help"];
 
     [Theory]
     [InlineData("")]
@@ -24,11 +24,39 @@ public sealed class BuildScriptTests
     [InlineData("test --filter 'Name~a b'", "dotnet test Cluster.sln -c Release --filter 'Name~a b'")]
     [InlineData("publish", "dotnet publish src/Node -c Release -o out/milena")]
     [InlineData("pack", "dotnet pack Cluster.sln -c Release -o out/packages")]
+    [InlineData("release", "bash deploy/release.sh out/release -c Release")]
+    [InlineData("publish -c Debug -Output:here", "dotnet publish src/Node -c Debug -o here")]
     public async Task A_dry_run_prints_the_command_of_its_target(string arguments, string command)
     {
         var result = await BuildScript.RunAsync($"{arguments} -DryRun");
         Assert.Equal(("", 0), (result.Error, result.ExitCode));
         Assert.Equal(command, result.Output[^1]);
+    }
+
+    [SkippableTheory]
+    [InlineData("""./build.ps1 bench "$@" """)]
+    [InlineData("""pwsh -NoProfile -Command "./build.ps1 bench $*; exit \$LASTEXITCODE" """)]
+    public async Task Arguments_for_dotnet_arrive_as_they_are_typed_in_bash_and_in_PowerShell(string command)
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "The stand-in for dotnet is a shell script.");
+        // Both shells read these quotation marks alike.
+        string[] typed =
+        [
+            "--filter", "'*'", "'build.ps?'", "'~'", "-p:X=1", "-p:Y='a b;c'", "-p:Version=1.2.0", "-p:List=a,b", "-v", "q", "-m:01",
+            "-t:Rebuild", "-d", "--logger", "a,b", "1.10", "''", "'say \"so\"'", "'$HOME'", "--", "-c", "-DryRun",
+        ];
+        var expected = Array.ConvertAll(typed, word => word.Replace("'", "", StringComparison.Ordinal));
+        using var copy = new ScriptCopy();
+        copy.AddFile("tests/benchmarks/Benchmarks/Benchmarks.csproj");
+        copy.AddFile("bin/dotnet", "#!/bin/sh\nprintf '[%s]\\n' \"$@\"\nexit 3\n");
+        copy.AddFile("bin/pwsh", $"#!/bin/sh\nexec \"$REAL_DOTNET\" '{BuildScript.PowerShell}' \"$@\"\n");
+        const string Setup = """cd "${0%/*}"; chmod +x build.ps1 bin/*; export REAL_DOTNET=$(command -v dotnet) PATH=$PWD/bin:$PATH;""";
+
+        var result = await BuildScript.StartAsync(
+            "bash", ["-c", $"{Setup} {command}", copy.Script, .. command.StartsWith("pwsh", StringComparison.Ordinal) ? typed : expected]);
+
+        Assert.Equal(("", 3), (result.Error, result.ExitCode));
+        Assert.Equal(expected.Select(word => $"[{word}]"), result.Output.SkipWhile(line => line != "[--]").Skip(1));
     }
 
     [Fact]
@@ -68,7 +96,7 @@ public sealed class BuildScriptTests
     }
 
     [Fact]
-    public async Task Publish_lays_a_node_that_starts_and_takes_a_client()
+    public async Task Publish_lays_a_node_with_its_notice_that_starts_and_takes_a_client()
     {
         var folder = Directory.CreateTempSubdirectory("milena-published-");
         try
@@ -81,6 +109,9 @@ public sealed class BuildScriptTests
             var built = Checkout.PathOf("src", "Node", "bin", Checkout.Configuration, "net10.0");
             Assert.Equal(File.ReadAllBytes(Path.Combine(built, "milena.dll")), File.ReadAllBytes(Path.Combine(folder.FullName, "milena.dll")));
             Assert.Equal(File.ReadAllBytes(Path.Combine(built, "Akka.dll")), File.ReadAllBytes(Path.Combine(folder.FullName, "Akka.dll")));
+            var notice = File.ReadAllText(Path.Combine(folder.FullName, "THIRD-PARTY-NOTICES.txt"));
+            ReleaseTests.AssertNoticeCovers(File.ReadAllText(Path.Combine(folder.FullName, "milena.deps.json")), notice);
+            Assert.Contains("\n.NET and ASP.NET Core", notice, StringComparison.Ordinal);
             using var node = await StartedNode.StartAsync(Path.Combine(folder.FullName, program), "start");
             await ConfluentClient.AssertServesAsync(node.Address);
         }

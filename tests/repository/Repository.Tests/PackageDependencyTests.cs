@@ -1,0 +1,41 @@
+using System.IO.Compression;
+using System.Xml.Linq;
+using Milena.Support;
+
+namespace Milena.Repository.Tests;
+
+/// <summary>What the nuspecs say about Milena's other packages.</summary>
+[Trait("Set", "Full")]
+public sealed class PackageDependencyTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-nuspec-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public async Task The_package_for_tests_needs_exact_versions_and_no_database_that_the_program_lacks()
+    {
+        var packed = await BuildScript.StartAsync(
+            "dotnet", "pack", Checkout.InProject("Testing"), "-c", Checkout.Configuration, "--no-build", "-p:MilenaBuild=7", "-o", _folder);
+        Assert.True(packed.ExitCode == 0, packed.Text + packed.Error);
+
+        var dependencies = AssertExactVersions(Assert.Single(Directory.GetFiles(_folder)), $"{ReleaseTests.MainVersion}.7");
+
+        Assert.Superset(new HashSet<string> { "Milena.Client", "Milena.Connect.Api", "Milena.Connectors.Jdbc" }, dependencies);
+        Assert.All(dependencies, id => Assert.DoesNotMatch("(?i)duckdb|oracle|firebird", id));
+    }
+
+    /// <summary>Only the APIs for plug-ins may be newer than the package that needs them.</summary>
+    /// <returns>The ids of all dependencies.</returns>
+    internal static HashSet<string> AssertExactVersions(string package, string version)
+    {
+        using var zip = ZipFile.OpenRead(package);
+        using var nuspec = zip.Entries.Single(entry => entry.FullName.EndsWith(".nuspec", StringComparison.Ordinal)).Open();
+        var ranges = XDocument.Load(nuspec).Descendants().Where(element => element.Name.LocalName == "dependency")
+            .ToDictionary(element => element.Attribute("id")!.Value, element => element.Attribute("version")!.Value);
+        Assert.All(
+            ranges.Keys.Where(id => id.StartsWith("Milena.", StringComparison.Ordinal)),
+            id => Assert.Equal(id is "Milena.Connect.Api" or "Milena.Sql.Api" ? version : $"[{version}]", ranges[id]));
+        return [.. ranges.Keys];
+    }
+}

@@ -1,0 +1,103 @@
+using System.IO.Compression;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Milena.Conformance.Tests;
+using Milena.Support;
+
+namespace Milena.Repository.Tests;
+
+/// <summary>The version that <c>deploy/releases.md</c> names, and the files that <c>deploy/release.sh</c> builds.</summary>
+public sealed class ReleaseTests : IDisposable
+{
+    private const string Notice = "THIRD-PARTY-NOTICES.txt";
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-release-").FullName;
+
+    internal static string MainVersion { get; } =
+        Regex.Match(File.ReadAllText(Checkout.PathOf("deploy", "releases.md")), @"`main` is (\d+\.\d+\.\d+)").Groups[1].Value;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public void The_program_the_chart_and_the_sample_have_the_version_of_main()
+    {
+        Assert.Matches($@"^(milena )?{Regex.Escape(MainVersion)}\b", Clients.Run(NodeProcess.Program, null, ["--version"]));
+        Assert.Superset(
+            new HashSet<string> { $"version: {MainVersion}", $"appVersion: \"{MainVersion}\"" },
+            File.ReadLines(Checkout.PathOf("deploy", "helm", "Chart.yaml")).ToHashSet());
+        var wanted = Regex.Matches(string.Concat(ShopSample.Files.Values), @"Include=""Milena[^""]*"" Version=""([^""]*)""");
+        Assert.Equal($"{Version.Parse(MainVersion).ToString(2)}.*", Assert.Single(wanted.Select(match => match.Groups[1].Value).Distinct()));
+    }
+
+    [SkippableFact]
+    [Trait("Set", "Full")]
+    public void A_release_has_all_its_files_with_their_checksums_and_notices()
+    {
+        var given = Environment.GetEnvironmentVariable("RELEASE_FOLDER");
+        Skip.IfNot(OperatingSystem.IsLinux() && (TestProfile.IsNightly || given is not null), "it builds everything again; PROFILE=nightly has it");
+        Clients.Need("rpmbuild", "apt-get install rpm");
+        var release = given ?? Build();
+
+        var files = Directory.GetFiles(release).Select(file => Path.GetFileName(file)).Except(["SHA256SUMS"]);
+        Assert.Equal(
+            files.Select(file => $"{file}: OK").Order(StringComparer.Ordinal),
+            Shell("sha256sum --check SHA256SUMS").Split('\n', StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal));
+        var name = $"milena-{MainVersion}-linux-{Shell("uname -m").Trim()}";
+        Assert.Contains(MainVersion, Shell($"DOTNET_BUNDLE_EXTRACT_BASE_DIR={_folder} ./{name} --version"), StringComparison.Ordinal);
+
+        var tool = Path.Combine(release, $"milena.{MainVersion}.nupkg");
+        var libraries = Read(tool, "milena.deps.json");
+        AssertNoticeCovers(libraries, Read(tool, Notice));
+        AssertNoticeCovers(libraries, Shell($"tar -xzOf {name}.tar.gz {name}/{Notice}"));
+        AssertNoticeCovers(libraries, Shell($"dpkg-deb --fsys-tarfile milena_{MainVersion}_*.deb | tar -xO ./opt/milena/{Notice}"));
+        AssertNoticeCovers(libraries, Shell($"rpm2archive - <$(echo milena-{MainVersion}-1.*.rpm) | tar -xzO ./opt/milena/{Notice}"));
+        AssertNoticeCovers(Shell($"grep -aPzo '(?s)\\{{\\s+\"runtimeTarget\".*?\\n}}' {name} | tr -d '\\0'"), Shell($"cat {name}.{Notice}"));
+        var buildTool = Path.Combine(release, $"Milena.Schemas.Build.{MainVersion}.nupkg");
+        AssertNoticeCovers(Read(buildTool, "Milena.Schemas.Build.deps.json"), Read(buildTool, Notice));
+
+        var whole = Shell($"cat {Notice}");
+        AssertNoticeCovers(libraries, whole);
+        var dependencies = Directory.GetFiles(release, "*.nupkg")
+            .SelectMany(package => PackageDependencyTests.AssertExactVersions(package, MainVersion)).Distinct().ToList();
+        Assert.Contains("Oracle.ManagedDataAccess.Core", dependencies);
+        Assert.All(dependencies, id => Assert.True(
+            File.Exists(Path.Combine(release, $"{id}.{MainVersion}.nupkg")) || whole.Contains($"\n{id} ", StringComparison.Ordinal), id));
+
+        string Shell(string command) => Clients.Run("env", null, ["-C", release, "bash", "-o", "pipefail", "-c", command]);
+    }
+
+    /// <summary>Each package that has files in a <c>.deps.json</c> has an entry with a licence and a text.</summary>
+    internal static void AssertNoticeCovers(string dependencies, string notice)
+    {
+        var file = JsonNode.Parse(dependencies)!;
+        var packages = file["targets"]!.AsObject().Last().Value!.AsObject()
+            .Where(library => (string?)file["libraries"]![library.Key]!["type"] == "package")
+            .Where(library => (library.Value!["runtime"] ?? library.Value["native"] ?? library.Value["runtimeTargets"]) is not null)
+            .Select(library => library.Key.Replace('/', ' ')).ToList();
+        Assert.NotEmpty(packages);
+        Assert.All(packages, package =>
+        {
+            var entry = Regex.Match(notice, $@"\n{Regex.Escape(package)}\n  Licence: +\S.*\n.*\n.*\n  Texts: +(\d+)");
+            Assert.True(entry.Success, $"The notice lacks {package}.");
+            Assert.Contains($"==== Text {entry.Groups[1].Value} ====", notice, StringComparison.Ordinal);
+        });
+    }
+
+    private static string Read(string package, string name)
+    {
+        using var zip = ZipFile.OpenRead(package);
+        using var reader = new StreamReader(zip.Entries.Single(entry => entry.Name == name).Open());
+        return reader.ReadToEnd();
+    }
+
+    /// <remarks>In a copy: building here would replace files that other tests are running.</remarks>
+    private string Build()
+    {
+        const string Script = """
+            git -C "$0" ls-files -z | tar -C "$0" --null -T - -c | tar -C "$1" -x
+            "$1/deploy/release.sh" >&2
+            """;
+        Clients.Run("bash", null, ["-ec", Script, Checkout.Root, _folder], TimeSpan.FromMinutes(35));
+        return Path.Combine(_folder, "out", "release");
+    }
+}
