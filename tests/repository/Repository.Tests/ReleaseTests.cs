@@ -60,7 +60,8 @@ public sealed class ReleaseTests : IDisposable
         var dependencies = Directory.GetFiles(release, "*.nupkg")
             .SelectMany(package => PackageDependencyTests.AssertExactVersions(package, MainVersion)).Distinct().ToList();
         Assert.Contains("Oracle.ManagedDataAccess.Core", dependencies);
-        Assert.All(dependencies, id => Assert.True(
+        // One only names other packages, and the other only runs in builds.
+        Assert.All(dependencies.Except(["Microsoft.Data.Sqlite", "Grpc.Tools"]), id => Assert.True(
             File.Exists(Path.Combine(release, $"{id}.{MainVersion}.nupkg")) || whole.Contains($"\n{id} ", StringComparison.Ordinal), id));
 
         string Shell(string command) => Clients.Run("env", null, ["-C", release, "bash", "-o", "pipefail", "-c", command]);
