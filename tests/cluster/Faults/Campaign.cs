@@ -152,7 +152,7 @@ public sealed class Campaign
             faults.Add(Inflict(cluster, deck.Dequeue(), random));
             load.LookAgain();
         }
-        while (_clock.Elapsed - began < TimeSpan.FromSeconds(_options.Seconds));
+        while (faults.Count < _options.MinFaults || _clock.Elapsed - began < TimeSpan.FromSeconds(_options.Seconds));
 
         return faults;
 

@@ -19,6 +19,9 @@ public sealed record FaultsOptions
 
     public int Seconds { get; init; } = 60;
 
+    /// <summary>The campaign continues beyond <see cref="Seconds"/> until it has inflicted this many faults.</summary>
+    public int MinFaults { get; init; }
+
     public int Seed { get; init; } = 1;
 
     public int Nodes { get; init; } = RealCluster.Replicas;
