@@ -4,7 +4,7 @@ namespace Milena.Client;
 
 /// <summary>Assigns the partitions of a group's topics to its members. The group leader runs it for all members.</summary>
 /// <remarks>
-/// The four built-in assignors compute the same results as the Java client's, so it does not matter which client is the leader. A custom assignor
+/// The four built-in assignors use the wire formats of Java's and librdkafka's, so any of these clients may be the leader. A custom assignor
 /// works if all members of the group offer it. An assignor has no state: all it needs to know about a member is in the member's subscription.
 /// </remarks>
 public abstract class Assignor
@@ -18,7 +18,10 @@ public abstract class Assignor
     /// <summary>All partitions of all topics in turn.</summary>
     public static Assignor RoundRobin { get; } = new RoundRobinAssignor();
 
-    /// <summary>Balances as evenly as possible, and moves as few partitions as possible. All members stop reading during a rebalance.</summary>
+    /// <summary>
+    /// Balances as evenly as possible, then prefers members in a replica's rack, then moves as few partitions as possible. All members stop reading
+    /// during a rebalance.
+    /// </summary>
     public static Assignor Sticky { get; } = new StickyAssignor();
 
     /// <summary>Like <see cref="Sticky"/>, but members continue to read the partitions that they keep.</summary>

@@ -3,72 +3,14 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>The common part of both sticky assignors: finds the current owners, and balances with as few moves as possible.</summary>
-internal abstract class StickyAssignorBase : Assignor
+/// <summary>The partitions that a member reports as its own, and the generation in which it got them; -1 if it does not say.</summary>
+internal sealed record OwnershipClaim(IReadOnlyList<TopicPartition> Partitions, int Generation)
 {
-    public override Dictionary<string, List<TopicPartition>> Assign(
-        IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics) =>
-        ShareOut(members, topics).Shares;
-
-    /// <returns>The assignments, and the partitions in them that another member still owns.</returns>
-    protected (Dictionary<string, List<TopicPartition>> Shares, IReadOnlySet<TopicPartition> Moving) ShareOut(
-        IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
+    /// <summary>Reads the user data of KIP-54: topics with their partitions, and then the generation, which old clients leave out.</summary>
+    /// <returns>An empty claim if the data is missing or unreadable.</returns>
+    public static OwnershipClaim Read(ReadOnlyMemory<byte>? userData)
     {
-        var read = members.SelectMany(member => member.Topics).ToHashSet();
-        topics = topics.Where(topic => read.Contains(topic.Key)).ToDictionary();
-        var before = new PreviousShares([.. JavaOrder.Of(members, member => JavaOrder.HashOf(member.MemberId))], topics, ReadShare);
-        if (before.HaveAllTheSameTopics)
-        {
-            var even = new EvenShares(before, topics);
-            return (even.Share(), even.Moving);
-        }
-
-        var shares = new BalancedShares(before, topics).Share();
-        var added = members.SelectMany(member => shares[member.MemberId].Except(member.Owned));
-        return (shares, added.Intersect(members.SelectMany(member => member.Owned.Except(shares[member.MemberId]))).ToHashSet());
-    }
-
-    /// <returns>The member's previous partitions and their generation. The generation is null if the member does not know it.</returns>
-    protected abstract (IReadOnlyList<TopicPartition> Partitions, int? Generation) ReadShare(MemberSubscription member);
-}
-
-/// <remarks>Members revoke all partitions before they join, so their previous assignment is sent in the assignor's user data.</remarks>
-internal sealed class StickyAssignor : StickyAssignorBase
-{
-    public override string Name => "sticky";
-
-    public override byte[]? UserData(IReadOnlyCollection<TopicPartition>? assigned, int generation)
-    {
-        if (assigned is null)
-        {
-            return null;
-        }
-
-        using var buffer = new MessageBuffer();
-        var writer = new ProtocolWriter(buffer);
-        var topics = JavaOrder.Of([.. assigned.GroupBy(partition => partition.Topic)], topic => JavaOrder.HashOf(topic.Key)).ToList();
-        writer.WriteInt32(topics.Count);
-        foreach (var topic in topics)
-        {
-            writer.WriteString(compact: false, nullable: false, topic.Key);
-            writer.WriteInt32(topic.Count());
-            foreach (var partition in topic)
-            {
-                writer.WriteInt32(partition.Partition);
-            }
-        }
-
-        writer.WriteInt32(generation);
-        return buffer.ToArray();
-    }
-
-    protected override (IReadOnlyList<TopicPartition> Partitions, int? Generation) ReadShare(MemberSubscription member)
-    {
-        if (member.UserData is not { IsEmpty: false } data)
-        {
-            return ([], null);
-        }
-
+        var data = userData.GetValueOrDefault();
         var reader = new ProtocolReader(data);
         var partitions = new List<TopicPartition>();
         for (var topics = reader.ReadArrayLength(compact: false, nullable: false, sizeof(short) + sizeof(int)); topics > 0
@@ -81,9 +23,97 @@ internal sealed class StickyAssignor : StickyAssignorBase
             }
         }
 
-        // An unreadable assignment counts as empty. Old clients do not send the generation.
-        return reader.Failed ? ([], -1) : (partitions, reader.Position == data.Length ? null : reader.ReadInt32());
+        return reader.Failed ? new([], -1) : new(partitions, data.Length - reader.Position < sizeof(int) ? -1 : reader.ReadInt32());
     }
+
+    public byte[] ToUserData()
+    {
+        using var buffer = new MessageBuffer();
+        var writer = new ProtocolWriter(buffer);
+        var topics = Partitions.GroupBy(partition => partition.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal).ToList();
+        writer.WriteInt32(topics.Count);
+        foreach (var topic in topics)
+        {
+            writer.WriteString(compact: false, nullable: false, topic.Key);
+            writer.WriteInt32(topic.Count());
+            foreach (var partition in topic)
+            {
+                writer.WriteInt32(partition.Partition);
+            }
+        }
+
+        writer.WriteInt32(Generation);
+        return buffer.ToArray();
+    }
+}
+
+/// <summary>The common part of both sticky assignors: settles who owns each partition, and lets <see cref="PartitionBalancer"/> decide.</summary>
+internal abstract class StickyAssignorBase : Assignor
+{
+    private const int Disputed = -1;
+
+    /// <remarks>
+    /// A cooperative assignor leaves a partition unassigned while a member other than its new owner may be reading it (KIP-429). That member revokes
+    /// it when it receives the result, and the group rebalances again.
+    /// </remarks>
+    public override Dictionary<string, List<TopicPartition>> Assign(
+        IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
+    {
+        var ordered = InOrder(members).ToList();
+        var owners = OwnersOf(ordered);
+        var partitions = members.SelectMany(member => member.Topics).Distinct().Where(topics.ContainsKey).Order(StringComparer.Ordinal)
+            .SelectMany(topic => Enumerable.Range(0, topics[topic].Partitions), (topic, partition) => new TopicPartition(topic, partition)).ToList();
+        var assignees = PartitionBalancer.Balance(ordered, partitions.ConvertAll(partition => new AssignmentUnit(
+            partition.Topic,
+            owners.TryGetValue(partition, out var owner) ? owner.Member : -1,
+            topics[partition.Topic].Racks is { } racks ? [racks[partition.Partition]] : [])));
+
+        var assignments = members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>());
+        foreach (var (partition, assignee) in partitions.Zip(assignees))
+        {
+            if (!IsCooperative || !owners.TryGetValue(partition, out var owner) || owner.Member == assignee)
+            {
+                assignments[ordered[assignee].MemberId].Add(partition);
+            }
+        }
+
+        return assignments;
+    }
+
+    protected abstract OwnershipClaim ClaimOf(MemberSubscription member);
+
+    /// <summary>The claim of the latest generation wins. If two members have that generation, the partition is disputed and neither owns it.</summary>
+    private Dictionary<TopicPartition, (int Member, int Generation)> OwnersOf(List<MemberSubscription> members)
+    {
+        var owners = new Dictionary<TopicPartition, (int Member, int Generation)>();
+        foreach (var (member, claim) in members.Select(ClaimOf).Index())
+        {
+            foreach (var partition in claim.Partitions)
+            {
+                if (!owners.TryGetValue(partition, out var rival) || rival.Generation < claim.Generation)
+                {
+                    owners[partition] = (member, claim.Generation);
+                }
+                else if (rival.Generation == claim.Generation && rival.Member != member)
+                {
+                    owners[partition] = (Disputed, claim.Generation);
+                }
+            }
+        }
+
+        return owners;
+    }
+}
+
+/// <remarks>Members revoke all partitions before they join, so their previous assignment is sent in the assignor's user data.</remarks>
+internal sealed class StickyAssignor : StickyAssignorBase
+{
+    public override string Name => "sticky";
+
+    public override byte[]? UserData(IReadOnlyCollection<TopicPartition>? assigned, int generation) =>
+        assigned is null ? null : new OwnershipClaim([.. assigned], generation).ToUserData();
+
+    protected override OwnershipClaim ClaimOf(MemberSubscription member) => OwnershipClaim.Read(member.UserData);
 }
 
 internal sealed class CooperativeStickyAssignor : StickyAssignorBase
@@ -100,30 +130,12 @@ internal sealed class CooperativeStickyAssignor : StickyAssignorBase
     }
 
     /// <remarks>
-    /// A partition that another member still owns stays unassigned. That member revokes it when it receives the result, and the
-    /// group rebalances again.
+    /// Subscriptions before version 2 have the generation only in the user data: alone from the Java client, and behind the partitions from librdkafka.
     /// </remarks>
-    public override Dictionary<string, List<TopicPartition>> Assign(
-        IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
+    protected override OwnershipClaim ClaimOf(MemberSubscription member) => new(member.Owned, member switch
     {
-        var (shares, moving) = ShareOut(members, topics);
-        foreach (var share in shares.Values)
-        {
-            share.RemoveAll(moving.Contains);
-        }
-
-        return shares;
-    }
-
-    protected override (IReadOnlyList<TopicPartition> Partitions, int? Generation) ReadShare(MemberSubscription member)
-    {
-        if (member.Generation >= 0 || member.UserData is not { } data)
-        {
-            return (member.Owned, member.Generation >= 0 ? member.Generation : null);
-        }
-
-        var reader = new ProtocolReader(data);
-        var generation = reader.ReadInt32();
-        return (member.Owned, reader.Failed ? -1 : generation);
-    }
+        { Generation: >= 0 } => member.Generation,
+        { UserData: { Length: sizeof(int) } data } => new ProtocolReader(data).ReadInt32(),
+        _ => OwnershipClaim.Read(member.UserData).Generation,
+    });
 }

@@ -3,8 +3,8 @@ using Milena.Model;
 
 namespace Milena.Client.Tests;
 
-/// <summary>Assignors against what the Java client's gave for the same groups: Assignments.java writes the file.</summary>
-public sealed class Sharing_out_partitions
+// Assignors against what the Java client's gave for the same groups: Assignments.java writes the file.
+public sealed partial class AssignorTests
 {
     private static readonly Dictionary<string, Assignor> Assignors =
         new[] { Assignor.Range, Assignor.RoundRobin, Assignor.Sticky, Assignor.CooperativeSticky }.ToDictionary(assignor => assignor.Name);
@@ -25,24 +25,44 @@ public sealed class Sharing_out_partitions
     [Theory]
     [InlineData("range")]
     [InlineData("roundrobin")]
+    public void Without_racks_members_get_what_the_Java_client_gives_them(string assignor)
+    {
+        var cases = Cases.Where(recorded => recorded.Assignor == assignor && recorded.Racks is null).ToList();
+        Assert.True(cases.Count > 10, $"the file has {cases.Count} groups for {assignor}");
+        foreach (var recorded in cases)
+        {
+            var assignment = Assignors[assignor].Assign([.. recorded.Members.Select(SubscriptionOf)], TopicsOf(recorded));
+            Assert.Equal(Print(AssignmentOf(recorded)), Print(assignment));
+        }
+    }
+
+    [Theory]
+    [InlineData("range")]
     [InlineData("sticky")]
     [InlineData("cooperative-sticky")]
-    public void Members_get_what_the_Java_client_gives_them(string assignor)
+    public void No_result_of_the_Java_client_is_more_even_or_more_local_or_moves_less(string assignor)
     {
-        var cases = Cases.Where(one => one.Assignor == assignor).ToList();
-        Assert.True(cases.Count > 20, $"the file has {cases.Count} groups for {assignor}");
-        foreach (var one in cases)
+        var compared = 0;
+        foreach (var recorded in Cases.Where(recorded => recorded.Assignor == assignor))
         {
-            var shares = Assignors[assignor].Assign([.. one.Members.Select(SubscriptionOf)], TopicsOf(one));
-            Assert.Equal(
-                Print(one.Shares),
-                Print(
-                    shares.ToDictionary(
-                        share => share.Key,
-                        share =>
-                            share.Value.OrderBy(partition => partition.Topic).ThenBy(partition => partition.Partition)
-                                .Select(partition => partition.ToString()).ToArray())));
+            var group = new Group(
+                [.. recorded.Members.Select(member => SubscriptionOf(member) with { Owned = [.. (member.Assigned ?? []).Select(PartitionOf)] })],
+                TopicsOf(recorded));
+            var (ours, javas) = (Settle(Assignors[assignor], group), AssignmentOf(recorded));
+            // The first round of a cooperative rebalance does not show where the withheld partitions will go.
+            if (javas.Values.Sum(partitions => partitions.Count) == group.Partitions.Count)
+            {
+                foreach (var part in assignor == "range" ? group.CoPartitioned() : [group])
+                {
+                    var (our, java) = (part.CostOf(ours), part.CostOf(javas));
+                    Assert.True(assignor == "range" ? our.RemoteReads <= java.RemoteReads : our.CompareTo(java) <= 0, $"{our}, Java {java}");
+                }
+
+                compared++;
+            }
         }
+
+        Assert.True(compared > 20, $"the file has {compared} complete assignments for {assignor}");
     }
 
     [Theory]
@@ -84,7 +104,6 @@ public sealed class Sharing_out_partitions
     private static TopicPartition PartitionOf(string text) =>
         TopicPartition.TryParse(text, out var partition) ? partition : throw new FormatException(text);
 
-    private static string Print(Dictionary<string, string[]> shares) =>
-        string.Join(
-            '\n', shares.OrderBy(share => share.Key, StringComparer.Ordinal).Select(share => $"{share.Key}: {string.Join(' ', share.Value)}"));
+    private static Dictionary<string, List<TopicPartition>> AssignmentOf(Case recorded) =>
+        recorded.Shares.ToDictionary(member => member.Key, member => member.Value.Select(PartitionOf).ToList());
 }

@@ -1,0 +1,153 @@
+namespace Milena.Client;
+
+/// <summary>A directed graph with capacities and costs, in which <see cref="Solve"/> finds the cheapest of the maximum flows.</summary>
+/// <remarks>
+/// The primal-dual method: a shortest-path search prices the nodes, and blocking flows then fill all paths of that price at once. So the number of
+/// searches depends on the number of different path costs, not on the size of the flow.
+/// </remarks>
+internal sealed class FlowNetwork
+{
+    public const int Source = 0;
+    public const int Sink = 1;
+
+    private const long Unreached = long.MaxValue;
+
+    // Edge e and its reverse e ^ 1 are neighbours. The free capacity of the reverse is the flow of the edge.
+    private readonly List<int> _target = [];
+    private readonly List<int> _free = [];
+    private readonly List<long> _cost = [];
+    private readonly List<List<int>> _edgesFrom = [[], []];
+    private long[] _price = [];
+    private long[] _distance = [];
+
+    public int AddNode()
+    {
+        _edgesFrom.Add([]);
+        return _edgesFrom.Count - 1;
+    }
+
+    /// <param name="cost">For each unit of flow; not negative.</param>
+    /// <returns>The edge's number, for <see cref="FlowOf"/>.</returns>
+    public int AddEdge(int from, int to, int capacity, long cost = 0)
+    {
+        var edge = _target.Count;
+        _target.AddRange(to, from);
+        _free.AddRange(capacity, 0);
+        _cost.AddRange(cost, -cost);
+        _edgesFrom[from].Add(edge);
+        _edgesFrom[to].Add(edge + 1);
+        return edge;
+    }
+
+    public int FlowOf(int edge) => _free[edge ^ 1];
+
+    /// <summary>Whether the source could send more to this node than the solution does: the source's side of the smallest minimum cut.</summary>
+    public bool IsBeforeBottleneck(int node) => _distance[node] != Unreached;
+
+    public void Solve()
+    {
+        _price = new long[_edgesFrom.Count];
+        _distance = new long[_edgesFrom.Count];
+        while (FindDistances())
+        {
+            for (var node = 0; node < _price.Length; node++)
+            {
+                _price[node] += Math.Min(_distance[node], _distance[Sink]);
+            }
+
+            for (var depths = FindDepths(); depths[Sink] > 0; depths = FindDepths())
+            {
+                FillPaths(depths);
+            }
+        }
+    }
+
+    /// <summary>The prices keep this from being negative for any edge with free capacity. It is zero on all cheapest paths.</summary>
+    private long ExtraCostOf(int edge) => _cost[edge] + _price[_target[edge ^ 1]] - _price[_target[edge]];
+
+    private bool IsUsable(int edge) => _free[edge] > 0 && ExtraCostOf(edge) == 0;
+
+    /// <returns>Whether a path to the sink is left.</returns>
+    private bool FindDistances()
+    {
+        Array.Fill(_distance, Unreached);
+        _distance[Source] = 0;
+        var nearest = new PriorityQueue<int, long>([(Source, 0)]);
+        while (nearest.TryDequeue(out var node, out var distance))
+        {
+            if (distance > _distance[node])
+            {
+                continue;
+            }
+
+            foreach (var edge in _edgesFrom[node])
+            {
+                var further = distance + ExtraCostOf(edge);
+                if (_free[edge] > 0 && further < _distance[_target[edge]])
+                {
+                    _distance[_target[edge]] = further;
+                    nearest.Enqueue(_target[edge], further);
+                }
+            }
+        }
+
+        return _distance[Sink] != Unreached;
+    }
+
+    /// <returns>For each node, the number of nodes on the shortest usable path to it; 0 if there is none.</returns>
+    private int[] FindDepths()
+    {
+        var depths = new int[_edgesFrom.Count];
+        depths[Source] = 1;
+        var waiting = new Queue<int>([Source]);
+        while (waiting.TryDequeue(out var node))
+        {
+            foreach (var edge in _edgesFrom[node])
+            {
+                if (depths[_target[edge]] == 0 && IsUsable(edge))
+                {
+                    depths[_target[edge]] = depths[node] + 1;
+                    waiting.Enqueue(_target[edge]);
+                }
+            }
+        }
+
+        return depths;
+    }
+
+    /// <summary>Fills usable paths that get deeper with every edge, until none is left. A path may be too long for recursion.</summary>
+    private void FillPaths(int[] depths)
+    {
+        var tried = new int[_edgesFrom.Count];
+        var path = new Stack<int>();
+        while (tried[Source] < _edgesFrom[Source].Count)
+        {
+            var node = path.TryPeek(out var last) ? _target[last] : Source;
+            if (node == Sink)
+            {
+                var amount = path.Min(edge => _free[edge]);
+                while (path.TryPop(out var edge))
+                {
+                    _free[edge] -= amount;
+                    _free[edge ^ 1] += amount;
+                }
+            }
+            else if (tried[node] == _edgesFrom[node].Count)
+            {
+                tried[_target[path.Pop() ^ 1]]++;
+            }
+            else
+            {
+                var edge = _edgesFrom[node][tried[node]];
+                if (depths[_target[edge]] == depths[node] + 1 && IsUsable(edge))
+                {
+                    path.Push(edge);
+                }
+                else
+                {
+                    tried[node]++;
+                }
+            }
+        }
+    }
+}

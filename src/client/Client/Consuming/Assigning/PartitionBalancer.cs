@@ -1,0 +1,227 @@
+namespace Milena.Client;
+
+/// <summary>One partition, or several with the same number that must go to one member.</summary>
+/// <param name="Owner">The index of the member that should keep it; -1 for none.</param>
+/// <param name="ReplicaRacks">For each of its partitions, the racks that hold a replica.</param>
+internal readonly record struct AssignmentUnit(string Topic, int Owner, IReadOnlyList<IReadOnlySet<string>> ReplicaRacks);
+
+/// <summary>
+/// Finds the best assignment by three goals, in this order: the most even partition counts that the subscriptions allow (KIP-54), the fewest
+/// partitions that are read from another rack (KIP-881), and the fewest partitions that leave their owner.
+/// </summary>
+/// <remarks>
+/// Members with the same topics and rack form a cohort, and units with the same subscribers and racks form a pool. The flow networks have an edge
+/// for each pool and cohort, not for each partition and member, so a usual group needs time in proportion to its members plus its partitions.
+/// </remarks>
+internal sealed class PartitionBalancer
+{
+    private readonly IReadOnlyList<AssignmentUnit> _units;
+    private readonly Cohort[] _cohortOf;
+    private readonly int[] _assignees;
+
+    private PartitionBalancer(IReadOnlyList<AssignmentUnit> units, int members)
+    {
+        _units = units;
+        _cohortOf = new Cohort[members];
+        _assignees = new int[units.Count];
+    }
+
+    /// <param name="units">Each needs a subscriber. Neighbours in this list go to different members where the goals leave a choice.</param>
+    /// <returns>For each unit, the index of its member.</returns>
+    public static int[] Balance(IReadOnlyList<MemberSubscription> members, IReadOnlyList<AssignmentUnit> units)
+    {
+        // A member in a rack without replicas is equally far from all partitions, so it counts as a member without a rack.
+        List<string> racks =
+        [
+            .. units.SelectMany(unit => unit.ReplicaRacks).SelectMany(replicas => replicas)
+                .Intersect(members.Select(member => member.Rack).OfType<string>()).Where(rack => rack.Length > 0),
+        ];
+        var balancer = new PartitionBalancer(units, members.Count);
+        var cohorts = balancer.FormCohorts(members, racks);
+        var tiers = new Stack<Tier>([new Tier(cohorts, balancer.FormPools(cohorts, racks), MinLoad: 0, MaxLoad: units.Count)]);
+        while (tiers.TryPop(out var tier))
+        {
+            if (tier.Pools.Count == 0)
+            {
+                continue;
+            }
+
+            if (tier.MaxLoad - tier.MinLoad > 1)
+            {
+                Array.ForEach(Split(tier), tiers.Push);
+            }
+            else
+            {
+                balancer.Assign(tier);
+            }
+        }
+
+        return balancer._assignees;
+    }
+
+    private List<Cohort> FormCohorts(IReadOnlyList<MemberSubscription> members, List<string> racks)
+    {
+        var topicNumbers = _units.Select(unit => unit.Topic).Distinct().Index().ToDictionary(topic => topic.Item, topic => topic.Index);
+        var cohorts = new OrderedDictionary<(string Topics, int Rack), Cohort>();
+        foreach (var (index, member) in members.Index())
+        {
+            var topics = member.Topics.Where(topicNumbers.ContainsKey).Distinct().ToList();
+            var key = (Topics: string.Join(',', topics.Select(topic => topicNumbers[topic]).Order()), Rack: racks.IndexOf(member.Rack ?? ""));
+            if (!cohorts.TryGetValue(key, out var cohort))
+            {
+                cohort = new Cohort(cohorts.Count, topics, key.Rack);
+                cohorts.Add(key, cohort);
+            }
+
+            cohort.Members.Add(index);
+            _cohortOf[index] = cohort;
+        }
+
+        return [.. cohorts.Values];
+    }
+
+    private List<Pool> FormPools(List<Cohort> cohorts, List<string> racks)
+    {
+        var unitsOf = Enumerable.Range(0, _units.Count).ToLookup(unit => _units[unit].Topic);
+        var subscribersOf = cohorts.SelectMany(cohort => cohort.Topics, (cohort, topic) => (cohort, topic))
+            .ToLookup(pair => pair.topic, pair => pair.cohort);
+        return
+        [
+            .. from topic in unitsOf
+               group topic by string.Join(',', subscribersOf[topic.Key].Select(cohort => cohort.Number)) into topics
+               from unit in topics.SelectMany(topic => topic)
+               group unit by (topics.Key, string.Join(',', RemoteReadsOf(unit))) into pool
+               select new Pool([.. pool], [.. subscribersOf[_units[pool.First()].Topic]], RemoteReadsOf(pool.First())),
+        ];
+
+        int[] RemoteReadsOf(int unit) =>
+            [.. racks.Select(rack => _units[unit].ReplicaRacks.Count(replicas => replicas.Count > 0 && !replicas.Contains(rack)))];
+    }
+
+    /// <summary>Divides a tier into the members that must take at least a certain load and those that need take no more than it.</summary>
+    /// <remarks>
+    /// With every member limited to that load, the pools before the bottleneck have more units than their subscribers can take. These members are
+    /// full, so no even assignment gives them a unit of another pool, and the two parts can be solved apart.
+    /// </remarks>
+    private static Tier[] Split(Tier tier)
+    {
+        var load = Math.Clamp(tier.UnitCount / tier.MemberCount, tier.MinLoad + 1, tier.MaxLoad - 1);
+        var network = new FlowNetwork();
+        var cohortNodes = tier.Cohorts.ToDictionary(cohort => cohort, _ => network.AddNode());
+        var poolNodes = tier.Pools.ToDictionary(pool => pool, _ => network.AddNode());
+        foreach (var cohort in tier.Cohorts)
+        {
+            network.AddEdge(cohortNodes[cohort], FlowNetwork.Sink, (int)Math.Min(int.MaxValue, (long)load * cohort.Members.Count));
+        }
+
+        foreach (var pool in tier.Pools)
+        {
+            network.AddEdge(FlowNetwork.Source, poolNodes[pool], pool.Units.Count);
+            foreach (var cohort in pool.Subscribers.Where(cohortNodes.ContainsKey))
+            {
+                network.AddEdge(poolNodes[pool], cohortNodes[cohort], int.MaxValue);
+            }
+        }
+
+        network.Solve();
+        var cohorts = tier.Cohorts.ToLookup(cohort => network.IsBeforeBottleneck(cohortNodes[cohort]));
+        var pools = tier.Pools.ToLookup(pool => network.IsBeforeBottleneck(poolNodes[pool]));
+        return [new([.. cohorts[true]], [.. pools[true]], load, tier.MaxLoad), new([.. cohorts[false]], [.. pools[false]], tier.MinLoad, load)];
+    }
+
+    /// <summary>Assigns a tier whose loads differ by at most one. Every complete flow is then even, and the costs decide among them.</summary>
+    /// <remarks>A unit flows from its pool to its owner, or through a cohort to any of its members at the cost of a move.</remarks>
+    private void Assign(Tier tier)
+    {
+        const int moveCost = 1;
+        var remoteReadCost = tier.UnitCount + 1L; // More than all moves together.
+        var network = new FlowNetwork();
+        var remainder = network.AddNode();
+        network.AddEdge(remainder, FlowNetwork.Sink, tier.UnitCount - (tier.MinLoad * tier.MemberCount));
+        var cohortNodes = tier.Cohorts.ToDictionary(cohort => cohort, _ => network.AddNode());
+        var memberNodes = new Dictionary<int, int>();
+        var memberEdges = new Dictionary<int, int>();
+        foreach (var member in tier.Cohorts.SelectMany(cohort => cohort.Members))
+        {
+            memberNodes[member] = network.AddNode();
+            memberEdges[member] = network.AddEdge(cohortNodes[_cohortOf[member]], memberNodes[member], int.MaxValue);
+            network.AddEdge(memberNodes[member], FlowNetwork.Sink, tier.MinLoad);
+            network.AddEdge(memberNodes[member], remainder, 1);
+        }
+
+        var routes = tier.Pools.ConvertAll(Connect);
+        network.Solve();
+        var arriving = tier.Cohorts.ToDictionary(cohort => cohort, _ => new List<int>());
+        foreach (var (pool, toOwners, toCohorts) in routes)
+        {
+            var kept = toOwners.SelectMany(route => PickEvenly(route.Units, network.FlowOf(route.Edge))).ToList();
+            kept.ForEach(unit => _assignees[unit] = _units[unit].Owner);
+            var quotas = toCohorts.Select(route => (route.Cohort, network.FlowOf(route.Edge)));
+            Deal(pool.Units.Except(kept), quotas, (unit, cohort) => arriving[cohort].Add(unit));
+        }
+
+        foreach (var cohort in tier.Cohorts)
+        {
+            var quotas = cohort.Members.Select(member => (member, network.FlowOf(memberEdges[member])));
+            Deal(arriving[cohort].Order(), quotas, (unit, member) => _assignees[unit] = member);
+        }
+
+        Routes Connect(Pool pool)
+        {
+            var node = network.AddNode();
+            network.AddEdge(FlowNetwork.Source, node, pool.Units.Count);
+            var costs = pool.Subscribers.Where(cohortNodes.ContainsKey)
+                .ToDictionary(cohort => cohort, cohort => cohort.Rack < 0 ? 0 : pool.RemoteReads[cohort.Rack] * remoteReadCost);
+            var owned = pool.Units.GroupBy(unit => _units[unit].Owner).Where(units => units.Key >= 0 && costs.ContainsKey(_cohortOf[units.Key]));
+            return new Routes(
+                pool,
+                [.. owned.Select(units => (units.ToList(), network.AddEdge(node, memberNodes[units.Key], units.Count(), costs[_cohortOf[units.Key]])))],
+                [.. costs.Select(cost => (cost.Key, network.AddEdge(node, cohortNodes[cost.Key], int.MaxValue, cost.Value + moveCost)))]);
+        }
+    }
+
+    /// <summary>Picks at even distances, so that a member that must release units keeps a part of each topic.</summary>
+    private static IEnumerable<int> PickEvenly(List<int> units, int count) =>
+        Enumerable.Range(0, count).Select(index => units[(int)((long)index * units.Count / count)]);
+
+    /// <summary>Gives the units to the recipients in turn, until each has its quota.</summary>
+    private static void Deal<T>(IEnumerable<int> units, IEnumerable<(T Recipient, int Quota)> quotas, Action<int, T> give)
+    {
+        var turns = new Queue<(T Recipient, int Quota)>(quotas.Where(turn => turn.Quota > 0));
+        foreach (var unit in units)
+        {
+            var (recipient, quota) = turns.Dequeue();
+            give(unit, recipient);
+            if (quota > 1)
+            {
+                turns.Enqueue((recipient, quota - 1));
+            }
+        }
+    }
+
+    /// <param name="rack">An index into <see cref="Pool.RemoteReads"/>; -1 for none.</param>
+    private sealed class Cohort(int number, List<string> topics, int rack)
+    {
+        public int Number => number;
+
+        public List<string> Topics => topics;
+
+        public int Rack => rack;
+
+        public List<int> Members { get; } = [];
+    }
+
+    /// <param name="RemoteReads">For each rack, how many partitions of a unit have no replica there.</param>
+    private sealed record Pool(List<int> Units, List<Cohort> Subscribers, int[] RemoteReads);
+
+    /// <summary>The edges that leave a pool.</summary>
+    private sealed record Routes(Pool Pool, List<(List<int> Units, int Edge)> ToOwners, List<(Cohort Cohort, int Edge)> ToCohorts);
+
+    /// <summary>In every even assignment, these members get exactly these pools, and each gets a number of units within these bounds.</summary>
+    private sealed record Tier(List<Cohort> Cohorts, List<Pool> Pools, int MinLoad, int MaxLoad)
+    {
+        public int UnitCount { get; } = Pools.Sum(pool => pool.Units.Count);
+
+        public int MemberCount { get; } = Cohorts.Sum(cohort => cohort.Members.Count);
+    }
+}

@@ -1,0 +1,223 @@
+using Milena.Model;
+
+namespace Milena.Client.Tests;
+
+/// <summary>The properties of KIP-54, KIP-429 and KIP-881, on seeded groups. Small groups are compared with all their assignments.</summary>
+public sealed partial class AssignorTests
+{
+    private static readonly int Seeds = Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 20_000 : 600;
+    private static readonly string?[] Racks = ["a", "b", "c", "without replicas", null];
+
+    [Theory]
+    [InlineData("sticky")]
+    [InlineData("cooperative-sticky")]
+    public void No_assignment_is_more_even_or_more_local_or_moves_less(string assignor)
+    {
+        for (var seed = 0; seed < Seeds; seed++)
+        {
+            var group = RandomGroup(Assignors[assignor], new Random(seed), maxMembers: 4, maxTopics: 3, maxPartitions: 2 + (seed % 2));
+            if (group.Partitions.Count <= 7)
+            {
+                var best = group.AllAssignments([.. group.Partitions.Select(partition => new[] { partition })]).Min(group.CostOf);
+                Assert.Equal((seed, best), (seed, group.CostOf(Settle(Assignors[assignor], group))));
+            }
+        }
+    }
+
+    [Fact]
+    public void Range_keeps_topics_co_partitioned_and_even_with_the_fewest_remote_reads()
+    {
+        for (var seed = 0; seed < Seeds; seed++)
+        {
+            var group = RandomGroup(Assignor.Range, new Random(seed), maxMembers: 3, maxTopics: 4, maxPartitions: 5);
+            var assignment = Settle(Assignor.Range, group);
+            foreach (var part in group.CoPartitioned())
+            {
+                var units = part.Partitions.GroupBy(partition => partition.Partition, (_, unit) => unit.ToArray()).ToList();
+                Assert.All(units, unit => Assert.Single(assignment.Values, partitions => unit.Any(partitions.Contains)));
+                var (best, cost) = (part.AllAssignments(units).Min(part.CostOf), part.CostOf(assignment));
+                Assert.Equal((seed, best), (seed, cost));
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("range")]
+    [InlineData("sticky")]
+    [InlineData("cooperative-sticky")]
+    public void The_result_is_stable_and_independent_of_the_order_of_members_and_topics(string name)
+    {
+        var assignor = Assignors[name];
+        for (var seed = 0; seed < Seeds / 10; seed++)
+        {
+            var group = RandomGroup(assignor, new Random(seed), maxMembers: 30, maxTopics: 12, maxPartitions: 40);
+            var assignment = Settle(assignor, group);
+            var reversed = new Group(
+                [.. group.Members.Select(member => member with { Topics = [.. member.Topics.Reverse()] }).Reverse()],
+                group.Topics.Reverse().ToDictionary());
+            Assert.Equal((seed, Print(assignment)), (seed, Print(Settle(assignor, reversed))));
+            Assert.Equal((seed, Print(assignment)), (seed, Print(assignor.Assign(group.After(assignor, assignment).Members, group.Topics))));
+        }
+    }
+
+    [Theory]
+    [InlineData("same")]
+    [InlineData("random")]
+    [InlineData("chain")]
+    public void A_thousand_members_share_50000_partitions_evenly_and_a_new_one_moves_only_its_own_part(string subscriptions)
+    {
+        var (assignor, random) = (Assignor.CooperativeSticky, new Random(1));
+        var topics = Enumerable.Range(0, 1000).ToDictionary(topic => $"t{topic}", _ => new AssignableTopic(50));
+        string[] names = [.. topics.Keys];
+        var group = new Group(
+            [.. Enumerable.Range(0, 1000).Select(member => new MemberSubscription($"m{member}", subscriptions switch
+            {
+                "same" => names,
+                "random" => [names[member], .. random.GetItems(names, 30)],
+                _ => [names[member], names[(member + 1) % names.Length]],
+            }))],
+            topics);
+        var first = Settle(assignor, group);
+        Assert.All(first.Values, partitions => Assert.Equal(50, partitions.Count));
+
+        var grown = new Group([.. group.After(assignor, first).Members, new("new", names)], topics);
+        var second = Settle(assignor, grown);
+        Assert.All(second.Values, partitions => Assert.InRange(partitions.Count, 49, 50));
+        Assert.Equal(49, grown.CostOf(second).Moves);
+    }
+
+    [Fact]
+    public void Each_topic_is_spread_over_the_members_also_after_one_has_joined()
+    {
+        var topics = new Dictionary<string, AssignableTopic> { ["busy"] = new(12), ["quiet"] = new(12) };
+        var group = new Group([new("a", [.. topics.Keys]), new("b", [.. topics.Keys])], topics);
+        var grown = new Group([.. group.After(Assignor.Sticky, Settle(Assignor.Sticky, group)).Members, new("c", [.. topics.Keys])], topics);
+        Assert.All(Settle(Assignor.Sticky, grown).Values, partitions => Assert.Equal(4, partitions.Count(partition => partition.Topic == "busy")));
+    }
+
+    [Fact]
+    public void The_generation_of_an_old_subscription_is_read_from_the_user_data_of_Java_and_of_librdkafka()
+    {
+        TopicPartition[] owned = [new("t", 0)];
+        var java = new MemberSubscription("java", ["t"]) { Owned = owned, UserData = Assignor.CooperativeSticky.UserData(owned, 5) };
+        foreach (var (generation, winner) in new[] { (4, "java"), (6, "librdkafka") })
+        {
+            var librdkafka = java with { MemberId = "librdkafka", UserData = Assignor.Sticky.UserData(owned, generation) };
+            var assignment = Assignor.CooperativeSticky.Assign([java, librdkafka], new Dictionary<string, AssignableTopic> { ["t"] = new(1) });
+            Assert.Equal(owned, assignment[winner]);
+        }
+    }
+
+    /// <summary>Runs a rebalance, in two rounds if it is cooperative, and checks that every partition ends at exactly one subscriber.</summary>
+    private static Dictionary<string, List<TopicPartition>> Settle(Assignor assignor, Group group)
+    {
+        var assignment = assignor.Assign(group.Members, group.Topics);
+        if (assignor.IsCooperative)
+        {
+            var first = assignment;
+            Assert.DoesNotContain(
+                first, member => member.Value.Exists(partition => group.IsClaimed(partition) && group.OwnerOf(partition) != member.Key));
+            assignment = assignor.Assign(group.After(assignor, first).Members, group.Topics);
+            Assert.All(first, member => Assert.Empty(member.Value.Except(assignment[member.Key])));
+        }
+
+        var assigned = assignment.Values.SelectMany(partitions => partitions).ToList();
+        Assert.Equal(group.Partitions.Count, assigned.Count);
+        Assert.Empty(group.Partitions.Except(assigned));
+        Assert.All(group.Members, member => Assert.Empty(assignment[member.MemberId].Select(partition => partition.Topic).Except(member.Topics)));
+        return assignment;
+    }
+
+    /// <summary>Claims overlap, come from several generations, and name partitions and topics that are gone or no longer subscribed.</summary>
+    private static Group RandomGroup(Assignor assignor, Random random, int maxMembers, int maxTopics, int maxPartitions)
+    {
+        var (hasRacks, isUniform) = (random.Next(2) == 0, random.Next(3) == 0);
+        var topics = Enumerable.Range(0, random.Next(maxTopics) + 1).ToDictionary(topic => $"t{topic}", _ => RandomTopic());
+        List<string> names = [.. topics.Keys, "deleted"];
+        var count = random.Next(maxMembers) + 1;
+        return new Group([.. Enumerable.Range(0, count).Select(RandomMember)], topics);
+
+        AssignableTopic RandomTopic()
+        {
+            var racks = Enumerable.Range(0, random.Next(maxPartitions + 1))
+                .Select(_ => random.GetItems(["a", "b", "c"], random.Next(3)).ToHashSet()).ToList();
+            return new AssignableTopic(racks.Count) { Racks = hasRacks ? racks : null };
+        }
+
+        MemberSubscription RandomMember(int number)
+        {
+            var claimed = names.SelectMany(_ => Enumerable.Range(0, maxPartitions), (topic, partition) => new TopicPartition(topic, partition))
+                .Where(_ => assignor != Assignor.Range && random.Next(count) == 0).ToList();
+            var member = new MemberSubscription($"m{number}", [.. names.Where(_ => isUniform || random.Next(2) == 0)]);
+            return Owning(assignor, member with { Rack = Racks[random.Next(Racks.Length)] }, claimed, random.Next(3));
+        }
+    }
+
+    private static MemberSubscription Owning(Assignor assignor, MemberSubscription member, List<TopicPartition> partitions, int generation) =>
+        member with { Owned = partitions, Generation = generation, UserData = assignor.UserData(partitions, generation) };
+
+    private static string Print(Dictionary<string, List<TopicPartition>> assignment) =>
+        string.Join('\n', assignment.Select(member => $"{member.Key}: {string.Join(' ', member.Value.Select(partition => $"{partition}").Order())}")
+            .Order());
+
+    /// <summary>The model: what an assignment costs, worked out from the definitions.</summary>
+    private sealed class Group(List<MemberSubscription> members, Dictionary<string, AssignableTopic> topics)
+    {
+        private readonly ILookup<TopicPartition, MemberSubscription> _claims =
+            members.SelectMany(member => member.Owned, (member, partition) => (member, partition))
+                .ToLookup(claim => claim.partition, claim => claim.member);
+
+        public List<MemberSubscription> Members => members;
+
+        public Dictionary<string, AssignableTopic> Topics => topics;
+
+        public List<TopicPartition> Partitions { get; } =
+        [
+            .. members.SelectMany(member => member.Topics).Intersect(topics.Keys)
+                .SelectMany(topic => Enumerable.Range(0, topics[topic].Partitions), (topic, partition) => new TopicPartition(topic, partition)),
+        ];
+
+        public bool IsClaimed(TopicPartition partition) => _claims.Contains(partition);
+
+        public string? OwnerOf(TopicPartition partition) =>
+            _claims[partition].GroupBy(member => member.Generation).MaxBy(claims => claims.Key)?.ToList() is [var only] ? only.MemberId : null;
+
+        public Group After(Assignor assignor, Dictionary<string, List<TopicPartition>> assignment) =>
+            new([.. members.Select(member => Owning(assignor, member, assignment[member.MemberId], generation: 100))], topics);
+
+        public IEnumerable<Group> CoPartitioned() => topics.GroupBy(
+            topic => (topic.Value.Partitions, string.Join(' ', SubscribersOf(topic.Key))), (_, alike) => new Group(members, alike.ToDictionary()));
+
+        /// <summary>The sum of the squared loads is smallest for the most even assignment. Partitions of other topics do not count.</summary>
+        public (int Imbalance, int RemoteReads, int Moves) CostOf(Dictionary<string, List<TopicPartition>> assignment)
+        {
+            var racks = Partitions.SelectMany(RacksOf).ToHashSet();
+            var (imbalance, remoteReads, moves) = (0, 0, 0);
+            foreach (var member in members)
+            {
+                var partitions = assignment[member.MemberId].FindAll(partition => topics.ContainsKey(partition.Topic));
+                imbalance += partitions.Count * partitions.Count;
+                moves += partitions.Count(partition => OwnerOf(partition) is { } owner && owner != member.MemberId);
+                if (member.Rack is { } rack && racks.Contains(rack))
+                {
+                    remoteReads += partitions.Select(RacksOf).Count(replicas => replicas.Any() && !replicas.Contains(rack));
+                }
+            }
+
+            return (imbalance, remoteReads, moves);
+        }
+
+        /// <param name="units">The partitions of a unit go to one member.</param>
+        public IEnumerable<Dictionary<string, List<TopicPartition>>> AllAssignments(List<TopicPartition[]> units) => units.Count == 0
+            ? [members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>())]
+            : from rest in AllAssignments(units[1..])
+              from member in SubscribersOf(units[0][0].Topic)
+              select new Dictionary<string, List<TopicPartition>>(rest) { [member] = [.. rest[member], .. units[0]] };
+
+        private IEnumerable<string> SubscribersOf(string topic) =>
+            members.Where(member => member.Topics.Contains(topic)).Select(member => member.MemberId);
+
+        private IEnumerable<string> RacksOf(TopicPartition partition) =>
+            topics[partition.Topic].Racks?[partition.Partition] ?? Enumerable.Empty<string>();
+    }
+}
