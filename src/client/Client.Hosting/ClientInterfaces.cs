@@ -1,6 +1,8 @@
+using System.Runtime.CompilerServices;
+
 namespace Milena.Client.Hosting;
 
-/// <summary>Sends records in the client's default formats. <c>AddMilenaClient</c> adds it to the services; tests may replace it.</summary>
+/// <summary>Sends records. <c>AddMilenaClient</c> adds it to the services; tests may replace it.</summary>
 public interface IMilenaProducer
 {
     /// <summary>Sends one record, and completes with its place when it is acknowledged.</summary>
@@ -9,15 +11,38 @@ public interface IMilenaProducer
     Task<RecordPosition> SendAsync<TKey, TValue>(
         string topic, TKey? key, TValue? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
         CancellationToken cancellation = default);
+
+    /// <summary>Sends one record with a partition, timestamp or serde of the caller's choice.</summary>
+    /// <remarks>An implementation without this method gets the records whose options hold only headers, through the other overload.</remarks>
+    /// <exception cref="ClientException">The cluster refused the record, or did not answer in time.</exception>
+    /// <exception cref="NotSupportedException">A type has no serde, or the implementation cannot honour the options.</exception>
+    [OverloadResolutionPriority(-1)]
+    Task<RecordPosition> SendAsync<TKey, TValue>(
+        string topic, TKey? key, TValue? value, SendOptions<TKey, TValue> options, CancellationToken cancellation = default) =>
+        options is { Partition: null, Timestamp: null, Keys: null, Values: null }
+            ? SendAsync(topic, key, value, options.Headers, cancellation)
+            : throw new NotSupportedException(
+                $"{GetType().Name} cannot send with a partition, timestamp or serde. Implement the SendAsync that takes SendOptions.");
 }
 
-/// <summary>Reads records in the client's default formats. <c>AddMilenaClient</c> adds it to the services; tests may replace it.</summary>
+/// <summary>Reads records. <c>AddMilenaClient</c> adds it to the services; tests may replace it.</summary>
 public interface IMilenaConsumer
 {
     /// <summary>Reads a topic as a member of a group. A record counts as processed when the next one is asked for.</summary>
     /// <exception cref="ClientException">The cluster refuses, or a record cannot be read.</exception>
     /// <exception cref="NotSupportedException">A type has no serde: see <see cref="ClientOptions.DefaultSerdes"/>.</exception>
     IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(string topic, string group, CancellationToken cancellation = default);
+
+    /// <summary>Reads a topic as a member of a group, with options and serdes of the caller's choice.</summary>
+    /// <param name="values">Reads the values. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
+    /// <param name="keys">As <paramref name="values"/>.</param>
+    /// <exception cref="ClientException">The cluster refuses, or a record cannot be read.</exception>
+    /// <exception cref="NotSupportedException">A type has no serde, or the implementation does not have this method.</exception>
+    [OverloadResolutionPriority(-1)]
+    IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
+        string topic, string group, ConsumerOptions options, ISerde<TValue>? values = null, ISerde<TKey>? keys = null,
+        CancellationToken cancellation = default) =>
+        throw new NotSupportedException($"{GetType().Name} cannot read with options. Implement the ConsumeAsync that takes ConsumerOptions.");
 }
 
 /// <summary>Creates, lists and deletes topics. <c>AddMilenaClient</c> adds it to the services; tests may replace it.</summary>
@@ -43,8 +68,18 @@ internal sealed class ClientInterfaces(MilenaClient client) : IMilenaProducer, I
         string topic, TKey? key, TValue? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, CancellationToken cancellation) =>
         client.SendAsync(topic, key, value, headers, cancellation: cancellation).AsTask();
 
+    public Task<RecordPosition> SendAsync<TKey, TValue>(
+        string topic, TKey? key, TValue? value, SendOptions<TKey, TValue> options, CancellationToken cancellation) =>
+        client.SendAsync(
+            topic, key, value, options.Values ?? client.SerdeOf<TValue>(), options.Keys, options.Headers, options.Partition, options.Timestamp,
+            cancellation).AsTask();
+
     public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(string topic, string group, CancellationToken cancellation) =>
         client.ConsumeAsync<TKey, TValue>(topic, group, cancellation);
+
+    public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
+        string topic, string group, ConsumerOptions options, ISerde<TValue>? values, ISerde<TKey>? keys, CancellationToken cancellation) =>
+        client.ConsumeAsync(topic, group, options, values, keys, cancellation: cancellation);
 
     public Task EnsureTopicsAsync(IEnumerable<NewTopic> topics, CancellationToken cancellation) =>
         client.Admin.EnsureTopicsAsync(topics, cancellation);

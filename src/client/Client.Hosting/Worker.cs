@@ -174,7 +174,12 @@ internal sealed partial class Worker<TKey, TValue>(
 
     private static ConsumedRecord<TNewKey, TNewValue> With<TOldKey, TOldValue, TNewKey, TNewValue>(
         ConsumedRecord<TOldKey, TOldValue> record, TNewKey? key, TNewValue? value) =>
-        new(record.Topic, record.Partition, record.Offset, record.Timestamp, key, value, record.Headers) { LeaderEpoch = record.LeaderEpoch };
+        new(record.Topic, record.Partition, record.Offset, record.Timestamp, key, value, record.Headers)
+        {
+            HasKey = record.HasKey,
+            HasValue = record.HasValue,
+            LeaderEpoch = record.LeaderEpoch,
+        };
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Group {Group}: a batch of {Count} records has failed. Each of them is tried alone")]
     private static partial void BatchFailed(ILogger logger, string group, int count, Exception error);

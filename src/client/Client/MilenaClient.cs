@@ -152,18 +152,9 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <param name="values">Reads the values.</param>
     /// <param name="keys">Reads the keys. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
     [OverloadResolutionPriority(-1)]
-    public async IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
-        string topic, string group, ISerde<TValue> values, ISerde<TKey>? keys = null,
-        [EnumeratorCancellation] CancellationToken cancellation = default)
-    {
-        await foreach (var record in ConsumeAsync(topic, group, Refuse, values, keys, cancellation).ConfigureAwait(false))
-        {
-            yield return record;
-        }
-
-        static Task Refuse(UnreadableRecordException error) =>
-            throw error.WithAdvice("The group stops at this record each time. To skip such records, give ConsumeAsync an onUnreadable function.");
-    }
+    public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
+        string topic, string group, ISerde<TValue> values, ISerde<TKey>? keys = null, CancellationToken cancellation = default) =>
+        ConsumeAsync(topic, group, new ConsumerOptions(), values, keys, onUnreadable: null, cancellation);
 
     /// <summary>Reads a topic as a member of a group, and continues behind records whose key or value cannot be read.</summary>
     /// <param name="onUnreadable">
@@ -173,11 +164,23 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <param name="keys">As <paramref name="values"/>.</param>
     /// <exception cref="UnreadableRecordException">A batch is damaged.</exception>
     [OverloadResolutionPriority(-2)]
-    public async IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
+    public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
         string topic, string group, Func<UnreadableRecordException, Task> onUnreadable, ISerde<TValue>? values = null, ISerde<TKey>? keys = null,
-        [EnumeratorCancellation] CancellationToken cancellation = default)
+        CancellationToken cancellation = default) =>
+        ConsumeAsync(topic, group, new ConsumerOptions(), values, keys, onUnreadable, cancellation);
+
+    /// <summary>Reads a topic as a member of a group, with options of the caller's choice.</summary>
+    /// <param name="options">With an <see cref="ConsumerOptions.AutoCommitInterval"/> of zero, no offset is ever committed.</param>
+    /// <param name="values">Reads the values. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
+    /// <param name="keys">As <paramref name="values"/>.</param>
+    /// <param name="onUnreadable">Is called for a record that cannot be read, which then counts as processed. Null ends the reading there.</param>
+    /// <exception cref="UnreadableRecordException">A batch is damaged, or a record cannot be read and no function takes it.</exception>
+    [OverloadResolutionPriority(-3)]
+    public async IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
+        string topic, string group, ConsumerOptions options, ISerde<TValue>? values = null, ISerde<TKey>? keys = null,
+        Func<UnreadableRecordException, Task>? onUnreadable = null, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        await using var consumer = CreateConsumer([topic], group, keys: keys, values: values);
+        await using var consumer = CreateConsumer([topic], group, options, keys, values);
         while (true)
         {
             ConsumedRecord<TKey, TValue> record;
@@ -191,6 +194,11 @@ public sealed class MilenaClient : IAsyncDisposable
             }
             catch (UnreadableRecordException e)
             {
+                if (onUnreadable is null)
+                {
+                    throw e.WithAdvice("The group stops at this record each time. To skip such records, give ConsumeAsync an onUnreadable function.");
+                }
+
                 await onUnreadable(e).ConfigureAwait(false);
                 continue;
             }

@@ -4,12 +4,50 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>One record as it was read.</summary>
-/// <param name="Key">The type's default where the record has none.</param>
-/// <param name="Value">The type's default for a tombstone.</param>
 public sealed record ConsumedRecord<TKey, TValue>(
     string Topic, int Partition, long Offset, DateTimeOffset Timestamp, TKey? Key, TValue? Value,
     IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)
 {
+    // Null where the key or value itself tells, so that a record that was read equals one that is made of the same parts.
+    private readonly bool? _hasKey;
+    private readonly bool? _hasValue;
+
+    /// <summary>The type's default where <see cref="HasKey"/> is false.</summary>
+    public TKey? Key
+    {
+        get;
+        init
+        {
+            field = value;
+            _hasKey = null;
+        }
+    } = Key;
+
+    /// <summary>The type's default where <see cref="HasValue"/> is false.</summary>
+    public TValue? Value
+    {
+        get;
+        init
+        {
+            field = value;
+            _hasValue = null;
+        }
+    } = Value;
+
+    /// <summary>False for a record without a key, also where the type has no null. Unless it is set, whether the key is not null.</summary>
+    public bool HasKey
+    {
+        get => _hasKey ?? Key is not null;
+        init => _hasKey = value == (Key is not null) ? null : value;
+    }
+
+    /// <summary>False for a tombstone, also where the type has no null. Unless it is set, whether the value is not null.</summary>
+    public bool HasValue
+    {
+        get => _hasValue ?? Value is not null;
+        init => _hasValue = value == (Value is not null) ? null : value;
+    }
+
     /// <summary>The topic and the partition as one value.</summary>
     public TopicPartition TopicPartition => new(Topic, Partition);
 

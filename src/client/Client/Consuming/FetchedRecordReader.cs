@@ -38,7 +38,9 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
                 : values.Read(record.Value);
             return new ConsumedRecord<TKey, TValue>(partition.Topic, partition.Partition, offset, timestamp, key, value, headers)
             {
-                LeaderEpoch = header.LeaderEpoch
+                HasKey = record.HasKey,
+                HasValue = record.HasValue,
+                LeaderEpoch = header.LeaderEpoch,
             };
         }
         catch (Exception e) when (!Causes.IsLackOfMemory(e))
