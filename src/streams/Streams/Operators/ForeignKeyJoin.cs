@@ -54,45 +54,25 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
         var before = change.Old.Has ? Maybe.Of(foreignKey(record.Key, change.Old.Value)) : default;
         var now = change.New.Has ? Maybe.Of(foreignKey(record.Key, change.New.Value)) : default;
         UInt128? hash = change.New.Has ? HashOf(change.New.Value) : null;
-        if (isLeft)
+
+        // In a left join, an entry without a foreign key has a result too, so it asks for a response under a null key.
+        var unsubscribes = before.Has && !AreEqual(before, now);
+        var subscribes = now.Has || (isLeft && (change.New.Has || change.Old.Has));
+        if (unsubscribes)
         {
-            if (before.Has && !AreEqual(before, now))
-            {
-                Send(record, before, SubscriptionKind.Forget, hash);
-            }
-
-            if (change.New.Has || change.Old.Has)
-            {
-                // Request a response even without a foreign key, because the entry's join result must be updated.
-                Send(record, now, SubscriptionKind.Answer, hash);
-            }
-
-            return;
+            // The last message of a change is the one that is answered.
+            Send(record, before, subscribes ? SubscriptionKind.Forget : SubscriptionKind.ForgetAndAnswer, hash);
         }
 
-        if (change.New.Has && !now.Has)
+        if (subscribes)
+        {
+            // An inner join needs a response without a value only to delete the result of the previous foreign key.
+            Send(record, now, isLeft || unsubscribes ? SubscriptionKind.Answer : SubscriptionKind.AnswerIfFound, hash);
+        }
+        else if (change.New.Has)
         {
             _context.Drop("it has no foreign key");
         }
-
-        if (!now.Has)
-        {
-            if (before.Has)
-            {
-                Send(record, before, SubscriptionKind.ForgetAndAnswer, hash);
-            }
-
-            return;
-        }
-
-        var hasMoved = before.Has && !AreEqual(before, now);
-        if (hasMoved)
-        {
-            Send(record, before, SubscriptionKind.Forget, hash);
-        }
-
-        // A response without a value is needed only if the previous foreign key may have produced a result that must be deleted.
-        Send(record, now, hasMoved ? SubscriptionKind.Answer : SubscriptionKind.AnswerIfFound, hash);
     }
 
     private void Send<T>(in Record<TKey, T> record, in Maybe<TOtherKey> key, SubscriptionKind kind, UInt128? hash) =>

@@ -73,35 +73,37 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         _store.Limit(limitMs);
     }
 
+    /// <summary>A record's session spans the record and all sessions within the gap of it, and replaces those (KIP-94).</summary>
     private void Add(in Record<TKey, TValue> record, long closedUntilMs)
     {
-        var alone = new Window(record.TimestampMs, record.TimestampMs);
-        var (session, result) = (alone, aggregation.Initial());
-        var fromMs = Math.Max(record.TimestampMs - _gapMs, _store.FirstFor(_context.Watermarks));
-        var near = _store.Find(record.Key, fromMs, Milliseconds.Add(record.TimestampMs, _gapMs));
-        foreach (var (window, value) in near)
-        {
-            session = new Window(Math.Min(session.StartMs, window.StartMs), Math.Max(session.EndMs, window.EndMs));
-            result = Maybe.Of(aggregation.Merge(record.Key, result, value));
-        }
-
+        var (key, timeMs) = (record.Key, record.TimestampMs);
+        var neighbours = _store.Find(key, Math.Max(timeMs - _gapMs, _store.FirstFor(_context.Watermarks)), Milliseconds.Add(timeMs, _gapMs));
+        var session = neighbours.Aggregate(
+            new Window(timeMs, timeMs),
+            static (span, other) => new Window(Math.Min(span.StartMs, other.Window.StartMs), Math.Max(span.EndMs, other.Window.EndMs)));
         if (session.EndMs < Math.Max(closedUntilMs, _goneBeforeMs))
         {
             _context.Drop("its window is closed");
             return;
         }
 
-        if (session != alone)
+        // The application's functions run before the store changes, so that a record that they fail on leaves all sessions as they are.
+        var merged = aggregation.Initial();
+        foreach (var (_, value) in neighbours)
         {
-            foreach (var (window, value) in near)
-            {
-                _store.Put(record.Key, window, default, record.TimestampMs);
-                Update(record, window, default, new Maybe<TResult>(value));
-            }
+            merged = Maybe.Of(aggregation.Merge(key, merged, value));
         }
 
-        result = Maybe.Of(aggregation.Add(record.Key, record.Value, result));
-        _store.Put(record.Key, session, result, record.TimestampMs);
+        var result = Maybe.Of(aggregation.Add(key, record.Value, merged));
+
+        // A session of one instant can only replace itself, and is overwritten without a deletion.
+        foreach (var (window, value) in session.StartMs == session.EndMs ? [] : neighbours)
+        {
+            _store.Put(key, window, default, timeMs);
+            Update(record, window, default, new Maybe<TResult>(value));
+        }
+
+        _store.Put(key, session, result, timeMs);
         Update(record, session, result, default);
     }
 

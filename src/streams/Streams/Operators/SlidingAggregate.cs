@@ -2,13 +2,32 @@ namespace Milena.Streams;
 
 /// <summary>Aggregates over sliding windows.</summary>
 /// <remarks>
-/// A record at time t is the last record of the window [t - difference, t]. It also starts a window at t + 1, as soon as a later record falls into
-/// that window. So every set of records that are close enough has a window. The initial value of a new window is taken from the neighbouring windows,
-/// so no records need to be stored.
+/// As a window slides along, its aggregate changes only where a record enters or leaves. So the aggregate is a step function of the window's start,
+/// and the store holds the first window of each step that is not empty (KIP-450). A record at time t counts for the starts from t - difference to t.
+/// To add it, the steps are cut at both ends of that range, and each step inside is updated. No records need to be stored.
 /// </remarks>
 internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation, long differenceMs, long graceMs)
     : WindowedAggregate<TKey, TValue, TResult>(aggregation, differenceMs, graceMs)
 {
+    private const string Closed = "its window is closed";
+
+    // A field, so that a record allocates no list.
+    private readonly List<Step> _steps = [];
+
+    private enum StepKind
+    {
+        Stored,
+
+        /// <summary>Was empty, and so was not stored.</summary>
+        Gap,
+
+        /// <summary>Begins where the record enters.</summary>
+        Entry,
+
+        /// <summary>Begins where the record has left, and so keeps its aggregate.</summary>
+        Exit,
+    }
+
     protected override bool Takes(in Record<TKey, TValue> record)
     {
         var takes = record.HasKey && record.HasValue;
@@ -22,155 +41,92 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
 
     protected override void Add(in Record<TKey, TValue> record)
     {
-        if (EndOf(record.TimestampMs) < ClosedUntilMs)
+        if (IsClosed(record.TimestampMs))
         {
-            Context.Drop("its window is closed");
+            Context.Drop(Closed);
+            return;
         }
-        else if (record.TimestampMs < SizeMs)
+
+        FindSteps(record.Key, entryMs: Math.Max(0, record.TimestampMs - SizeMs), exitMs: record.TimestampMs + 1);
+        _steps.Sort(record.TimestampMs < SizeMs ? CompareNearEpoch : Compare);
+        foreach (var (kind, startMs, aggregate) in _steps)
         {
-            AddEarly(record);
-        }
-        else
-        {
-            AddUsual(record);
+            if (kind == StepKind.Exit)
+            {
+                Put(record, startMs, aggregate, default);
+            }
+            else if (IsClosed(startMs))
+            {
+                Context.Drop(Closed);
+            }
+            else
+            {
+                Update(record, startMs, aggregate);
+            }
         }
     }
 
     protected override long LastStartBefore(long closedUntilMs) => closedUntilMs <= SizeMs ? -1 : closedUntilMs - SizeMs - 1;
 
-    private void AddUsual(in Record<TKey, TValue> record)
+    // The order of one record's updates is visible downstream, so both orders are those that Kafka Streams shows.
+    private static int Compare(Step left, Step right) => (left.Kind, -left.StartMs).CompareTo((right.Kind, -right.StartMs));
+
+    private static int CompareNearEpoch(Step left, Step right)
     {
-        var time = record.TimestampMs;
-        var windows = Fetch(record, Math.Max(0, time - Milliseconds.Add(SizeMs, SizeMs)));
-        var (hasLeft, hasRight) = (false, false);
-        Stamped<TResult> before = default, behind = default;
-        long? previousMs = null;
-        for (var i = windows.Count - 1; i >= 0; i--)
+        return RankOf(left).CompareTo(RankOf(right));
+
+        static (bool, bool, long) RankOf(Step step) => (step.StartMs == 0, step.Kind == StepKind.Gap, step.StartMs);
+    }
+
+    /// <summary>The aggregate of the window with this start, from the last stored window that starts no later.</summary>
+    private static Stamped<TResult> AggregateAt(long startMs, in Stamped<TResult> stored) => stored.TimestampMs >= startMs ? stored : default;
+
+    private bool IsClosed(long startMs) => Milliseconds.Add(startMs, SizeMs) < ClosedUntilMs;
+
+    /// <summary>Lists the steps that a record changes or creates, with their aggregates before the record.</summary>
+    private void FindSteps(TKey key, long entryMs, long exitMs)
+    {
+        _steps.Clear();
+        // A window that starts more than its size before the entry shares no record with the windows from there on.
+        var stored = Store.Fetch(key, Math.Max(Math.Max(0, entryMs - SizeMs), Store.FirstFor(Context.Watermarks)), exitMs);
+        Stamped<TResult> atEntry = default, atExit = default;
+        for (var i = 0; i < stored.Count; i++)
         {
-            var (start, value) = windows[i];
-            if (start == time + 1)
+            var (startMs, aggregate) = stored[i];
+            atEntry = startMs <= entryMs ? aggregate : atEntry;
+            atExit = aggregate;
+            if (startMs >= entryMs && startMs < exitMs)
             {
-                hasRight = true;
+                _steps.Add(new Step(StepKind.Stored, startMs, aggregate));
             }
-            else if (EndOf(start) > time)
+        }
+
+        // A stored aggregate has the timestamp of its latest record. Once that has left, the window is empty until the next stored step.
+        var gapMs = atEntry.TimestampMs + 1;
+        if (atEntry.Has && gapMs >= entryMs && gapMs < exitMs)
+        {
+            Cut(StepKind.Gap, gapMs, default);
+        }
+
+        Cut(StepKind.Entry, entryMs, AggregateAt(entryMs, atEntry));
+        if (AggregateAt(exitMs, atExit).Has)
+        {
+            Cut(StepKind.Exit, exitMs, atExit);
+        }
+
+        void Cut(StepKind kind, long startMs, in Stamped<TResult> aggregate)
+        {
+            for (var i = 0; i < stored.Count; i++)
             {
-                behind = behind.Has ? behind : value;
-                UpdateOpen(record, start, value);
-            }
-            else if (EndOf(start) == time)
-            {
-                hasLeft = true;
-                UpdateOpen(record, start, value);
-                if (value.TimestampMs >= time)
+                if (stored[i].StartMs == startMs)
                 {
-                    // An earlier record with the same timestamp has already created all windows.
                     return;
                 }
-
-                previousMs = value.TimestampMs;
             }
-            else
-            {
-                (before, previousMs) = (value, value.TimestampMs);
-                break;
-            }
-        }
 
-        if (previousMs is { } previous && EndOf(previous + 1) >= time && !BeginsAt(windows, previous + 1))
-        {
-            UpdateOpen(record, previous + 1, default);
-        }
-
-        if (!hasLeft)
-        {
-            UpdateOpen(record, time - SizeMs, previousMs >= time - SizeMs ? new Stamped<TResult>(before.Maybe, time) : default);
-        }
-
-        if (!hasRight)
-        {
-            BeginBehind(record, behind);
+            _steps.Add(new Step(kind, startMs, aggregate));
         }
     }
 
-    /// <summary>
-    /// Handles a record that is too early for a window of its own, because no window starts before 1970. All such records share the first window.
-    /// </summary>
-    private void AddEarly(in Record<TKey, TValue> record)
-    {
-        var time = record.TimestampMs;
-        var windows = Fetch(record, 0);
-        var hasRight = false;
-        Stamped<TResult> shared = default, behind = default;
-        long? previousMs = null;
-        foreach (var (start, value) in windows)
-        {
-            if (start == 0)
-            {
-                shared = value;
-                previousMs = value.TimestampMs < time ? value.TimestampMs : null;
-            }
-            else if (start <= time)
-            {
-                behind = value;
-                UpdateOpen(record, start, value);
-            }
-            else
-            {
-                hasRight = true;
-            }
-        }
-
-        if (!hasRight)
-        {
-            BeginBehind(record, behind.Has ? behind : shared);
-        }
-
-        if (previousMs is { } previous && !BeginsAt(windows, previous + 1))
-        {
-            UpdateOpen(record, previous + 1, default);
-        }
-
-        UpdateOpen(record, 0, shared);
-    }
-
-    /// <summary>Creates the window that starts right after the record, if later records already fall into it.</summary>
-    /// <param name="later">The aggregate of these later records, without this record.</param>
-    private void BeginBehind(in Record<TKey, TValue> record, in Stamped<TResult> later)
-    {
-        if (later.Has && later.TimestampMs > record.TimestampMs)
-        {
-            Put(record, record.TimestampMs + 1, later, default);
-        }
-    }
-
-    private void UpdateOpen(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> before)
-    {
-        if (EndOf(startMs) < ClosedUntilMs)
-        {
-            Context.Drop("its window is closed");
-        }
-        else
-        {
-            Update(record, startMs, before);
-        }
-    }
-
-    /// <summary>The windows of a record's key that begin from a time on, up to the one right behind the record.</summary>
-    private IReadOnlyList<(long StartMs, Stamped<TResult> Value)> Fetch(in Record<TKey, TValue> record, long fromMs) =>
-        Store.Fetch(record.Key, Math.Max(fromMs, Store.FirstFor(Context.Watermarks)), record.TimestampMs + 1);
-
-    private long EndOf(long startMs) => Milliseconds.Add(startMs, SizeMs);
-
-    private static bool BeginsAt(IReadOnlyList<(long StartMs, Stamped<TResult> Value)> windows, long startMs)
-    {
-        for (var i = windows.Count - 1; i >= 0 && windows[i].StartMs >= startMs; i--)
-        {
-            if (windows[i].StartMs == startMs)
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
+    private readonly record struct Step(StepKind Kind, long StartMs, Stamped<TResult> Aggregate);
 }

@@ -41,6 +41,14 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
     private UnmatchedStore<TKey>? _unmatched;
     private TaskContext _context = null!;
 
+    private enum Outcome
+    {
+        Invalid,
+        Paired,
+        NoPartnerYet,
+        NoPartner,
+    }
+
     /// <summary>The time that decides whether a waiting record can still get a partner.</summary>
     private long NowMs => Math.Min(_unmatched!.LatestMs, _context.Watermarks.LimitMs);
 
@@ -57,53 +65,23 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
 
     public override void Receive(in Record<TKey, TValue> record)
     {
-        var timestamp = record.TimestampMs;
-        if (_unmatched is not null)
+        _unmatched?.LatestMs = Math.Max(_unmatched.LatestMs, record.TimestampMs);
+        switch (Match(record))
         {
-            _unmatched.LatestMs = Math.Max(_unmatched.LatestMs, timestamp);
-        }
+            case Outcome.Invalid:
+                _context.Drop("a join needs keys and values");
+                break;
+            case Outcome.NoPartner when standsAlone:
+                Forward(record.With(Maybe.Of(join(record.Key, record.Value, default!))));
+                break;
+            case Outcome.NoPartnerYet when standsAlone:
+                using (var bytes = _values.Write(record.Value))
+                {
+                    _unmatched!.Add(record.Key, record.TimestampMs, isThis, bytes.Span, record.TimestampMs);
+                }
 
-        if (standsAlone && !record.HasKey && record.HasValue)
-        {
-            ForwardAlone(record);
-            return;
+                break;
         }
-
-        if (!record.HasKey || !record.HasValue)
-        {
-            _context.Drop("a join needs keys and values");
-            return;
-        }
-
-        if (_unmatched is not null && _unmatched.LatestMs == timestamp)
-        {
-            ForwardClosed(NowMs, timestamp, record.Headers);
-        }
-
-        var isAlone = true;
-        var until = Math.Max(0, timestamp + _afterMs);
-        var from = Math.Max(Math.Max(0, timestamp - _beforeMs), _others.FirstFor(_context.Watermarks));
-        foreach (var (otherTimestamp, other) in _others.Fetch(record.Key, from, until))
-        {
-            isAlone = false;
-            _unmatched?.Remove(record.Key, otherTimestamp, !isThis, timestamp);
-            Forward(record.With(Maybe.Of(join(record.Key, record.Value, other)), Math.Max(timestamp, otherTimestamp)));
-        }
-
-        if (!isAlone || !standsAlone)
-        {
-            return;
-        }
-
-        // Emit a late record at once: the other side's store may already have removed its possible partners, so waiting would not help.
-        if (_unmatched is null || until < NowMs)
-        {
-            ForwardAlone(record);
-            return;
-        }
-
-        using var bytes = _values.Write(record.Value);
-        _unmatched.Add(record.Key, timestamp, isThis, bytes.Span, timestamp);
     }
 
     public override void CloseDue(long limitMs)
@@ -115,7 +93,32 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
         }
     }
 
-    private void ForwardAlone(in Record<TKey, TValue> record) => Forward(record.With(Maybe.Of(join(record.Key, record.Value, default!))));
+    /// <summary>Emits the record's pairs. Results of the windows that its timestamp closes are older, and so come first.</summary>
+    private Outcome Match(in Record<TKey, TValue> record)
+    {
+        if (!record.HasKey || !record.HasValue)
+        {
+            return record.HasValue && standsAlone ? Outcome.NoPartner : Outcome.Invalid;
+        }
+
+        var timeMs = record.TimestampMs;
+        if (timeMs == _unmatched?.LatestMs)
+        {
+            ForwardClosed(NowMs, timeMs, record.Headers);
+        }
+
+        var (firstMs, lastMs) = (Math.Max(0, timeMs - _beforeMs), Math.Max(0, timeMs + _afterMs));
+        // A late record does not wait: the other side's store may already have removed its possible partners.
+        var outcome = _unmatched is not null && lastMs >= NowMs ? Outcome.NoPartnerYet : Outcome.NoPartner;
+        foreach (var (partnerMs, partner) in _others.Fetch(record.Key, Math.Max(firstMs, _others.FirstFor(_context.Watermarks)), lastMs))
+        {
+            outcome = Outcome.Paired;
+            _unmatched?.Remove(record.Key, partnerMs, !isThis, timeMs);
+            Forward(record.With(Maybe.Of(join(record.Key, record.Value, partner)), Math.Max(timeMs, partnerMs)));
+        }
+
+        return outcome;
+    }
 
     /// <summary>Emits the unmatched records of both sides that can no longer get a partner.</summary>
     private void ForwardClosed(long nowMs, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)

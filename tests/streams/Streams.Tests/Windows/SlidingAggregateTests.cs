@@ -1,0 +1,48 @@
+using Milena.Streams.Testing;
+
+namespace Milena.Streams.Tests.Windows;
+
+public sealed class SlidingAggregateTests
+{
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1_000_000)]
+    public void In_any_order_records_give_the_windows_of_the_definition(long originMs)
+    {
+        for (var seed = 0; seed < 200; seed++)
+        {
+            var random = new Random(seed);
+            var differenceMs = random.Next(8);
+            var times = Enumerable.Range(0, 12).Select(_ => originMs + random.Next(30)).ToList();
+            using var driver = CountByStart(new SlidingWindows(TimeSpan.FromMilliseconds(differenceMs), grace: TimeSpan.FromHours(1)));
+            times.ForEach(time => driver.Send("in", "key", "", DateTimeOffset.FromUnixTimeMilliseconds(time)));
+
+            // Each record ends one window, and another starts right after it. Empty windows do not exist.
+            var expected = times.SelectMany(time => new[] { Math.Max(0, time - differenceMs), time + 1 }).Distinct()
+                .Select(start => (Start: start, Count: times.LongCount(time => time >= start && time <= start + differenceMs)))
+                .Where(window => window.Count > 0);
+            var actual = driver.ReadAll<long, long>("out").GroupBy(record => record.Key, (start, updates) => (start, updates.Last().Value));
+            Assert.Equal($"{seed}: {string.Join(' ', expected.Order())}", $"{seed}: {string.Join(' ', actual.Order())}");
+        }
+    }
+
+    [Fact]
+    public void A_late_record_that_closed_windows_have_missed_still_starts_a_window()
+    {
+        using var driver = CountByStart(new SlidingWindows(TimeSpan.FromMilliseconds(4)));
+        foreach (var (key, timeMs) in new[] { ("key", 16), ("key", 17), ("other", 21), ("key", 19), ("key", 21) })
+        {
+            driver.Send("in", key, "", DateTimeOffset.FromUnixTimeMilliseconds(timeMs));
+        }
+
+        Assert.Contains((20L, 1L), driver.ReadAll<long, long>("out").Select(record => (record.Key, record.Value)));
+    }
+
+    private static TopologyTestDriver CountByStart(SlidingWindows windows)
+    {
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>("in").GroupByKey().WindowedBy(windows).Count()
+            .ToStream((key, _) => key.Window.Start.ToUnixTimeMilliseconds()).To("out");
+        return new TopologyTestDriver(builder.Build(), DateTimeOffset.UnixEpoch);
+    }
+}
