@@ -30,32 +30,33 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
                 + Both("required") + Both("enum") + Both("dependencies") + Both("dependentRequired"));
     }
 
-    protected override bool Compare(JsonSchemaNode reader, JsonSchemaNode writer)
+    protected override bool Compare(JsonSchemaNode reader, JsonSchemaNode writer) => (reader.IsCombined, writer.IsCombined) switch
     {
-        if (reader.IsCombined && !writer.IsCombined && (reader.Parts.Count == 1 || reader.Kind != JsonSchemaKind.AllOf)
-            && Silently(() => reader.Parts.Any(part => Reads(part, writer))))
-        {
-            return true;
-        }
+        (true, true) => ReadsCombined(reader, writer),
+        _ when reader.Kind == writer.Kind => ReadsKeywords(reader, writer),
+        _ => Silently(() => SufficientPairs(reader, writer).Any(pair => Reads(pair.Reader, pair.Writer)))
+            || reader.Kind == JsonSchemaKind.Any || writer.Kind == JsonSchemaKind.Nothing || (IsBytes(reader) && IsBytes(writer))
+            || Fail("TYPE_CHANGED"),
+    };
 
-        if (writer.IsCombined && !reader.IsCombined && (writer.Parts.Count == 1 || writer.Kind == JsonSchemaKind.AllOf)
-            && Silently(() => writer.Parts.Any(part => Reads(reader, part))))
-        {
-            return true;
-        }
+    /// <summary>Kafka Connect writes decimals as numbers or as strings, and marks both as bytes.</summary>
+    private static bool IsBytes(JsonSchemaNode node) => node.Json.TextOf("connect.type") == "bytes";
 
-        if (reader.IsCombined && writer.IsCombined)
+    /// <summary>
+    /// Pairs of which one readable pair is enough: a union accepts all that one of its parts does, and the data of an intersection is valid under
+    /// each of its parts. A combination of one part is both.
+    /// </summary>
+    private static IEnumerable<(JsonSchemaNode Reader, JsonSchemaNode Writer)> SufficientPairs(JsonSchemaNode reader, JsonSchemaNode writer) =>
+        (reader, writer) switch
         {
-            return ReadsCombined(reader, writer);
-        }
+            ({ IsCombined: true } and ({ Kind: not JsonSchemaKind.AllOf } or { Parts.Count: 1 }), _) => reader.Parts.Select(part => (part, writer)),
+            (_, { IsCombined: true } and ({ Kind: JsonSchemaKind.AllOf } or { Parts.Count: 1 })) => writer.Parts.Select(part => (reader, part)),
+            _ => [],
+        };
 
-        if (reader.Kind != writer.Kind)
-        {
-            // Kafka Connect writes decimals as numbers or as strings, and marks both as bytes.
-            return writer.Kind == JsonSchemaKind.Nothing || reader.Kind == JsonSchemaKind.Any
-                || (reader.Json.TextOf("connect.type") == "bytes" && writer.Json.TextOf("connect.type") == "bytes") || Fail("TYPE_CHANGED");
-        }
-
+    /// <summary>Compares two schemas of one kind.</summary>
+    private bool ReadsKeywords(JsonSchemaNode reader, JsonSchemaNode writer)
+    {
         return reader.Kind switch
         {
             JsonSchemaKind.String => Upper("maxLength", "MAX_LENGTH") & Lower("minLength", "MIN_LENGTH") & ReadsPattern(),
@@ -128,17 +129,20 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     private bool ReadsCombined(JsonSchemaNode reader, JsonSchemaNode writer)
     {
         var (news, olds) = (Distinct(reader), Distinct(writer));
-        var isExtended = reader.Kind == writer.Kind || reader.Kind == JsonSchemaKind.AnyOf
-            || (olds.Count == 1 && (news.Count == 1 || reader.Kind == JsonSchemaKind.OneOf))
-            || (news.Count == 1 && writer.Kind == JsonSchemaKind.AllOf);
-        if (!isExtended)
-        {
-            return Fail("COMBINED_TYPE_CHANGED");
-        }
+        // anyOf accepts the most. oneOf and allOf may replace another keyword only where a single part makes the keyword meaningless.
+        var keepsMeaning = (writer.Kind, olds.Count, reader.Kind, news.Count) is (_, _, JsonSchemaKind.AnyOf, _) or (_, 1, _, 1)
+            or (_, 1, JsonSchemaKind.OneOf, _) or (JsonSchemaKind.AllOf, _, _, 1);
+        return reader.Kind == writer.Kind || keepsMeaning ? ReadsCount() & ReadsParts() : Fail("COMBINED_TYPE_CHANGED");
 
-        var reads = (news.Count <= olds.Count || reader.Kind != JsonSchemaKind.AllOf || Fail("PRODUCT_TYPE_EXTENDED"))
-            & (news.Count >= olds.Count || writer.Kind == JsonSchemaKind.AllOf || Fail("SUM_TYPE_NARROWED"));
-        return reads & (Matches(news, olds) == Math.Min(news.Count, olds.Count) || Fail("COMBINED_TYPE_SUBSCHEMAS_CHANGED"));
+        // Each part narrows an intersection, and widens a union.
+        bool ReadsCount() => (news.Count - olds.Count) switch
+        {
+            > 0 when reader.Kind == JsonSchemaKind.AllOf => Fail("PRODUCT_TYPE_EXTENDED"),
+            < 0 when writer.Kind != JsonSchemaKind.AllOf => Fail("SUM_TYPE_NARROWED"),
+            _ => true,
+        };
+
+        bool ReadsParts() => Matches(news, olds) == Math.Min(news.Count, olds.Count) || Fail("COMBINED_TYPE_SUBSCHEMAS_CHANGED");
 
         List<JsonSchemaNode> Distinct(JsonSchemaNode node) =>
             [.. node.Parts.DistinctBy(part => (part.Kind, part.IsInteger, _identity.Of(part.Json)))];
