@@ -10,27 +10,26 @@ internal static class CompanySamples
     private const string Capitals = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
     private const string Digits = "0123456789";
 
-    private static readonly string[] Offers = ["new_home_policy", "multi_car_discount", "life_insurance", "renter_bundle", "travel_cover"];
+    private static readonly string[] Offers = ["bicycle_theft", "pet_health", "storm_damage", "legal_costs", "travel_cover"];
 
     private static readonly Schema Location = Schema.OfStruct("location", Double("latitude"), Double("longitude"));
 
     public static IReadOnlyDictionary<string, SampleKind> All { get; } = new Dictionary<string, SampleKind>
     {
-        // Stock exchanges reserve these symbols for tests.
         ["stock_trades"] = SampleKind.Of("ksql.StockTrade", "symbol",
             [Text("side"), Int("quantity"), Text("symbol"), Int("price"), Text("account"), Text("userid")], (_, random) =>
-            [random.Pick("BUY", "SELL"), random.Between(1, 5000), random.Pick("ZBZX", "ZJZZT", "ZTEST", "ZVV", "ZVZZT", "ZWZZT", "ZXZZT"),
-                random.Between(5, 1000), random.Pick("ABC123", "LMN456", "XYZ789"), $"User_{random.Between(1, 9)}"]),
+            [random.Pick("BUY", "SELL"), random.Between(1, 300) * 10, random.Pick("NFELL", "KSTRL", "SOLNO", "VARGA", "TIDEW", "OKAPI"),
+                random.Between(12, 840), random.Pick("pension", "savings", "day-trading", "trust"), $"User_{random.Between(1, 9)}"]),
         ["campaign_finance"] = SampleKind.Of("datagen.campaign_finance", "candidate_id",
             [Long("time"), Text("candidate_id"), Text("party_affiliation"), Int("contribution")], (_, random) =>
-            [1_587_715_775_521 + random.NextInt64(31_557_589_080), random.Letters(Capitals, 1) + random.Letters("123456789", 8),
-                random.Pick("REP", "DEM", "IND"), random.Between(20, 3500)]),
+            [random.TimeMs(), $"candidate-{random.Between(1, 60)}",
+                random.Pick("Harbour", "Meadow", "Summit", "None"), random.Between(1, 400) * 5]),
         ["fleet_mgmt_description"] = SampleKind.Of("fleet_mgmt.fleet_mgmt_description", "vehicle_id",
             [Int("vehicle_id"), Text("driver_name"), Text("license_plate")], (_, random) =>
         {
             var id = random.Between(1000, 9999);
             var vehicle = new Random(id);
-            return [id, Person.Of(id).FullName, vehicle.Letters(Capitals, 2) + vehicle.Letters(Digits, 6) + vehicle.Letters(Capitals, 1)];
+            return [id, Person.Of(id).FullName, $"{vehicle.Letters(Capitals, 3)}-{vehicle.Letters(Digits, 4)}"];
         }),
         ["fleet_mgmt_location"] = SampleKind.Of("fleet_mgmt.fleet_mgmt_location", "vehicle_id",
             [Int("vehicle_id"), new("location", Location), Time("ts")], (number, random) =>
@@ -38,11 +37,11 @@ internal static class CompanySamples
             random.Between(1000, 9999),
             new Struct(Location) { ["latitude"] = Math.Round(30 + (random.NextDouble() * 18), 6),
                 ["longitude"] = Math.Round(-120 + (random.NextDouble() * 45), 6) },
-            Step(number, 100_000),
+            Step(number, 60_000),
         ]),
         ["fleet_mgmt_sensors"] = SampleKind.Of("fleet_mgmt.fleet_mgmt_sensors", "vehicle_id",
             [Int("vehicle_id"), Int("engine_temperature"), Int("average_rpm")], (_, random) =>
-            [random.Between(1000, 9999), random.Between(150, 250), random.Between(1800, 5000)]),
+            [random.Between(1000, 9999), random.Between(165, 240), random.Between(700, 4200)]),
         ["insurance_offers"] = SampleKind.Of("insurance.insurance_offers", "offer_id", [Int("offer_id"), Text("offer_name"), Text("offer_url")],
             (_, random) =>
             random.Next(Offers.Length) is var index ? [index + 1, Offers[index], $"https://www.example.com/offers/{Offers[index]}"] : []),
@@ -63,16 +62,16 @@ internal static class CompanySamples
             "activity_id",
             [Int("activity_id"), Int("customer_id"), Text("activity_type"), Double("propensity_to_churn"), Text("ip_address")],
             (number, random) =>
-                [(int)number + 1, random.Between(1, PersonCount), random.Pick("web_open", "mobile_open", "new_account"),
-                    Math.Round(0.01 + (random.NextDouble() * 0.99), 4), random.Address()]),
+                [(int)number + 1, random.Between(1, PersonCount), random.Pick("quote_requested", "claim_filed", "policy_viewed"),
+                    Math.Round(random.NextDouble(), 3), random.Address()]),
         ["gaming_games"] = SampleKind.Of("gaming.gaming_games", "id", [Int("id"), Text("room_name"), Time("created_date")], (number, random) =>
-            [random.Between(1000, 5000), $"{random.Pick("Arcade", "Survival", "Classic")} -- {random.Pick("Rookie", "Skilled", "Expert")}",
-                Step(number, 100_000)]),
+            [random.Between(1000, 5000), $"{random.Pick("Frozen", "Sunken", "Hidden", "Burning")} {random.Pick("Harbour", "Mine", "Tower")}",
+                Step(number, 60_000)]),
         ["gaming_players"] = SampleKind.Of("gaming.gaming_players", "player_id", [Int("player_id"), Text("player_name"), Text("ip")], (_, random) =>
             Person.Of(random.Between(1001, 1100)) is var person ? [person.Number, person.FullName, person.Traits().Address()] : []),
         ["gaming_player_activity"] = SampleKind.Of("gaming.gaming_player_activity", "player_id",
             [Int("player_id"), Int("game_room_id"), Int("points"), Text("coordinates")], (_, random) =>
-            [random.Between(1001, 1100), random.Between(1000, 5000), random.Between(10, 500),
+            [random.Between(1001, 1100), random.Between(1000, 5000), random.Between(1, 60) * 5,
                 $"[{random.Letters(Digits, 2)},{random.Letters(Digits, 2)}]"]),
         ["payroll_employee"] = SampleKind.Of(
             "payroll.payroll_employee",
@@ -88,8 +87,8 @@ internal static class CompanySamples
             }),
         ["payroll_employee_location"] = SampleKind.Of("payroll.payroll_employee_location", "employee_id",
             [Int("employee_id"), Text("lab"), Int("department_id"), Date("arrival_date")], (_, random) =>
-            [random.Between(1000, 1099), $"lab-{random.Next(10)}", random.Between(1, 10), random.Day()]),
+            [random.Between(1000, 1099), random.Pick("optics", "acoustics", "materials", "robotics"), random.Between(1, 10), random.Day()]),
         ["payroll_bonus"] = SampleKind.Of("payroll.payroll_bonus", "employee_id", [Int("employee_id"), Int("bonus"), Time("ts")],
-            (_, random) => [random.Between(1000, 1099), random.Between(10, 50), Step(random.NextInt64(365), 86_400_000)]),
+            (_, random) => [random.Between(1000, 1099), random.Between(1, 20) * 5, Step(random.NextInt64(365), 86_400_000)]),
     };
 }

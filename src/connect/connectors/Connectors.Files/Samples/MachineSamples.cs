@@ -33,9 +33,10 @@ internal static class MachineSamples
             [Text("hostname"), Text("action"), Text("l4"), Text("access_group"), new("source", Source), new("destination", Destination)],
             (_, random) =>
         [
-            DeviceOf(random.Next(DeviceCount)), random.Pick("allow", "deny"), "tcp", random.Pick("group-1", "group-2", "group-3", "group-4", "admin"),
-            new Struct(Source) { ["ip"] = DeviceOf(random.Next(DeviceCount)), ["port"] = random.Between(10_000, 65_535) },
-            new Struct(Destination) { ["ip"] = DeviceOf(random.Next(DeviceCount)), ["port"] = random.Between(10_000, 65_535) },
+            DeviceOf(random.Next(DeviceCount)), random.Pick("allow", "deny"), random.Pick("tcp", "udp"),
+            random.Pick("office", "guests", "servers", "printers"),
+            new Struct(Source) { ["ip"] = DeviceOf(random.Next(DeviceCount)), ["port"] = random.Between(49_152, 65_535) },
+            new Struct(Destination) { ["ip"] = DeviceOf(random.Next(DeviceCount)), ["port"] = random.Pick(22, 53, 443, 5432, 9092) },
         ]),
         ["syslog_logs"] = SampleKind.Of(
             "syslogs.syslog_logs",
@@ -47,14 +48,14 @@ internal static class MachineSamples
             ],
             (number, random) =>
             {
-                var (message, program) = (random.Pick(Events), random.Pick("SSHD", "CROND", "NGINX", "SYSTEMD"));
+                var (message, program) = (random.Pick(Events), random.Pick("sshd", "backup", "nginx", "systemd"));
                 return
                 [
-                    random.Letters(Small, 6), random.Pick("RFC5424", "RFC3164", "CEF", "UNKNOWN"), message, DeviceOf(random.Next(10)), "3.25.1",
-                    ".source.s_src", random.Between(0, 191), random.Pick("syslog", "authpriv", "cron"),
-                    random.Between(0, 7), program, random.Address(), $"{program}: {message}", random.Between(1_000_000, 9_999_999)
+                    random.Letters(Small, 6), random.Pick("RFC3164", "RFC5424"), message, DeviceOf(random.Next(10)), "1",
+                    random.Pick("production", "staging"), random.Between(0, 191), random.Pick("daemon", "auth", "local0"),
+                    random.Between(0, 7), program, random.Address(), $"{program}: {message}", random.Between(300, 32_767)
                         .ToString(CultureInfo.InvariantCulture), random.Between(100, 999).ToString(CultureInfo.InvariantCulture),
-                    random.Letters(Small, 5), random.Letters(Small, 5), $"{random.Between(1, 5)}.0", 1_609_459_200_000 + (number * 100),
+                    random.Letters(Small, 5), random.Letters(Small, 5), $"{random.Between(1, 5)}.0", EpochMs(Step(number, 250)),
                 ];
             }),
     };

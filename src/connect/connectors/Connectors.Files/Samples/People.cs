@@ -23,7 +23,7 @@ internal sealed record Person(int Number, string FirstName, string LastName, str
 
     public static readonly (string City, string State, string Zip)[] Places =
     [
-        ("Raleigh", "NC", "27601"), ("Chicago", "IL", "60601"), ("Austin", "TX", "78701"), ("Portland", "OR", "97201"), ("Denver", "CO", "80202"),
+        ("Duluth", "MN", "55802"), ("Tucson", "AZ", "85701"), ("Savannah", "GA", "31401"), ("Portland", "OR", "97201"), ("Denver", "CO", "80202"),
         ("Boston", "MA", "02108"), ("Seattle", "WA", "98101"),
     ];
 

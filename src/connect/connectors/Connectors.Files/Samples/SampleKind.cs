@@ -28,6 +28,10 @@ internal sealed record SampleKind(Schema Schema, string? KeyField, Func<long, Ra
 /// <summary>Shorthands for the fields and random values of samples.</summary>
 internal static class SampleParts
 {
+    private const int DaysOfYear = 365;
+
+    private static readonly DateTime YearStart = new(2025, 1, 1, 0, 0, 0, DateTimeKind.Utc);
+
     public static Field Int(string name) => new(name, Schema.Int32);
 
     public static Field Long(string name) => new(name, Schema.Int64);
@@ -55,9 +59,13 @@ internal static class SampleParts
 
     public static string Address(this Random random) => $"{random.Between(1, 223)}.{random.Next(256)}.{random.Next(256)}.{random.Between(1, 254)}";
 
-    /// <summary>Evenly spaced times from the start of 2021.</summary>
-    public static DateTime Step(long number, int milliseconds) =>
-        new DateTime(2021, 1, 1, 0, 0, 0, DateTimeKind.Utc).AddMilliseconds(number * milliseconds);
+    /// <summary>Evenly spaced times from the start of the sample year.</summary>
+    public static DateTime Step(long number, int milliseconds) => YearStart.AddMilliseconds(number * milliseconds);
 
-    public static DateOnly Day(this Random random) => new DateOnly(2019, 4, 14).AddDays(random.Next(1000));
+    public static long EpochMs(DateTime time) => new DateTimeOffset(time).ToUnixTimeMilliseconds();
+
+    /// <summary>A random time in the sample year, in milliseconds since 1970.</summary>
+    public static long TimeMs(this Random random) => EpochMs(Step(random.NextInt64(DaysOfYear * TimeSpan.MillisecondsPerDay), 1));
+
+    public static DateOnly Day(this Random random) => DateOnly.FromDateTime(YearStart).AddDays(random.Next(DaysOfYear));
 }

@@ -11,10 +11,10 @@ internal static class ShopSamples
     private const int ShoeCustomerCount = 300;
 
     private static readonly string[] Goods =
-        ["boots", "shirt", "saucepan", "table", "chair", "clock", "frame", "guitar", "scarf", "lamp", "vase", "kettle", "backpack", "umbrella"];
+        ["compass", "hammock", "thermos", "lantern", "raincoat", "stove", "paddle", "helmet", "kettle", "backpack", "umbrella", "tent"];
     private static readonly string[] Brands = ["Northfell", "Kestrel & Sons", "Solano", "Varga", "Tidewater", "Okapi"];
     private static readonly string[] Models = ["Ridge Runner", "City Walk", "Summit", "Tempo", "Drift", "Granite", "Breeze"];
-    private static readonly string[] Dishes = ["pizza", "calzone", "salad", "dessert", "wrap", "drink"];
+    private static readonly string[] Dishes = ["stone-baked", "deep-pan", "focaccia", "antipasti", "gelato", "lemonade"];
 
     private static readonly Schema Address = Schema.OfStruct("address", Text("city"), Text("state"), Long("zipcode"));
     private static readonly Schema OrderLine =
@@ -25,14 +25,14 @@ internal static class ShopSamples
         ["orders"] = SampleKind.Of("ksql.orders", "orderid",
             [Long("ordertime"), Int("orderid"), Text("itemid"), Double("orderunits"), new("address", Address)], (number, random) =>
         [
-            1_487_715_775_521 + random.NextInt64(31_557_589_080), (int)number, $"Item_{random.Between(1, 999)}",
-            Math.Round(0.1 + (random.NextDouble() * 9.9), 4),
+            random.TimeMs(), (int)number, $"Item_{random.Between(1, 999)}",
+            random.Between(1, 48) / 4d,
             new Struct(Address) { ["city"] = $"City_{random.Between(1, 99)}", ["state"] = $"State_{random.Between(1, 99)}",
                 ["zipcode"] = random.NextInt64(10_000, 100_000) },
         ]),
         ["purchases"] = SampleKind.Of("datagen.example.purchase", "id",
             [Long("id"), Text("item_type"), Long("quantity"), new("price_per_unit", LogicalTypes.DecimalSchema(2))], (number, random) =>
-            [number, random.Pick(Goods), random.NextInt64(1, 11), new BigDecimal(random.Between(1000, 5000), 2)]),
+            [number, random.Pick(Goods), random.NextInt64(1, 11), new BigDecimal(random.Between(299, 14_999), 2)]),
         ["transactions"] = SampleKind.Of("datagen.example.transactions", "transaction_id",
             [Long("transaction_id"), Long("card_id"), Text("user_id"), Long("purchase_id"), Int("store_id")], (number, random) =>
             [number + 1, random.NextInt64(1, 25), $"User_{random.Between(1, 9)}", number, random.Between(1, 7)]),
@@ -81,24 +81,24 @@ internal static class ShopSamples
             }),
         ["shoe_orders"] = SampleKind.Of("shoes.shoe_orders", "order_id", [Int("order_id"), Text("product_id"), Text("customer_id"), Time("ts")],
             (number, random) =>
-            [(int)number + 1000, ShoeId(random.Next(ShoeCount)), CustomerId(random.Next(ShoeCustomerCount)), Step(number, 100_000)]),
+            [(int)number + 1000, ShoeId(random.Next(ShoeCount)), CustomerId(random.Next(ShoeCustomerCount)), Step(number, 60_000)]),
         ["shoe_clickstream"] = SampleKind.Of("shoes.shoe_clickstream", "product_id",
             [Text("product_id"), Text("user_id"), Int("view_time"), Text("page_url"), Text("ip"), Time("ts")], (number, random) =>
-            [ShoeId(random.Next(ShoeCount)), CustomerId(random.Next(ShoeCustomerCount)), random.Between(10, 120),
-                $"https://www.example.com/product/{random.Letters("abcdefghijklmnopqrstuvwxyz", 5)}", random.Address(), Step(number, 10_000)]),
+            [ShoeId(random.Next(ShoeCount)), CustomerId(random.Next(ShoeCustomerCount)), random.Between(2, 180),
+                $"https://www.example.com/product/{random.Letters("abcdefghijklmnopqrstuvwxyz", 5)}", random.Address(), Step(number, 6000)]),
         ["pizza_orders"] = SampleKind.Of(
             "pizza_orders.pizza_orders",
             "store_id",
             [Int("store_id"), Int("store_order_id"), Int("coupon_code"), Date("date"), Text("status"), new("order_lines", Schema.OfArray(OrderLine))],
             (number, random) =>
-                [random.Between(1, 10), (int)number + 1000, random.Between(1000, 2000), random.Day(), "accepted",
+                [random.Between(1, 10), (int)number + 1000, random.Between(100, 140), random.Day(), "accepted",
                     Enumerable.Range(0, random.Between(1, 5)).Select(_ => (object?)LineOf(random)).ToList()]),
         ["pizza_orders_completed"] = SampleKind.Of(
             "pizza_orders.pizza_orders_completed",
             "store_id",
             [Int("store_id"), Int("store_order_id"), Date("date"), Text("status"), Int("rack_time_secs"), Int("order_delivery_time_secs")],
             (number, random) =>
-                [random.Between(1, 10), ((int)number * 2) + 1000, random.Day(), "completed", random.Between(130, 230), random.Between(1100, 2000)]),
+                [random.Between(1, 10), ((int)number * 2) + 1000, random.Day(), "completed", random.Between(45, 300), random.Between(600, 2700)]),
         ["pizza_orders_cancelled"] = SampleKind.Of("pizza_orders.pizza_orders_cancelled", "store_id",
             [Int("store_id"), Int("store_order_id"), Date("date"), Text("status")], (number, random) =>
             [random.Between(1, 10), ((int)number * 2) + 1001, random.Day(), "cancelled"]),

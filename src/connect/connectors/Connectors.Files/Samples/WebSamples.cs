@@ -8,9 +8,8 @@ namespace Milena.Connectors.Files;
 internal static class WebSamples
 {
     private static readonly (int Code, string Meaning)[] Codes =
-        [(200, "Successful"), (302, "Redirect"), (404, "Page not found"), (405, "Method not allowed"), (406, "Not acceptable"),
-            (407, "Proxy authentication required")];
-    private static readonly string[] Pages = ["/", "/products", "/cart", "/search", "/about", "/site/login.html", "/images/track.png"];
+        [(200, "OK"), (301, "Moved Permanently"), (304, "Not Modified"), (403, "Forbidden"), (404, "Not Found"), (503, "Service Unavailable")];
+    private static readonly string[] Pages = ["/", "/products", "/cart", "/search", "/about", "/account", "/static/shop.css"];
     private static readonly string[] Agents =
         ["Mozilla/5.0 (X11; Linux x86_64)", "Mozilla/5.0 (Macintosh; Intel Mac OS X 14_0)", "Mozilla/5.0 (Windows NT 10.0; Win64; x64)"];
 
@@ -32,7 +31,7 @@ internal static class WebSamples
             return
             [
                 .. UserOf(random),
-                new List<object?> { random.Pick("Game", "News"), random.Pick("Movies", "Sport", "Travel") },
+                new List<object?> { random.Pick("Chess", "Cooking", "Gardening"), random.Pick("Cycling", "Jazz", "Sailing") },
                 new Dictionary<object, object?> { ["phone"] = $"555-01{random.Next(100):00}", ["city"] = place.City, ["state"] = place.State,
                     ["zipcode"] = place.Zip },
             ];
@@ -42,8 +41,8 @@ internal static class WebSamples
         ["ratings"] = SampleKind.Of("ksql.ratings", "rating_id",
             [Long("rating_id"), Int("user_id"), Int("stars"), Int("route_id"), Long("rating_time"), Text("channel"), Text("message")],
             (number, random) =>
-            [number + 1, random.Between(-1, 19), random.Between(1, 5), random.Between(1, 9999), (number * 12) + 1,
-                random.Pick("web", "iOS", "ios", "iOS-test", "android"), random.Pick(Opinions)]),
+            [number + 1, random.Between(1, 20), random.Between(1, 5), random.Between(1, 9999), EpochMs(Step(number, 1000)),
+                random.Pick("app", "browser", "kiosk", "email", "app-test"), random.Pick(Opinions)]),
         ["clickstream"] = SampleKind.Of(
             "clickstream.events",
             "ip",
@@ -56,7 +55,7 @@ internal static class WebSamples
                 [
                     random.Address(), random.Between(1, 40), "-", now.ToString("dd/MMM/yyyy:HH:mm:ss +0000", CultureInfo.InvariantCulture),
                     now.ToUnixTimeMilliseconds(), $"GET {random.Pick(Pages)} HTTP/1.1",
-                    random.Pick(200, 200, 200, 302, 404, 405, 406, 407).ToString(CultureInfo.InvariantCulture),
+                    (random.Next(2) == 0 ? 200 : random.Pick(Codes).Code).ToString(CultureInfo.InvariantCulture),
                     random.Between(200, 15_000).ToString(CultureInfo.InvariantCulture), "-", random.Pick(Agents),
                 ];
             }),
@@ -67,12 +66,12 @@ internal static class WebSamples
             (number, random) =>
         {
             var person = Person.Of((int)number + 1);
-            return [person.Number, $"{person.FirstName}_{person.Number}".ToLowerInvariant(), 1_407_645_330_000 + random.NextInt64(94_694_462_000),
-                person.FirstName, person.LastName, random.Pick(Person.Places).City, random.Pick("Gold", "Silver", "Platinum")];
+            return [person.Number, $"{person.FirstName}_{person.Number}".ToLowerInvariant(), random.TimeMs(),
+                person.FirstName, person.LastName, random.Pick(Person.Places).City, random.Pick("Trial", "Member", "Patron")];
         }),
     };
 
     private static object?[] UserOf(Random random) =>
-        [1_487_715_775_521 + random.NextInt64(31_557_589_080), $"User_{random.Between(1, 9)}", $"Region_{random.Between(1, 9)}",
+        [random.TimeMs(), $"User_{random.Between(1, 9)}", $"Region_{random.Between(1, 9)}",
             random.Pick("MALE", "FEMALE", "OTHER")];
 }
