@@ -172,10 +172,14 @@ internal sealed class PartitionBalancer
             network.AddEdge(FlowNetwork.Source, node, pool.Units.Count);
             var costs = pool.Subscribers.Where(cohortNodes.ContainsKey)
                 .ToDictionary(cohort => cohort, cohort => cohort.Rack < 0 ? 0 : pool.RemoteReads[cohort.Rack] * remoteReadCost);
-            var owned = pool.Units.GroupBy(unit => _units[unit].Owner).Where(units => units.Key >= 0 && costs.ContainsKey(_cohortOf[units.Key]));
+            var toOwners =
+                from unit in pool.Units
+                group unit by _units[unit].Owner into owned
+                where owned.Key >= 0 && costs.ContainsKey(_cohortOf[owned.Key])
+                select (owned.ToList(), network.AddEdge(node, memberNodes[owned.Key], owned.Count(), costs[_cohortOf[owned.Key]]));
             return new Routes(
                 pool,
-                [.. owned.Select(units => (units.ToList(), network.AddEdge(node, memberNodes[units.Key], units.Count(), costs[_cohortOf[units.Key]])))],
+                [.. toOwners],
                 [.. costs.Select(cost => (cost.Key, network.AddEdge(node, cohortNodes[cost.Key], int.MaxValue, cost.Value + moveCost)))]);
         }
     }

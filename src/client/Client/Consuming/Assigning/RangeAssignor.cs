@@ -26,8 +26,8 @@ internal sealed class RangeAssignor : Assignor
             if (readers.Exists(reader => !string.IsNullOrEmpty(reader.Rack)))
             {
                 var racks = alike.Select(topic => topics[topic].Racks).OfType<IReadOnlyList<IReadOnlySet<string>>>().ToList();
-                assignees = PartitionBalancer.Balance(
-                    readers, [.. assignees.Select((owner, partition) => new AssignmentUnit(first, owner, racks.ConvertAll(topic => topic[partition])))]);
+                var units = assignees.Select((owner, partition) => new AssignmentUnit(first, owner, racks.ConvertAll(topic => topic[partition])));
+                assignees = PartitionBalancer.Balance(readers, [.. units]);
             }
 
             foreach (var topic in alike)

@@ -82,7 +82,7 @@ internal abstract class StickyAssignorBase : Assignor
 
     protected abstract OwnershipClaim ClaimOf(MemberSubscription member);
 
-    /// <summary>The claim of the latest generation wins. If two members have that generation, the partition is disputed and neither owns it.</summary>
+    /// <summary>The claim of the latest generation wins. If two members have that generation, neither owns the partition.</summary>
     private Dictionary<TopicPartition, (int Member, int Generation)> OwnersOf(List<MemberSubscription> members)
     {
         var owners = new Dictionary<TopicPartition, (int Member, int Generation)>();
@@ -130,7 +130,7 @@ internal sealed class CooperativeStickyAssignor : StickyAssignorBase
     }
 
     /// <remarks>
-    /// Subscriptions before version 2 have the generation only in the user data: alone from the Java client, and behind the partitions from librdkafka.
+    /// Before version 2 of the subscription, only the user data has the generation: alone from Java, after the partitions from librdkafka.
     /// </remarks>
     protected override OwnershipClaim ClaimOf(MemberSubscription member) => new(member.Owned, member switch
     {
