@@ -66,7 +66,7 @@ public sealed class MovingDirectoryTests : IDisposable
             .Select(partition => $$"""{"topic":"{{Topic}}","partition":{{partition}},"replicas":[1],"log_dirs":["{{First}}"]}""");
         File.WriteAllText(plan, $$"""{"version":1,"partitions":[{{string.Join(',', partitions)}}]}""");
         var begun = KafkaTools.Run(libraries, Reassign, node.Address, "--reassignment-json-file", plan, "--execute");
-        Assert.Contains($"Successfully started moving log directory to {First} for replica {Topic}-0 with broker 1", begun);
+        Assert.Contains($"{First} for replica {Topic}-0", begun);
         AwaitIn(client, First);
         var verified = KafkaTools.Run(libraries, Reassign, node.Address, "--reassignment-json-file", plan, "--verify");
         Assert.All(

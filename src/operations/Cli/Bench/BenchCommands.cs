@@ -32,6 +32,7 @@ internal static class BenchCommands
             var sending = run.RunAsync(total, session.Get(rate), session.Stopped);
             while (!session.Output.IsJson && await Task.WhenAny(sending, Task.Delay(ReportEvery)).ConfigureAwait(false) != sending)
             {
+                // The progress line of kafka-producer-perf-test, which Kafka's system tests take apart by position like the last line.
                 var window = latencies.NextWindow();
                 session.Terminal.Output.WriteLine(Format(
                     $"{window.Records} records sent, {window.RecordsPerSecond:0.0} records/sec ({window.RecordsPerSecond * values[0].Length / Megabyte:0.00} MB/sec), {window.AverageMs:0.0} ms avg latency, {window.MaxMs:0.0} ms max latency."));

@@ -16,13 +16,13 @@ public sealed class Producing_records(MilenaFixture milena) : IClassFixture<Mile
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync(partitions: 3);
         var answer = (await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records",
-            """{"partition_id":2,"headers":[{"name":"h","value":"aGk="},{"name":"n","value":null}],"key":{"type":"BINARY","data":"Zm9vYmFy"},"value":{"type":"JSON","data":{"foo": "bar"}},"timestamp":"2021-02-05T19:14:42Z"}""")).Expect(200);
+            """{"partition_id":2,"headers":[{"name":"h","value":"aGk="},{"name":"n","value":null}],"key":{"type":"BINARY","data":"b3JkZXIx"},"value":{"type":"JSON","data":{"tea": "cup"}},"timestamp":"2025-03-09T08:30:15Z"}""")).Expect(200);
         Assert.Equal(
-            $$$"""{"error_code":200,"cluster_id":"{{{cluster.Id}}}","topic_name":"{{{topic}}}","partition_id":2,"offset":0,"timestamp":"2021-02-05T19:14:42.000Z","key":{"type":"BINARY","size":6},"value":{"type":"JSON","size":13}}""",
+            $$$"""{"error_code":200,"cluster_id":"{{{cluster.Id}}}","topic_name":"{{{topic}}}","partition_id":2,"offset":0,"timestamp":"2025-03-09T08:30:15.000Z","key":{"type":"BINARY","size":6},"value":{"type":"JSON","size":13}}""",
             answer.ToJsonString());
         var record = Assert.Single(await ReadAsync(cluster, topic, 1));
         Assert.Equal(
-            (2, "foobar", """{"foo":"bar"}""", "2021-02-05T19:14:42"), (record.Partition, record.Key, record.Value, $"{record.Timestamp:s}"));
+            (2, "order1", """{"tea":"cup"}""", "2025-03-09T08:30:15"), (record.Partition, record.Key, record.Value, $"{record.Timestamp:s}"));
         Assert.Equal(
             ["h=hi", "n=null"],
             record.Headers.Select(header => $"{header.Key}={(header.Value is null ? "null" : Encoding.UTF8.GetString(header.Value))}"));

@@ -31,7 +31,7 @@ internal sealed class TopicPlan
         (_topology, _cluster) = (topology, cluster);
         if (topology.Parts.SelectMany(part => part.SourceTopics).Where(topic => cluster.FindTopic(topic) is null).ToList() is { Count: > 0 } absent)
         {
-            Obstacle = (StreamsStatus.MissingSourceTopics, $"Source topics {Summary(absent)} are missing.");
+            Obstacle = (StreamsStatus.MissingSourceTopics, $"The topology reads topics that do not exist: {Summary(absent)}. Create them.");
             return;
         }
 
@@ -42,7 +42,7 @@ internal sealed class TopicPlan
         }
         else if (Missing.Select(topic => topic.Name).ToList() is { Count: > 0 } missing)
         {
-            Obstacle = (StreamsStatus.MissingInternalTopics, $"Internal topics are missing: {Summary(missing)}");
+            Obstacle = (StreamsStatus.MissingInternalTopics, $"Waiting for the creation of internal topics: {Summary(missing)}");
         }
     }
 
@@ -78,7 +78,7 @@ internal sealed class TopicPlan
     private static string Summary(List<string> topics)
     {
         var names = topics.Distinct().Order(StringComparer.Ordinal).ToList();
-        return string.Join(", ", names.Take(NamesShown)) + (names.Count > NamesShown ? $" and {names.Count - NamesShown} additional topics" : "");
+        return string.Join(", ", names.Take(NamesShown)) + (names.Count > NamesShown ? $" and {names.Count - NamesShown} more" : "");
     }
 
     /// <summary>The number of a subtopology's tasks.</summary>

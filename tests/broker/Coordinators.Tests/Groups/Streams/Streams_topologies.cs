@@ -53,9 +53,9 @@ public sealed class Streams_topologies
     {
         var member = Running("one", Join);
         _harness.Cluster = TestCluster.With(("a", 2));
-        AssertObstacle(member, StreamsStatus.MissingSourceTopics, "Source topics b are missing.");
+        AssertObstacle(member, StreamsStatus.MissingSourceTopics, "The topology reads topics that do not exist: b. Create them.");
         _harness.Cluster = _harness.Cluster.WithTopic("b", 3);
-        AssertObstacle(member, StreamsStatus.MissingInternalTopics, "Internal topics are missing: grouped, joined, log");
+        AssertObstacle(member, StreamsStatus.MissingInternalTopics, "Waiting for the creation of internal topics: grouped, joined, log");
         _harness.Cluster = _harness.Cluster.WithTopic("joined", 3).WithTopic("grouped", 3).WithTopic("log", 3);
         Assert.Empty(member.Beat().Status!);
         Assert.Equal(["0_0", "0_1", "1_0", "1_1", "1_2", "2_0", "2_1", "2_2"], member.Active);
