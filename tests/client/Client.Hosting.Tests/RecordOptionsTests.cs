@@ -20,6 +20,10 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
         Assert.Equal(expected, read.Select(record => (record.HasKey, record.HasValue)));
         Assert.All(read, record => Assert.Equal((0, 0), (record.Key, record.Value)));
 
+        await Observer.Admin.AlterConfigAsync(ConfigResource.Group("sharers"), "share.auto.offset.reset", "earliest", Patience);
+        await using var sharer = Observer.CreateShareConsumer<int, int>(["zeros"], "sharers");
+        Assert.Equal(expected, await sharer.Take(3).Select(record => (record.HasKey, record.HasValue)).ToListAsync(Patience));
+
         var (handled, middleware) = (Channel.CreateUnbounded<(bool, bool)>(), new PresenceMiddleware());
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddSingleton<IConsumerMiddleware>(middleware)
             .AddMilenaConsumer<int, int>(
