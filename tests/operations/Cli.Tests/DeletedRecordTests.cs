@@ -32,6 +32,34 @@ public sealed class DeletedRecordTests(MilenaFixture milena) : CommandTest(milen
     }
 
     [Fact]
+    public async Task A_consumer_gets_the_records_that_it_has_fetched_before_the_error()
+    {
+        await FillAsync();
+        var fetches = 0;
+        var hasFailed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var carrier = new WatchedCarrier
+        {
+            Answered = async (key, request) =>
+            {
+                await DeleteAfterFetchAsync(key, request);
+                if (key == ApiKey.Fetch && Interlocked.Increment(ref fetches) == 2)
+                {
+                    hasFailed.SetResult();
+                }
+            },
+        };
+        await using var client = MilenaClient.Connect(carrier, Server);
+        await using var consumer = client.CreateConsumer<string, byte[]>(options: new ConsumerOptions { OffsetReset = OffsetReset.None });
+        consumer.Assign(new Dictionary<TopicPartition, long> { [_partition] = 0 });
+        await hasFailed.Task.WaitAsync(Patience);
+        // Another round trip gives the consumer time to queue the error.
+        await client.Admin.DescribeClusterAsync();
+        Assert.Equal(0, (await consumer.NextAsync().AsTask().WaitAsync(Patience)).Offset);
+        var lost = await Assert.ThrowsAsync<OffsetLostException>(() => consumer.NextAsync().AsTask().WaitAsync(Patience));
+        Assert.Equal(1, lost.Offset);
+    }
+
+    [Fact]
     public async Task A_backup_names_the_records_that_are_deleted_during_its_run()
     {
         await FillAsync();

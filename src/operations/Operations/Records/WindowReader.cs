@@ -147,7 +147,10 @@ internal sealed class WindowReader(MilenaClient client, string topic, int partit
     /// <summary>Goes on where the log was truncated, or else where it starts now.</summary>
     private async Task<IReadOnlyList<RawRecord>> ResumeAsync(OffsetLostException lost, CancellationToken cancellation)
     {
-        var next = lost.EndOffset ?? await FindStartAsync(lost.Partition, cancellation).ConfigureAwait(false);
+        // The seek drops the records that were fetched ahead, so it must not pass them.
+        var next = lost.EndOffset is { } end
+            ? Math.Min(end, _consumer.Position(lost.Partition) ?? end)
+            : await FindStartAsync(lost.Partition, cancellation).ConfigureAwait(false);
         _consumer.Seek(lost.Partition, next);
         if (lost.Offset is not { } from || from >= next || !_open.TryGetValue(lost.Partition.Partition, out var to))
         {

@@ -154,13 +154,24 @@ internal sealed partial class Fetcher : IAsyncDisposable
     public void Done(FetchedRecords fetched)
     {
         bool hasRoom;
+        Exception? due = null;
         lock (_lock)
         {
             // Fetch only if a limit held this partition back. Otherwise its next fetch has already been sent.
             hasRoom = fetched.Position.Waiting-- >= MostWaiting || fetched.Position.Stage != PositionStage.Known || _isFull;
+            if (fetched.Position.Waiting == 0)
+            {
+                due = fetched.Position.ErrorAfterRecords;
+                fetched.Position.ErrorAfterRecords = null;
+            }
         }
 
         fetched.Release();
+        if (due is not null)
+        {
+            Fail([fetched.Position], due);
+        }
+
         if (hasRoom)
         {
             Fetch();
@@ -193,6 +204,25 @@ internal sealed partial class Fetcher : IAsyncDisposable
         {
             change();
         }
+    }
+
+    /// <summary>
+    /// As <see cref="Fail"/>, for an error at the fetch offset. The application gets the records before that offset first: it would lose them by
+    /// seeking past the error.
+    /// </summary>
+    public void FailAfterRecords(PartitionPosition position, Exception error)
+    {
+        lock (_lock)
+        {
+            if (position.Waiting > 0)
+            {
+                position.PausedUntil = long.MaxValue;
+                position.ErrorAfterRecords = error;
+                return;
+            }
+        }
+
+        Fail([position], error);
     }
 
     /// <summary>Queues an error for the application. The partitions are not fetched until it has been thrown.</summary>

@@ -323,7 +323,7 @@ internal sealed partial class PartitionFetch(
         bytes.Length < RecordBatchHeader.Size
         || (RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None && header.SizeInBytes > bytes.Length);
 
-    private void FailWithoutBatch(PartitionPosition position, int bytes) => fetcher.Fail([position], new UnreadableRecordException(
+    private void FailWithoutBatch(PartitionPosition position, int bytes) => fetcher.FailAfterRecords(position, new UnreadableRecordException(
         ErrorCode.CorruptMessage, position.Partition, position.FetchOffset, position.FetchOffset + 1,
         $"the broker sent {bytes} bytes in which there is no whole batch of the current format."));
 
@@ -333,7 +333,7 @@ internal sealed partial class PartitionFetch(
         // Milena's broker says where a damaged range ends, so that an application can go on after it.
         if (partition.ErrorCode == ErrorCode.CorruptMessage && partition.SnapshotId.EndOffset > position.FetchOffset)
         {
-            fetcher.Fail([position], new UnreadableRecordException(
+            fetcher.FailAfterRecords(position, new UnreadableRecordException(
                 ErrorCode.CorruptMessage, position.Partition, position.FetchOffset, partition.SnapshotId.EndOffset,
                 $"the records up to offset {partition.SnapshotId.EndOffset - 1} are damaged on the broker's disk."));
             return false;
@@ -412,8 +412,17 @@ internal sealed partial class PartitionFetch(
         }
         else
         {
-            fetcher.Fail([position], new OffsetLostException(position.Partition, offset, endOffset,
-                $"{reason}, and {nameof(ConsumerOptions.OffsetReset)} is {OffsetReset.None}."));
+            var error = new OffsetLostException(
+                position.Partition, offset, endOffset, $"{reason}, and {nameof(ConsumerOptions.OffsetReset)} is {OffsetReset.None}.");
+            if (endOffset is null)
+            {
+                fetcher.FailAfterRecords(position, error);
+            }
+            else
+            {
+                // Records that wait may be among those that the truncation has removed.
+                fetcher.Fail([position], error);
+            }
         }
     }
 

@@ -60,6 +60,9 @@ internal sealed class PartitionPosition
     /// <summary>The number of fetch responses that the application has not finished reading.</summary>
     public int Waiting { get; set; }
 
+    /// <summary>Thrown when the application has read the records that wait.</summary>
+    public Exception? ErrorAfterRecords { get; set; }
+
     /// <summary>After an error, the partition is not fetched before this timestamp.</summary>
     public long PausedUntil { get; set; } = long.MinValue;
 

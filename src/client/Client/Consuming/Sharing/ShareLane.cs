@@ -279,12 +279,12 @@ internal sealed partial class ShareLane(
         }
     }
 
-    /// <returns>False if a partition has failed, and no other one has records.</returns>
+    /// <returns>False if a partition has an error, and no other one has records.</returns>
     private bool Read(SharedFetchAnswer answer, Answers answers)
     {
         var lasts = cluster.Options.Time.GetTimestamp() + (answer.Message.AcquisitionLockTimeoutMs * cluster.Options.Time.TimestampFrequency / 1000);
         var (refused, hasMoved) = (ErrorCode.None, false);
-        var (hasFailed, hasRecords) = (false, false);
+        var hasRecords = false;
         foreach (var topic in answer.Message.Responses)
         {
             foreach (var data in topic.Partitions)
@@ -295,7 +295,6 @@ internal sealed partial class ShareLane(
                 if (data.ErrorCode is ErrorCode.CorruptMessage or ErrorCode.TopicAuthorizationFailed or ErrorCode.InvalidRequest
                     && partition != default)
                 {
-                    hasFailed = true;
                     var reason = string.IsNullOrEmpty(data.ErrorMessage) ? $"{data.ErrorCode}." : data.ErrorMessage;
                     partitionFailed(new ClientException(data.ErrorCode, $"{partition.Partition} cannot be read: {reason}"));
                 }
@@ -320,7 +319,7 @@ internal sealed partial class ShareLane(
             moved();
         }
 
-        return hasRecords || !hasFailed;
+        return hasRecords || !hasMoved;
     }
 
     private async Task AcknowledgeAsync(Answers answers)
