@@ -77,7 +77,8 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
     private void Add(in Record<TKey, TValue> record, long closedUntilMs)
     {
         var (key, timeMs) = (record.Key, record.TimestampMs);
-        var neighbours = _store.Find(key, Math.Max(timeMs - _gapMs, _store.FirstFor(_context.Watermarks)), Milliseconds.Add(timeMs, _gapMs));
+        var (fromMs, toMs) = (Math.Max(timeMs - _gapMs, _store.FirstFor(_context.Watermarks)), Milliseconds.Add(timeMs, _gapMs));
+        var neighbours = _store.Find(key, fromMs, toMs);
         var session = neighbours.Aggregate(
             new Window(timeMs, timeMs),
             static (span, other) => new Window(Math.Min(span.StartMs, other.Window.StartMs), Math.Max(span.EndMs, other.Window.EndMs)));
@@ -95,6 +96,11 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         }
 
         var result = Maybe.Of(aggregation.Add(key, record.Value, merged));
+        if (aggregation.View.TellsOldValues)
+        {
+            // The functions may have changed the values in place.
+            neighbours = _store.Find(key, fromMs, toMs);
+        }
 
         // A session of one instant can only replace itself, and is overwritten without a deletion.
         foreach (var (window, value) in session.StartMs == session.EndMs ? [] : neighbours)
