@@ -73,14 +73,15 @@ public sealed class LeaderEpochs
     public EpochEnd EndOf(int epoch, long logEndOffset)
     {
         var starts = _starts;
-        if (epoch < 0 || starts.IsEmpty) return EpochEnd.Unknown;
-        if (starts[^1].Epoch == epoch) return new EpochEnd(epoch, logEndOffset);
-        var higher = 0;
-        while (higher < starts.Length && starts[higher].Epoch <= epoch) higher++;
-        if (higher == starts.Length) return EpochEnd.Unknown;
-        return higher == 0
-            ? new EpochEnd(epoch, starts[0].StartOffset)
-            : new EpochEnd(starts[higher - 1].Epoch, starts[higher].StartOffset);
+        if (starts.IsEmpty || epoch < 0 || epoch > starts[^1].Epoch) return EpochEnd.Unknown;
+        // An epoch that is older than the whole list ends where the list begins.
+        var end = new EpochEnd(epoch, logEndOffset);
+        foreach (var start in starts)
+        {
+            if (start.Epoch > epoch) return new EpochEnd(end.Epoch, start.StartOffset);
+            end = new EpochEnd(start.Epoch, logEndOffset);
+        }
+        return end;
     }
 
     /// <summary>The epoch that wrote <paramref name="offset"/>; null if the offset is below all known epochs.</summary>

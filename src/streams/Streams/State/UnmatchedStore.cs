@@ -58,41 +58,16 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     /// <summary>The records that can no longer get a partner.</summary>
     /// <param name="thisMs">How long after a record's time one may come, for the side on which the join was called.</param>
     /// <param name="otherMs">As <paramref name="thisMs"/>, for the other side.</param>
-    /// <remarks>
-    /// As in Kafka Streams, the next search happens when the window of the last examined record has closed. So results have the same order as there,
-    /// and each record is examined about twice, however many wait.
-    /// </remarks>
     public IReadOnlyList<Unmatched<TKey>> FindClosed(long nowMs, long thisMs, long otherMs)
     {
-        NextMs = long.MaxValue;
-        var closed = new List<Unmatched<TKey>>();
-        var (isThisOpen, isOtherOpen) = (false, false);
-        foreach (var (entry, list) in _entries.Walk())
-        {
-            var timestampMs = NextMs = BinaryPrimitives.ReadInt64BigEndian(entry);
-            var isThis = entry[sizeof(long)] == 1;
-            if (isThisOpen && isOtherOpen)
-            {
-                break;
-            }
-
-            if (timestampMs + (isThis ? thisMs : otherMs) >= nowMs)
-            {
-                isThisOpen |= isThis;
-                isOtherOpen |= !isThis;
-                if (isThisOpen && isOtherOpen && BinaryPrimitives.ReadInt32BigEndian(list.AsSpan(1)) > 1)
-                {
-                    // Stop here as Kafka Streams does: it iterates over single values, and stops at the second value of this list.
-                    break;
-                }
-
-                continue;
-            }
-
-            closed.Add(new Unmatched<TKey>(entry, _keys.Read(entry.AsSpan(KeyOffset)), timestampMs, isThis, ValuesOf(list)));
-        }
-
-        return closed;
+        var all = _entries.Walk().Select(pair => new Waiting(pair.Key, pair.Value));
+        bool IsClosed(Waiting entry) => entry.TimestampMs + (entry.IsThis ? thisMs : otherMs) < nowMs;
+        NextMs = FindNextSearchMs(all, IsClosed);
+        return
+        [
+            .. all.TakeWhile(entry => entry.TimestampMs + Math.Min(thisMs, otherMs) < nowMs).Where(IsClosed).Select(entry =>
+                new Unmatched<TKey>(entry.Key, _keys.Read(entry.Key.AsSpan(KeyOffset)), entry.TimestampMs, entry.IsThis, ValuesOf(entry.List))),
+        ];
     }
 
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
@@ -109,6 +84,31 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     }
 
     public void Close() => _entries.Close();
+
+    /// <summary>
+    /// The time of the record that follows the oldest open records of both sides, or else of the last one. Any time from the oldest open record on
+    /// gives the same results; with this one they come at the same moment as in Kafka Streams, and a record is examined only a few times.
+    /// </summary>
+    private static long FindNextSearchMs(IEnumerable<Waiting> all, Func<Waiting, bool> isClosed)
+    {
+        var openSides = new HashSet<bool>();
+        var lastMs = long.MaxValue;
+        foreach (var record in all.SelectMany(entry => Enumerable.Repeat(entry, entry.Count)))
+        {
+            if (openSides.Count == 2)
+            {
+                return record.TimestampMs;
+            }
+
+            lastMs = record.TimestampMs;
+            if (!isClosed(record))
+            {
+                openSides.Add(record.IsThis);
+            }
+        }
+
+        return lastMs;
+    }
 
     private static List<byte[]> ValuesOf(byte[] list)
     {
@@ -131,6 +131,14 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
         entry[sizeof(long)] = isThis ? (byte)1 : (byte)0;
         bytes.Span.CopyTo(entry.AsSpan(KeyOffset));
         return entry;
+    }
+
+    /// <summary>The records of one key, time and side, as stored.</summary>
+    private readonly record struct Waiting(byte[] Key, byte[] List)
+    {
+        public long TimestampMs => BinaryPrimitives.ReadInt64BigEndian(Key);
+        public bool IsThis => Key[sizeof(long)] == 1;
+        public int Count => BinaryPrimitives.ReadInt32BigEndian(List.AsSpan(1));
     }
 }
 
