@@ -233,6 +233,37 @@ public sealed partial class DamageRepairTests
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)[..bytes.Length]));
     }
 
+    /// <summary>Broker 3 leads next. The other broker of the two has lost its last segment.</summary>
+    [Theory]
+    [InlineData(2, 3)]
+    [InlineData(3, 2)]
+    public async Task A_raised_epoch_does_not_reach_the_leader_while_another_log_is_short(int raised, int shortened)
+    {
+        await using var cluster = Start(Scrubbing);
+        var bytes = await FillAsync(cluster, Orders);
+        await StopAsync(cluster, victim: 3, Moment.AllStopped);
+        var file = LastSegmentOf(cluster, raised, Orders);
+        var content = cluster.DiskOf(raised).Content(file);
+        RecordBatchHeader.SetLeaderEpoch(content.AsSpan(content.Length - BatchBytes), 1 << 16);
+        cluster.DiskOf(raised).Replace(file, content, sync: true);
+        cluster.DiskOf(raised).DeleteFile(Path.Combine(Path.GetDirectoryName(file)!, LogFiles.LeaderEpochs));
+        cluster.DiskOf(shortened).DeleteFile(file);
+        if (raised == 3)
+        {
+            // No other replica has the batch.
+            cluster.DiskOf(1).DeleteFile(file);
+        }
+
+        Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
+        Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
+        await RepairedAsync(cluster, Orders, () => cluster.Describe(Orders));
+        foreach (var read in cluster.Nodes.Values.Select(node => TestCluster.Bytes(node.Find(Orders)!)[..bytes.Length]))
+        {
+            RecordBatchHeader.SetLeaderEpoch(read.AsSpan(read.Length - BatchBytes), 0);
+            Assert.Equal(bytes, read);
+        }
+    }
+
     [Fact]
     public async Task A_transaction_that_is_still_open_is_not_committed_by_a_range_that_is_given_up()
     {

@@ -12,6 +12,13 @@ internal sealed record PeerLog(
     /// <summary>The leader epoch of its last record; -1 if it has none.</summary>
     public int LastEpoch => Epochs.Where(start => start.StartOffset < EndOffset).Select(start => start.Epoch).DefaultIfEmpty(-1).Last();
 
+    /// <summary>The log without its batches of later epochs. Only damage gives a batch an epoch that has not begun.</summary>
+    public PeerLog UpToEpoch(int epoch) => this with
+    {
+        EndOffset = Epochs.Where(start => start.Epoch > epoch).Select(start => start.StartOffset).Append(EndOffset).Min(),
+        Epochs = [.. Epochs.Where(start => start.Epoch <= epoch)],
+    };
+
     /// <inheritdoc cref="LeaderEpochs.CommonEndOffset"/>
     public long CommonEndOffset(Log log) => log.LeaderEpochs.CommonEndOffset(log.LogEndOffset, Epochs, EndOffset);
 }

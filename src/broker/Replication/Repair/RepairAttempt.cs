@@ -60,16 +60,11 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
             return false;
         }
 
-        var expectedEnd = _log.ExpectedEndOffset;
-        var peers = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
-        foreach (var peer in peers.Where(peer => peer.LastEpoch < _log.LeaderEpochs.Latest && peer.EndOffset >= _log.LogEndOffset))
-        {
-            await DropLastBatchIfRelabeledAsync(peer, elected.LeaderEpoch).ConfigureAwait(false);
-        }
-
+        var peers = responses.Select(response => response.Log?.UpToEpoch(elected.LeaderEpoch)).OfType<PeerLog>().ToList();
+        await CorrectLastEpochAsync(peers, elected.LeaderEpoch).ConfigureAwait(false);
         // As in Raft, the log with the latest epoch, and the longest of those, has all committed records.
         var ahead = peers.Where(ContinuesLog).OrderByDescending(peer => peer.LastEpoch).ThenByDescending(peer => peer.EndOffset).ToList();
-        var from = _log.LogEndOffset;
+        var (from, expectedEnd) = (_log.LogEndOffset, _log.ExpectedEndOffset);
         foreach (var peer in ahead.TakeWhile(peer => peer.LastEpoch == ahead[0].LastEpoch))
         {
             if (await CopyEndAsync(peer, elected.LeaderEpoch).ConfigureAwait(false))
@@ -78,8 +73,8 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
             }
         }
 
-        var hasDroppedRecords = _log.ExpectedEndOffset > expectedEnd;
-        if ((!givesUp || hasDroppedRecords) && ahead.Count > 0 && _log.LogEndOffset < ahead[0].EndOffset)
+        var hasEmptiedLog = _log.ExpectedEndOffset > expectedEnd;
+        if ((!givesUp || hasEmptiedLog) && ahead.Count > 0 && _log.LogEndOffset < ahead[0].EndOffset)
         {
             return false;
         }
@@ -102,33 +97,40 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
     /// <summary>
     /// A batch's checksum does not cover its epoch, and no later batch confirms that of the last one. A raised epoch would make this log look like
-    /// the most advanced. So if the other replica has the same batch in an earlier epoch, the batch is copied from there.
+    /// the most advanced, and followers would refuse the batch. It gets the epoch that another replica has for it, or else the leader's.
     /// </summary>
-    private async Task DropLastBatchIfRelabeledAsync(PeerLog peer, int leaderEpoch)
+    private async Task CorrectLastEpochAsync(List<PeerLog> peers, int leaderEpoch)
     {
-        var (offset, end) = (peer.CommonEndOffset(_log), _log.LogEndOffset);
-        if (offset >= end || await repairs.OnDiskAsync(() => ReadOwnBatch(offset)).ConfigureAwait(false) is not { } own
-            || own.BaseOffset != offset || own.NextOffset != end
-            || await ReadAsync(peer.BrokerId, leaderEpoch, offset).ConfigureAwait(false) is not { } read
-            || RecordBatchHeader.TryRead(read.Batches.Span, out var other) != ErrorCode.None
-            || (other.BaseOffset, other.NextOffset, other.Crc) != (offset, end, own.Crc))
+        if (_log.LeaderEpochs.Starts is not [.., var last] || peers.TrueForAll(peer => peer.LastEpoch >= last.Epoch)
+            || await repairs.OnDiskAsync(() => ReadOwnBatch(last.StartOffset)).ConfigureAwait(false) is not { } batch
+            || RecordBatchHeader.TryRead(batch, out var own) != ErrorCode.None || own.NextOffset != _log.LogEndOffset)
         {
             return;
         }
 
-        await ChangeAsync(Drop, leaderEpoch).ConfigureAwait(false);
-
-        void Drop(Log log)
+        var confirmed = new List<int>();
+        foreach (var peer in peers.Where(peer => peer.EndOffset >= own.NextOffset && peer.CommonEndOffset(_log) >= own.BaseOffset))
         {
-            log.MarkIncomplete(Math.Max(log.ExpectedEndOffset, end));
-            log.TruncateTo(offset);
+            if (await ReadAsync(peer.BrokerId, leaderEpoch, own.BaseOffset).ConfigureAwait(false) is { } read
+                && RecordBatchHeader.TryRead(read.Batches.Span, out var other) == ErrorCode.None
+                && (other.BaseOffset, other.Crc) == (own.BaseOffset, own.Crc))
+            {
+                confirmed.Add(other.LeaderEpoch);
+            }
+        }
+
+        var epoch = confirmed.Where(found => found <= leaderEpoch).DefaultIfEmpty(leaderEpoch).Max();
+        if (epoch < own.LeaderEpoch && _log.LeaderEpochs.Starts.SkipLast(1).All(start => start.Epoch <= epoch))
+        {
+            RecordBatchHeader.SetLeaderEpoch(batch, epoch);
+            await ChangeAsync(log => log.ReplaceLastBatch(batch), leaderEpoch).ConfigureAwait(false);
         }
     }
 
-    private RecordBatchHeader? ReadOwnBatch(long offset)
+    private byte[]? ReadOwnBatch(long offset)
     {
         using var slice = _log.Read(offset, _log.LogEndOffset, maxBytes: 1, atLeastOneBatch: true, out _);
-        return slice is not null && RecordBatchHeader.TryRead(slice.ToArray(), out var header) == ErrorCode.None ? header : null;
+        return slice?.ToArray();
     }
 
     private bool IsEnoughToJudge(PeerResponse[] responses) =>
@@ -154,7 +156,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
             var isAppended = false;
             if (read.PurgedOffset == peer.PurgedOffset)
             {
-                await ChangeAsync(log => isAppended = Append(log, read, offset, copiesAll), leaderEpoch).ConfigureAwait(false);
+                await ChangeAsync(log => isAppended = Append(log, read, offset, copiesAll, leaderEpoch), leaderEpoch).ConfigureAwait(false);
             }
 
             if (!isAppended)
@@ -168,7 +170,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         return hasCopied;
     }
 
-    private static bool Append(Log log, PeerLog read, long offset, bool copiesAll)
+    private static bool Append(Log log, PeerLog read, long offset, bool copiesAll, int leaderEpoch)
     {
         if (RecordBatchHeader.TryRead(read.Batches.Span, out var first) != ErrorCode.None)
         {
@@ -190,7 +192,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         }
 
         var end = log.LogEndOffset;
-        if (log.AppendAsFollower(read.Batches.Span).Error != ErrorCode.None || log.LogEndOffset == end)
+        if (log.AppendAsFollower(read.Batches.Span, leaderEpoch).Error != ErrorCode.None || log.LogEndOffset == end)
         {
             return false;
         }
