@@ -55,13 +55,7 @@ public sealed partial class KTable<TKey, TValue>
         var subscriptions = new SubscriptionSerde<TKey>(keys, topic + "-pk");
         topology.AddInternalTopic(topic, null);
         var senders = new ConditionalWeakTable<TaskContext, ForeignKeySend<TKey, TValue, TOtherKey>>();
-        void AskAgain(TaskContext context, Record<TKey, TValue> entry)
-        {
-            if (senders.TryGetValue(context, out var sender))
-            {
-                sender.AskAgain(entry);
-            }
-        }
+        bool AskAgain(TaskContext context, Record<TKey, TValue> entry) => senders.TryGetValue(context, out var sender) && sender.AskAgain(entry);
 
         var send = Add(
             NameOf("-subscription-registration-processor", Prefix + "SUBSCRIPTION-REGISTRATION-"),

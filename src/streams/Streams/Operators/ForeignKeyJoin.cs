@@ -33,13 +33,16 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
     }
 
     /// <summary>Subscribes an existing entry again, and requests a response even if it has no partner.</summary>
-    public void AskAgain(in Record<TKey, TValue> entry)
+    /// <returns>False if it has no foreign key, and so gets no response.</returns>
+    public bool AskAgain(in Record<TKey, TValue> entry)
     {
         var key = Maybe.Of(foreignKey(entry.Key, entry.Value));
         if (key.Has)
         {
             Send(entry, key, SubscriptionKind.Answer, HashOf(entry.Value));
         }
+
+        return key.Has;
     }
 
     public override void Receive(in Record<TKey, Change<TValue>> record)
@@ -227,10 +230,10 @@ internal sealed class ForeignKeyChange<TKey, TOtherKey, TOther>(Subscribers<TKey
 /// Joins an entry with the response to its subscription. Drops the response if the entry has changed meanwhile, because the response
 /// for the new value counts.
 /// </summary>
-/// <param name="askAgain">Makes the entry subscribe again.</param>
+/// <param name="askAgain">Makes the entry subscribe again. False if no response will come.</param>
 internal sealed class ForeignKeyResult<TKey, TValue, TOther, TResult>(
     ValueGetter<TKey, TValue> table, SerdeBytes<TValue> values, Func<TValue, TOther, TResult> join, bool isLeft,
-    Action<TaskContext, Record<TKey, TValue>> askAgain)
+    Func<TaskContext, Record<TKey, TValue>, bool> askAgain)
     : Operator<TKey, SubscriptionAnswer<TOther>, TKey, TResult>
 {
     private TaskContext _context = null!;
@@ -247,10 +250,12 @@ internal sealed class ForeignKeyResult<TKey, TValue, TOther, TResult>(
         if (record.Value.Hash != HashOf(entry.Maybe))
         {
             _context.Drop(DroppedRecords.Superseded);
-            if (!isLeft && entry.Has && !record.Value.Value.Has)
+            // This response would have deleted the old result. The new value may get no response if it has no partner either, so it asks again.
+            // Without a foreign key it cannot ask, and has no result.
+            if (!isLeft && !record.Value.Value.Has
+                && !(entry.Has && askAgain(_context, new Record<TKey, TValue>(record.MaybeKey, entry.Maybe, record.TimestampMs, record.Headers))))
             {
-                // If the new value has no partner either, it may get no response, and nothing would delete the old result. So ask again.
-                askAgain(_context, new Record<TKey, TValue>(record.MaybeKey, entry.Maybe, record.TimestampMs, record.Headers));
+                Forward(record.With(default(Maybe<TResult>)));
             }
 
             return;

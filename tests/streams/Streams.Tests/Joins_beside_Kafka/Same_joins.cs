@@ -39,6 +39,13 @@ public sealed class Same_joins
                 // Some changelogs have no time of their own in Kafka Streams.
                 var hasTime = topic.First()![3] is not null;
                 var actual = driver.ReadAll<byte[], byte[]>(topic.Key).Select(record => Print(topic.Key, record, hasTime)).ToList();
+                if (topology == "foreign-join-with-itself" && !IsInternal(topic.Key))
+                {
+                    // Only here do responses come too late, for which Milena writes a tombstone and Kafka Streams does not.
+                    expected = ChangesByKey(expected);
+                    actual = ChangesByKey(actual);
+                }
+
                 Assert.Equal(string.Join('\n', expected), string.Join('\n', IsInternal(topic.Key) ? actual.Take(expected.Count) : actual));
             }
         }
@@ -53,6 +60,23 @@ public sealed class Same_joins
     public void Every_topology_is_recorded() => Assert.Equal(JoinTopologies.All.Keys.Order(), Recorded.Select(one => one.Key).Order());
 
     private static bool IsInternal(string topic) => topic.StartsWith("test-", StringComparison.Ordinal);
+
+    /// <summary>The records of each key in their order, without tombstones that delete nothing.</summary>
+    private static List<string> ChangesByKey(List<string> records)
+    {
+        var present = new HashSet<string?>();
+        return records.OrderBy(line => (string?)JsonNode.Parse(line)![1], StringComparer.Ordinal).ToList().FindAll(line =>
+        {
+            var record = JsonNode.Parse(line)!;
+            if (record[2] is null)
+            {
+                return present.Remove((string?)record[1]);
+            }
+
+            present.Add((string?)record[1]);
+            return true;
+        });
+    }
 
     private static string Print(string topic, Record<byte[], byte[]> record, bool hasTime) =>
         new JsonArray(

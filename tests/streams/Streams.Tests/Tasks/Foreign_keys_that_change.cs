@@ -30,7 +30,7 @@ public sealed class Foreign_keys_that_change
                 var isReference = random.Next(2) == 0;
                 var (topic, table, key) = isReference ? ("a", references, $"a{random.Next(2)}") : ("b", names, $"b{random.Next(3)}");
                 // A number behind the foreign key changes the value and not the key.
-                var value = random.Next(4) == 0 ? null : isReference ? $"b{random.Next(4)}/{random.Next(2)}" : $"{random.Next(3)}";
+                var value = random.Next(4) == 0 ? null : isReference ? $"{NextForeignKey(random)}/{random.Next(2)}" : $"{random.Next(3)}";
                 table[key] = value;
                 tasks.Send(topic, null, Encoding.UTF8.GetBytes(key), value is null ? null : Encoding.UTF8.GetBytes(value), sender: -1);
             }
@@ -40,7 +40,7 @@ public sealed class Foreign_keys_that_change
             }
 
             var expected = references.Where(entry => entry.Value is not null)
-                .Select(entry => (entry.Key, Value: Join(entry.Value!, names.GetValueOrDefault(KeyOf(entry.Value!)), isLeft)))
+                .Select(entry => (entry.Key, Value: Join(entry.Value!, names.GetValueOrDefault(KeyOf(entry.Value!) ?? ""), isLeft)))
                 .Where(entry => entry.Value is not null);
             Assert.True(
                 expected.Order()
@@ -49,7 +49,9 @@ public sealed class Foreign_keys_that_change
         }
     }
 
-    private static string KeyOf(string reference) => reference.Split('/')[0];
+    private static string NextForeignKey(Random random) => random.Next(3) == 0 ? "" : $"b{random.Next(4)}";
+
+    private static string? KeyOf(string reference) => reference.Split('/')[0] is { Length: > 0 } key ? key : null;
 
     private static string? Join(string reference, string? name, bool isLeft) => name is null && !isLeft ? null : $"{reference}+{name}";
 
