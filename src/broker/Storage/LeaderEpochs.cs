@@ -74,14 +74,15 @@ public sealed class LeaderEpochs
     {
         var starts = _starts;
         if (starts.IsEmpty || epoch < 0 || epoch > starts[^1].Epoch) return EpochEnd.Unknown;
-        // An epoch that is older than the whole list ends where the list begins.
-        var end = new EpochEnd(epoch, logEndOffset);
-        foreach (var start in starts)
+        // From the end, because followers ask for the latest epoch with every fetch.
+        var endOffset = logEndOffset;
+        for (var at = starts.Length - 1; at >= 0; at--)
         {
-            if (start.Epoch > epoch) return new EpochEnd(end.Epoch, start.StartOffset);
-            end = new EpochEnd(start.Epoch, logEndOffset);
+            if (starts[at].Epoch <= epoch) return new EpochEnd(starts[at].Epoch, endOffset);
+            endOffset = starts[at].StartOffset;
         }
-        return end;
+        // An epoch that is older than the whole list ends where the list begins.
+        return new EpochEnd(epoch, endOffset);
     }
 
     /// <summary>The epoch that wrote <paramref name="offset"/>; null if the offset is below all known epochs.</summary>

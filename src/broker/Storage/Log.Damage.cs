@@ -82,16 +82,6 @@ public sealed partial class Log
         Roll();
     }
 
-    /// <summary>Writes the log's last batch again, with a corrected header.</summary>
-    public void ReplaceLastBatch(ReadOnlySpan<byte> batch)
-    {
-        _ = RecordBatchHeader.TryRead(batch, out var header);
-        // After a crash between the two steps, the log must know that it lacks the batch.
-        MarkIncomplete(Math.Max(ExpectedEndOffset, _logEndOffset));
-        TruncateTo(header.BaseOffset);
-        if (AppendAsFollower(batch) is { Error: not ErrorCode.None } refused) throw new InvalidOperationException(refused.Message);
-    }
-
     /// <summary>Reads the segments in which readers have met a fault, to learn what is damaged. Blocks on the disk.</summary>
     public void CheckSuspects(CancellationToken cancellationToken)
     {

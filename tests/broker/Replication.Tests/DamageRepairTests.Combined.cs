@@ -233,11 +233,15 @@ public sealed partial class DamageRepairTests
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)[..bytes.Length]));
     }
 
-    /// <summary>Broker 3 leads next. The other broker of the two has lost its last segment.</summary>
+    /// <param name="raised">The broker whose last batch has a raised epoch. Broker 3 leads next.</param>
+    /// <param name="shortened">The brokers that have lost their last segment.</param>
     [Theory]
-    [InlineData(2, 3)]
-    [InlineData(3, 2)]
-    public async Task A_raised_epoch_does_not_reach_the_leader_while_another_log_is_short(int raised, int shortened)
+    [InlineData(2, new[] { 3 }, "")]
+    [InlineData(2, new[] { 1, 3 }, "")]
+    [InlineData(3, new[] { 1, 2 }, "")]
+    [InlineData(3, new int[0], "leads alone")]
+    [InlineData(3, new int[0], "follows damage")]
+    public async Task A_raised_epoch_does_not_reach_the_leader(int raised, int[] shortened, string circumstances)
     {
         await using var cluster = Start(Scrubbing);
         var bytes = await FillAsync(cluster, Orders);
@@ -245,16 +249,22 @@ public sealed partial class DamageRepairTests
         var file = LastSegmentOf(cluster, raised, Orders);
         var content = cluster.DiskOf(raised).Content(file);
         RecordBatchHeader.SetLeaderEpoch(content.AsSpan(content.Length - BatchBytes), 1 << 16);
-        cluster.DiskOf(raised).Replace(file, content, sync: true);
-        cluster.DiskOf(raised).DeleteFile(Path.Combine(Path.GetDirectoryName(file)!, LogFiles.LeaderEpochs));
-        cluster.DiskOf(shortened).DeleteFile(file);
-        if (raised == 3)
+        if (circumstances == "follows damage")
         {
-            // No other replica has the batch.
-            cluster.DiskOf(1).DeleteFile(file);
+            content[^(BatchBytes + 10)] ^= 1;
         }
 
-        Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
+        cluster.DiskOf(raised).Replace(file, content, sync: true);
+        cluster.DiskOf(raised).DeleteFile(Path.Combine(Path.GetDirectoryName(file)!, LogFiles.LeaderEpochs));
+        Array.ForEach(shortened, id => cluster.DiskOf(id).DeleteFile(file));
+        var leader = cluster.StartNode(3);
+        if (circumstances == "leads alone")
+        {
+            await TestCluster.UntilAsync("broker 3 leads", () => leader.Find(Orders) is { Leadership.IsLeader: true });
+        }
+
+        cluster.StartNode(1);
+        cluster.StartNode(2);
         Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
         await RepairedAsync(cluster, Orders, () => cluster.Describe(Orders));
         foreach (var read in cluster.Nodes.Values.Select(node => TestCluster.Bytes(node.Find(Orders)!)[..bytes.Length]))

@@ -60,8 +60,16 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
             return false;
         }
 
-        var peers = responses.Select(response => response.Log?.UpToEpoch(elected.LeaderEpoch)).OfType<PeerLog>().ToList();
-        await CorrectLastEpochAsync(peers, elected.LeaderEpoch).ConfigureAwait(false);
+        var logs = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
+        var peers = logs.ConvertAll(peer => peer.UpToEpoch(elected.LeaderEpoch));
+        var epochs = new LastEpochRepair(
+            repairs, _log, elected.LeaderEpoch, (broker, offset) => ReadAsync(broker, elected.LeaderEpoch, offset),
+            change => ChangeAsync(change, elected.LeaderEpoch));
+        if (otherBrokers.Count > 0 && !await epochs.CorrectOwnAsync(peers, givesUp).ConfigureAwait(false))
+        {
+            return false;
+        }
+
         // As in Raft, the log with the latest epoch, and the longest of those, has all committed records.
         var ahead = peers.Where(ContinuesLog).OrderByDescending(peer => peer.LastEpoch).ThenByDescending(peer => peer.EndOffset).ToList();
         var (from, expectedEnd) = (_log.LogEndOffset, _log.ExpectedEndOffset);
@@ -75,6 +83,11 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
         var hasEmptiedLog = _log.ExpectedEndOffset > expectedEnd;
         if ((!givesUp || hasEmptiedLog) && ahead.Count > 0 && _log.LogEndOffset < ahead[0].EndOffset)
+        {
+            return false;
+        }
+
+        if (!await epochs.CopyRaisedAsync(logs).ConfigureAwait(false) && !givesUp)
         {
             return false;
         }
@@ -93,44 +106,6 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
         repairs.NoteLost(replica, lost);
         return true;
-    }
-
-    /// <summary>
-    /// A batch's checksum does not cover its epoch, and no later batch confirms that of the last one. A raised epoch would make this log look like
-    /// the most advanced, and followers would refuse the batch. It gets the epoch that another replica has for it, or else the leader's.
-    /// </summary>
-    private async Task CorrectLastEpochAsync(List<PeerLog> peers, int leaderEpoch)
-    {
-        if (_log.LeaderEpochs.Starts is not [.., var last] || peers.TrueForAll(peer => peer.LastEpoch >= last.Epoch)
-            || await repairs.OnDiskAsync(() => ReadOwnBatch(last.StartOffset)).ConfigureAwait(false) is not { } batch
-            || RecordBatchHeader.TryRead(batch, out var own) != ErrorCode.None || own.NextOffset != _log.LogEndOffset)
-        {
-            return;
-        }
-
-        var confirmed = new List<int>();
-        foreach (var peer in peers.Where(peer => peer.EndOffset >= own.NextOffset && peer.CommonEndOffset(_log) >= own.BaseOffset))
-        {
-            if (await ReadAsync(peer.BrokerId, leaderEpoch, own.BaseOffset).ConfigureAwait(false) is { } read
-                && RecordBatchHeader.TryRead(read.Batches.Span, out var other) == ErrorCode.None
-                && (other.BaseOffset, other.Crc) == (own.BaseOffset, own.Crc))
-            {
-                confirmed.Add(other.LeaderEpoch);
-            }
-        }
-
-        var epoch = confirmed.Where(found => found <= leaderEpoch).DefaultIfEmpty(leaderEpoch).Max();
-        if (epoch < own.LeaderEpoch && _log.LeaderEpochs.Starts.SkipLast(1).All(start => start.Epoch <= epoch))
-        {
-            RecordBatchHeader.SetLeaderEpoch(batch, epoch);
-            await ChangeAsync(log => log.ReplaceLastBatch(batch), leaderEpoch).ConfigureAwait(false);
-        }
-    }
-
-    private byte[]? ReadOwnBatch(long offset)
-    {
-        using var slice = _log.Read(offset, _log.LogEndOffset, maxBytes: 1, atLeastOneBatch: true, out _);
-        return slice?.ToArray();
     }
 
     private bool IsEnoughToJudge(PeerResponse[] responses) =>
