@@ -53,6 +53,14 @@ public sealed class EarlierReleaseTests : IDisposable
     public void A_configuration_may_name_the_version_that_a_built_in_plugin_had(string version, bool isFound) =>
         Assert.Equal(isFound, new PluginCatalog().Find(PluginKind.Converter, "StringConverter", version) is not null);
 
+    [Fact]
+    public void An_installed_plugin_that_was_newer_than_the_built_in_one_still_wins()
+    {
+        var builtIn = new PluginCatalog().Find(PluginKind.Converter, "StringConverter")!;
+        var installed = builtIn with { Version = "0.2.0", IsBuiltIn = false };
+        Assert.Same(installed, ((Plugin[])[builtIn, installed]).MaxBy(PluginVersions.RankOf));
+    }
+
     private async Task InstallAsync(string range, ushort minorOfApi)
     {
         var packages = Path.Combine(_root, "packages");

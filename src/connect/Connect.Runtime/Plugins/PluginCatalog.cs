@@ -103,7 +103,7 @@ public sealed partial class PluginCatalog
             DatabaseDialect dialect;
             try
             {
-                dialect = versions.MaxBy(plugin => PluginVersions.Of(plugin.Version))!.Create<DatabaseDialect>();
+                dialect = versions.MaxBy(PluginVersions.RankOf)!.Create<DatabaseDialect>();
             }
             catch (ConfigException e)
             {
@@ -215,6 +215,6 @@ public sealed partial class PluginCatalog
 
         /// <summary>If several classes share a short name, the first one wins. Built-in classes come first.</summary>
         public Plugin? Find(PluginKind kind, string name, PluginVersions versions) => !_byName.TryGetValue((kind, name), out var all) ? null
-            : all.Where(one => one.ClassName == all[0].ClassName && versions.Allow(one)).MaxBy(one => PluginVersions.Of(one.Version));
+            : all.Where(one => one.ClassName == all[0].ClassName && versions.Allow(one)).MaxBy(PluginVersions.RankOf);
     }
 }

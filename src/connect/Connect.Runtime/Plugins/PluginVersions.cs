@@ -44,6 +44,9 @@ internal sealed partial class PluginVersions
 
     public bool Allow(Plugin plugin) => Allow(plugin.Version) || (plugin.IsBuiltIn && Allow(FirstBuiltInVersion));
 
+    /// <summary>The highest rank wins. A new version of the program must not displace an installed plug-in that has won before.</summary>
+    public static NuGetVersion RankOf(Plugin plugin) => Of(plugin.IsBuiltIn ? FirstBuiltInVersion : plugin.Version);
+
     /// <summary>Parses a version for comparisons. An invalid version sorts before all others.</summary>
     public static NuGetVersion Of(string version) => NuGetVersion.TryParse(version, out var parsed) ? parsed : new NuGetVersion(0, 0, 0, "0");
 
