@@ -13,16 +13,17 @@ public interface IMilenaProducer
         CancellationToken cancellation = default);
 
     /// <summary>Sends one record with a partition, timestamp or serde of the caller's choice.</summary>
-    /// <remarks>An implementation without this method gets the records whose options hold only headers, through the other overload.</remarks>
+    /// <remarks>
+    /// An implementation without this method gets the records whose options hold only headers, through <c>SendAsync</c>. As an overload of that
+    /// method it would make calls with null headers ambiguous before C# 13.
+    /// </remarks>
     /// <exception cref="ClientException">The cluster refused the record, or did not answer in time.</exception>
     /// <exception cref="NotSupportedException">A type has no serde, or the implementation cannot honour the options.</exception>
-    [OverloadResolutionPriority(-1)]
-    Task<RecordPosition> SendAsync<TKey, TValue>(
+    Task<RecordPosition> ProduceAsync<TKey, TValue>(
         string topic, TKey? key, TValue? value, SendOptions<TKey, TValue> options, CancellationToken cancellation = default) =>
         options is { Partition: null, Timestamp: null, Keys: null, Values: null }
             ? SendAsync(topic, key, value, options.Headers, cancellation)
-            : throw new NotSupportedException(
-                $"{GetType().Name} cannot send with a partition, timestamp or serde. Implement the SendAsync that takes SendOptions.");
+            : throw new NotSupportedException($"{GetType().Name} cannot send with a partition, timestamp or serde. Implement ProduceAsync.");
 }
 
 /// <summary>Reads records. <c>AddMilenaClient</c> adds it to the services; tests may replace it.</summary>
@@ -68,7 +69,7 @@ internal sealed class ClientInterfaces(MilenaClient client) : IMilenaProducer, I
         string topic, TKey? key, TValue? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, CancellationToken cancellation) =>
         client.SendAsync(topic, key, value, headers, cancellation: cancellation).AsTask();
 
-    public Task<RecordPosition> SendAsync<TKey, TValue>(
+    public Task<RecordPosition> ProduceAsync<TKey, TValue>(
         string topic, TKey? key, TValue? value, SendOptions<TKey, TValue> options, CancellationToken cancellation) =>
         client.SendAsync(
             topic, key, value, options.Values ?? client.SerdeOf<TValue>(), options.Keys, options.Headers, options.Partition, options.Timestamp,

@@ -55,8 +55,8 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
         var (time, json) = (DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds() - 3600), Serdes.Json<int>());
         for (var partition = 0; partition < 5; partition++)
         {
-            await producer.SendAsync(
-                "chosen", 7, 42, options: new() { Partition = partition, Timestamp = time, Keys = json, Values = json, Headers = Headers }, Patience);
+            await producer.ProduceAsync(
+                "chosen", 7, 42, new() { Partition = partition, Timestamp = time, Keys = json, Values = json, Headers = Headers }, Patience);
         }
 
         var read = await consumer.ConsumeAsync("chosen", "json", new ConsumerOptions(), json, json).Take(5).ToListAsync(Patience);
@@ -77,7 +77,7 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
         var (producer, consumer) = ((IMilenaProducer)fake, (IMilenaConsumer)fake);
         await producer.SendAsync("t", 1, 2, null, Patience);
         await producer.SendAsync("t", 1, 2, default);
-        await producer.SendAsync("t", 1, 2, new SendOptions<int, int> { Headers = Headers });
+        await producer.ProduceAsync("t", 1, 2, new SendOptions<int, int> { Headers = Headers });
         Assert.Equal([null, null, Headers], fake.Sent);
         Assert.Empty(await consumer.ConsumeAsync<int, int>("t", "g", default).ToListAsync(Patience));
 
@@ -88,7 +88,7 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
         ];
         foreach (var options in unsupported)
         {
-            var error = await Assert.ThrowsAsync<NotSupportedException>(() => producer.SendAsync("t", 1, 2, options));
+            var error = await Assert.ThrowsAsync<NotSupportedException>(() => producer.ProduceAsync("t", 1, 2, options));
             Assert.Contains(nameof(MinimalFake), error.Message, StringComparison.Ordinal);
         }
 
