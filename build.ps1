@@ -86,7 +86,8 @@ function Bench {
         return "Nothing to run: there is no $project."
     }
 
-    Run dotnet run -c $Configuration --project $project '--' @More
+    $arguments = @($More | Select-Object -Skip $(if ($More -and $More[0] -eq '--') { 1 } else { 0 }))
+    Run dotnet run -c $Configuration --project $project '--' @arguments
 }
 
 # Projects are not packable unless they say so (src/Directory.Build.props), and having none is no failure.
@@ -122,25 +123,31 @@ function Clean {
     Remove 'out'
 }
 
+# As PowerShell would, it takes any beginning of a name. After the target, -t and -target are MSBuild's.
+function OwnOption([string] $Name) {
+    $names = if ($Target) { 'Configuration', 'Output' } else { 'Configuration', 'Output', 'Target' }
+    $names.Where({ $_.StartsWith($Name, 'OrdinalIgnoreCase') }, 'First')[0]
+}
+
 $words = @(if ($MyInvocation.Line) { ArgumentsOfCall $args $MyInvocation.Statement } else { ArgumentsOfProcess })
 $Target, $Configuration, $Output, $DryRun, $More = '', 'Release', '', $false, @()
 for ($index = 0; $index -lt $words.Count; $index++) {
     $word = $words[$index]
     if ($More -contains '--') { $More += $word }
-    elseif ($word -eq '-DryRun') { $DryRun = $true }
-    elseif ($word -match '^-(?<name>Configuration|c|Output|o|Target)(:(?<value>.*))?$') {
+    elseif ($word -match '^(-Dr(y(R(un?)?)?)?|--dry-run|-WhatIf)(:\$?(?<value>true|false))?$') { $DryRun = $Matches.value -ne 'false' }
+    elseif ($word -match '^--?(?<name>[a-z]+)(:(?<value>.*))?$' -and ($name = OwnOption $Matches.name)) {
         $value = $Matches.value ?? $words[++$index] ?? (Fail "$word needs a value.")
-        switch -Wildcard ($Matches.name) {
-            'c*' { $Configuration = $value }
-            'o*' { $Output = $value }
-            't*' { $Target = $value }
-        }
+        Set-Variable $name $value
     }
     elseif (-not $Target -and -not $word.StartsWith('-')) { $Target = $word }
     else { $More += $word }
 }
 
 if ($Configuration -notin 'Debug', 'Release') { Fail "the configuration is '$Configuration'; it may be Debug or Release." }
+# Before anything is deleted.
+if ($Target -ne 'bench' -and $More.Where({ $_ -in '--help', '-h', '-?' })) { $Target = 'help' }
+if ($Target -eq 'clean' -and $More) { Fail "clean does not take '$($More[0])'." }
+if ($Output -and $Target -in 'build', 'test') { $More = @('-o', $Output) + $More }
 
 # dotnet reads global.json from the folder that it is started in.
 Push-Location -LiteralPath $PSScriptRoot

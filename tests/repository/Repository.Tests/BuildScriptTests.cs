@@ -26,6 +26,8 @@ public sealed class BuildScriptTests
     [InlineData("pack", "dotnet pack Cluster.sln -c Release -o out/packages")]
     [InlineData("release", "bash deploy/release.sh out/release -c Release")]
     [InlineData("publish -c Debug -Output:here", "dotnet publish src/Node -c Debug -o here")]
+    [InlineData("pack -Conf Debug --output here", "dotnet pack Cluster.sln -c Debug -o here")]
+    [InlineData("build -target:Rebuild -o here", "dotnet build Cluster.sln -c Release -o here -target:Rebuild")]
     public async Task A_dry_run_prints_the_command_of_its_target(string arguments, string command)
     {
         var result = await BuildScript.RunAsync($"{arguments} -DryRun");
@@ -87,6 +89,8 @@ public sealed class BuildScriptTests
 
         var dryRun = await BuildScript.RunAsync("clean -DryRun", copy.Script);
         Assert.Equal(["delete out", "delete src/A/bin", "delete src/A/obj", "delete tests/A.Tests/bin"], dryRun.Output.Order(StringComparer.Ordinal));
+        Assert.Equal(dryRun.Output, (await BuildScript.RunAsync("clean -Dry:true", copy.Script)).Output);
+        Assert.Equal(2, (await BuildScript.RunAsync("clean --only-some", copy.Script)).ExitCode);
         Assert.All(built, file => Assert.True(copy.Has(file), file));
 
         var result = await BuildScript.RunAsync("clean", copy.Script);
