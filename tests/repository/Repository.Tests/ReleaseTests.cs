@@ -54,6 +54,8 @@ public sealed class ReleaseTests : IDisposable
         AssertNoticeCovers(Shell($"grep -aPzo '(?s)\\{{\\s+\"runtimeTarget\".*?\\n}}' {name} | tr -d '\\0'"), Shell($"cat {name}.{Notice}"));
         var buildTool = Path.Combine(release, $"Milena.Schemas.Build.{MainVersion}.nupkg");
         AssertNoticeCovers(Read(buildTool, "Milena.Schemas.Build.deps.json"), Read(buildTool, Notice));
+        var testing = Path.Combine(release, $"Milena.Testing.{MainVersion}.nupkg");
+        Assert.Contains("\nMudBlazor ", Read(testing, Notice), StringComparison.Ordinal);
 
         var whole = Shell($"cat {Notice}");
         AssertNoticeCovers(libraries, whole);
