@@ -20,7 +20,7 @@ public class ConfigException(string message, Exception? inner = null) : ConnectE
 {
     /// <summary>Says that a setting's value is wrong. The message shows the value, so pass no secret as text.</summary>
     public ConfigException(string name, object? value, string reason)
-        : this($"Invalid value {value ?? "null"} for configuration {name}: {reason}")
+        : this($"The value '{value ?? "null"}' is not valid for {name}: {reason}")
     {
     }
 }

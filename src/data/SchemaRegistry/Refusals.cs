@@ -9,16 +9,18 @@ internal static class Refusals
 {
     public const int InvalidSchemaCode = 42201;
 
-    public static RefusedException SubjectNotFound(string subject) => new(40401, $"Subject '{subject}' not found.");
+    public static RefusedException SubjectNotFound(string subject) => new(40401, $"No schema is registered under the subject '{subject}'.");
 
-    public static RefusedException VersionNotFound(int version) => new(40402, $"Version {version} not found.");
+    public static RefusedException VersionNotFound(int version) =>
+        new(40402, $"The subject has no version {version}. Its /versions lists them, with deleted=true also the soft deleted ones.");
 
-    public static RefusedException SchemaNotFound() => new(40403, "Schema not found");
+    public static RefusedException SchemaNotInSubject(string subject) =>
+        new(40403, $"No version of the subject '{subject}' has this schema. Register it first.");
 
-    public static RefusedException SchemaNotFound(int id) => new(40403, $"Schema {id} not found");
+    public static RefusedException SchemaNotFound(int id) => new(40403, $"No schema has the id {id} in this registry.");
 
     /// <param name="guid">As the client wrote it.</param>
-    public static RefusedException SchemaNotFound(string guid) => new(40403, $"Schema {guid} not found");
+    public static RefusedException SchemaNotFound(string guid) => new(40403, $"No schema has the GUID {guid} in this registry.");
 
     public static RefusedException SchemaNotFound(Guid guid) => SchemaNotFound(guid.ToString());
 
@@ -51,14 +53,18 @@ internal static class Refusals
     public static RefusedException InvalidVersion(string version) =>
         new(42202, $"'{version}' is no version. Give a number from 1 to {int.MaxValue}, or \"latest\".");
 
-    public static RefusedException InvalidCompatibility() => new(
+    public static RefusedException InvalidCompatibility(string level) => new(
         42203,
-        "The compatibility level is unknown. Give NONE, or BACKWARD, FORWARD or FULL, each with or without _TRANSITIVE.");
+        $"'{level}' is no compatibility level. Give NONE, or BACKWARD, FORWARD or FULL, each with or without _TRANSITIVE.");
 
-    public static RefusedException InvalidPolicy() => new(42203, "The compatibility policy is unknown. Give STRICT or LENIENT.");
+    public static RefusedException InvalidPolicy(string policy) => new(42203, $"'{policy}' is no compatibility policy. Give STRICT or LENIENT.");
 
-    public static RefusedException InvalidMode(string? reason = null) =>
-        new(42204, reason ?? "The mode is unknown. Give IMPORT, FORWARD, READONLY, READONLY_OVERRIDE or READWRITE.");
+    public static RefusedException InvalidMode(string reason) => new(42204, reason);
+
+    public static RefusedException UnknownMode(string? mode) =>
+        InvalidMode(
+            $"{(mode is null ? "The field 'mode' is missing" : $"'{mode}' is no mode")}. "
+                + "Give IMPORT, FORWARD, READONLY, READONLY_OVERRIDE or READWRITE.");
 
     public static RefusedException NotPermitted(string reason) => new(42205, reason);
 

@@ -107,7 +107,9 @@ public static class JsonExchange
                 && (Knows(mediaTypes, type) || type.MediaType.Equals("application/octet-stream", StringComparison.OrdinalIgnoreCase))))
         {
             throw new RefusedException(
-                StatusCodes.Status415UnsupportedMediaType, $"Bodies of type {sent} are not read. Send the header 'Content-Type: {mediaTypes[0]}'.");
+                StatusCodes.Status415UnsupportedMediaType,
+                $"Bodies of type {sent} are not read. Send a header 'Content-Type' with the one of these that describes the body: "
+                    + $"{string.Join(", ", mediaTypes)}.");
         }
     }
 

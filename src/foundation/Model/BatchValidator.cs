@@ -146,8 +146,11 @@ public static class BatchValidator
                 walk.InvalidTimestamp = true;
                 (walk.Errors ??= []).Add(new RecordError(
                     index,
-                        $"Record {index} has the timestamp {timestamp}, and the topic takes only [{earliest}, {latest}]. Check the producer's "
-                            + "clock."));
+                    timestamp > latest
+                        ? $"Record {index} has the timestamp {timestamp}, more than {rules.TimestampAfterMaxMs} ms ahead of the broker's clock "
+                            + $"({rules.NowMs}). Check the producer's clock, or raise message.timestamp.after.max.ms."
+                        : $"Record {index} has the timestamp {timestamp}, more than {rules.TimestampBeforeMaxMs} ms behind the broker's clock "
+                            + $"({rules.NowMs}). Check the producer's clock, or raise message.timestamp.before.max.ms."));
             }
             else if (claimsAppendTime)
             {

@@ -29,7 +29,7 @@ public sealed class Commands_for_schemas(Commands_for_schemas.Registry registry)
     {
         var file = Write("user.avsc", User);
         Assert.Equal((0, $"{file}: could be registered under {_subject}\n", ""), await RunAsync("check", file, "--subject", _subject));
-        Assert.Equal((1, "", "milena: Subject '" + _subject + "' not found.\n"), await RunAsync("get", _subject));
+        Assert.Equal((1, "", $"milena: No schema is registered under the subject '{_subject}'.\n"), await RunAsync("get", _subject));
         var (code, id, _) = await RunAsync("register", file, $"--subject={_subject}");
         Assert.True(code == 0 && int.Parse(id) > 0);
         Assert.Equal((0, User + "\n", ""), await RunAsync("get", _subject));

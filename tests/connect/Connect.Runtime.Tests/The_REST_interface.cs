@@ -105,7 +105,7 @@ public sealed class The_REST_interface(ConnectInTest connect) : IClassFixture<Co
     [InlineData("predicates=p,p predicates.p.type=RecordIsTombstone", "predicates")]
     [InlineData("transforms=t transforms.t.type=NoSuch", "transforms.t.type")]
     [InlineData("transforms=t transforms.t.type=HoistField$Value", "transforms.t.field")]
-    [InlineData("transforms=t transforms.t.type=Cast$Value transforms.t.spec=a:nope", "transforms.t.spec", "configuration spec")]
+    [InlineData("transforms=t transforms.t.type=Cast$Value transforms.t.spec=a:nope", "transforms.t.spec", "not valid for spec")]
     [InlineData("transforms=t transforms.t.type=Filter transforms.t.predicate=p", "transforms.t.predicate")]
     [InlineData("transforms=t transforms.t.type=Filter transforms.t.negate=true", "transforms.t.type", "transforms.t.negate")]
     [InlineData("value.converter=NoSuch", "value.converter")]
@@ -151,9 +151,9 @@ public sealed class The_REST_interface(ConnectInTest connect) : IClassFixture<Co
     [InlineData(
         """{"name":"wrong","config":{"connector.class":"CountingSource","topic":"my topic"}}""",
         400,
-        "Invalid value my topic for configuration topic")]
+        "The value 'my topic' is not valid for topic")]
     [InlineData(
-        """{"name":"wrong","config":{"connector.class":"KeepingSink","topics":"a,b c"}}""", 400, "Invalid value b c for configuration topics")]
+        """{"name":"wrong","config":{"connector.class":"KeepingSink","topics":"a,b c"}}""", 400, "'b c' is not valid for topics")]
     [InlineData("""{"name":"wrong"}""", 400, "config")]
     [InlineData("""[]""", 400, "object")]
     public async Task A_wrong_configuration_is_refused_with_the_reason(string json, int status, string reason)

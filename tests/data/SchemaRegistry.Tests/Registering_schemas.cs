@@ -48,11 +48,11 @@ public sealed class Registering_schemas(MilenaFixture milena) : IClassFixture<Mi
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("users", User);
-        Assert.Equal("Subject 'nobody' not found.", (await registry.GetAsync("/subjects/nobody/versions")).AssertError(40401));
+        Assert.Contains("subject 'nobody'", (await registry.GetAsync("/subjects/nobody/versions")).AssertError(40401));
         (await registry.GetAsync("/subjects/nobody/versions/1")).AssertError(40401);
         (await registry.PostAsync("/subjects/nobody", Body(User))).AssertError(40401);
-        Assert.Equal("Version 7 not found.", (await registry.GetAsync("/subjects/users/versions/7")).AssertError(40402));
-        Assert.Equal("Schema 99 not found", (await registry.GetAsync("/schemas/ids/99")).AssertError(40403));
+        Assert.Contains("has no version 7", (await registry.GetAsync("/subjects/users/versions/7")).AssertError(40402));
+        Assert.Contains("has the id 99", (await registry.GetAsync("/schemas/ids/99")).AssertError(40403));
         (await registry.PostAsync("/subjects/users", Body(UserWithName))).AssertError(40403);
         (await registry.GetAsync("/subjects/users/versions/0")).AssertError(42202);
         (await registry.GetAsync("/subjects/users/versions/newest")).AssertError(42202);

@@ -20,7 +20,7 @@ public sealed class Services(Services.WithRegistry milena) : IClassFixture<Servi
         Assert.Equal(ExitCodes.Usage, (await RunAsync("delete", subject)).ExitCode);
         (await RunAsync("delete", subject, "--permanent", "--yes")).Succeeded();
         var gone = await RunAsync("versions", subject);
-        Assert.Equal((ExitCodes.Failure, $"milena: Subject '{subject}' not found.\n"), (gone.ExitCode, gone.Errors));
+        Assert.Equal((ExitCodes.Failure, $"milena: No schema is registered under the subject '{subject}'.\n"), (gone.ExitCode, gone.Errors));
     }
 
     private Task<Run> RunAsync(params string[] arguments) => Run.OfAsync(["schema", .. arguments, "--registry", milena.Broker.SchemaRegistryUrl!]);

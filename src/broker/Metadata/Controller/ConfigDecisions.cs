@@ -246,12 +246,12 @@ public static class AlterConfigsDecision
 
         if (target == ConfigResource.AllBrokers && DynamicBrokerSettings.IsOfOneBroker(change.Name))
         {
-            return $"Cannot update the setting {change.Name} for all brokers: name the one it is of.";
+            return $"Cannot update the setting {change.Name} for all brokers: each broker has its own value. Name a broker by its id.";
         }
 
         if (target.Type == ConfigResourceType.Broker && target != ConfigResource.AllBrokers && DynamicBrokerSettings.IsOfAllBrokers(change.Name))
         {
-            return $"Cannot update the setting {change.Name} for one broker: it is of all of them together.";
+            return $"Cannot update the setting {change.Name} for one broker: all brokers share its value. Set it as the cluster's default.";
         }
 
         var value = change.Value;

@@ -21,7 +21,7 @@ internal static class ConfigParsing
             {
                 if (!key.AllowedValues.Contains(one, StringComparer.OrdinalIgnoreCase))
                 {
-                    throw new ConfigException(key.Name, one, $"String must be one of: {string.Join(", ", key.AllowedValues)}");
+                    throw new ConfigException(key.Name, one, $"Write one of {string.Join(", ", key.AllowedValues)}");
                 }
             }
         }
@@ -48,7 +48,7 @@ internal static class ConfigParsing
             _ => text,
         };
 
-        ConfigException NoNumber() => Wrong($"Not a number of type {key.Type.ToString().ToUpperInvariant()}");
+        ConfigException NoNumber() => Wrong($"Write a number that fits the type {key.Type.ToString().ToUpperInvariant()}");
 
         ConfigException Wrong(string reason) => new(key.Name, text, reason);
     }

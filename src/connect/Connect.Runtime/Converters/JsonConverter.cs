@@ -52,7 +52,7 @@ public sealed class JsonConverter : PlainConverter
         new(CacheSize, ConfigType.Int, "How many schemas are remembered.")
         {
             Default = "1000", Importance = ConfigImportance.High, Group = SchemaGroup, DisplayName = "Schema Cache Size",
-            FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null
+            FindProblem = value => (int)value < 1 ? "Write a number of at least 1" : null
         },
         new(SchemaContent, ConfigType.String, "The schema of all values that are read, as JSON. Without it, it is read from each.")
         {

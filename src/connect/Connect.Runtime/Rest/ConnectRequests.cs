@@ -52,7 +52,8 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
         }
     }
 
-    public static RefusedException NotFound(string connector) => new(StatusCodes.Status404NotFound, $"Connector {connector} not found");
+    public static RefusedException NotFound(string connector) =>
+        new(StatusCodes.Status404NotFound, $"There is no connector '{connector}'. Create it, or check the name.");
 
     public static RefusedException BadRequest(string reason, Exception? cause = null) => new(StatusCodes.Status400BadRequest, reason, cause);
 

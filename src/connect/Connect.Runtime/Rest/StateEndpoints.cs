@@ -24,7 +24,7 @@ internal sealed class StateEndpoints(ConnectRequests requests)
 
     public async Task SetTargetAsync(HttpContext context, TargetState target)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context, name => $"Unknown connector {name}");
+        var (worker, connector) = await requests.ConnectorAsync(context, UnknownConnector);
         await (target == TargetState.Stopped ? Task.CompletedTask : MirroredConnectors.TakeAsync(worker, connector, context.RequestAborted));
         await worker.Store.WriteConfigsAsync([ConfigReplay.Target(connector.Name, target)], context.RequestAborted);
         await ConnectRequests.AnswerAsync(context, target == TargetState.Stopped ? StatusCodes.Status204NoContent : StatusCodes.Status202Accepted);
@@ -71,7 +71,8 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     public async Task RestartTaskAsync(HttpContext context)
     {
         var (worker, connector) = await requests.ConnectorAsync(context, UnknownConnector);
-        var task = TaskOf(context, connector, name => $"Unknown task: {name}-{context.PathValue("task")}");
+        var task = TaskOf(
+            context, connector, name => $"The connector '{name}' runs no task {context.PathValue("task")}. Its /status lists the tasks.");
         await worker.Store.WriteConfigsAsync(
             [ConfigReplay.Restart(new RestartRequest(connector.Name, IncludeTasks: true, OnlyFailed: false) { Task = task })],
             context.RequestAborted);
@@ -169,7 +170,7 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         json.WriteEndObject();
     }
 
-    private static string UnknownConnector(string name) => $"Unknown connector: {name}";
+    private static string UnknownConnector(string name) => ConnectRequests.NotFound(name).Message;
 
     private static int TaskOf(HttpContext context, ConnectorConfig connector, Func<string, string> unknown) =>
         int.TryParse(context.PathValue("task"), out var task) && task >= 0 && task < connector.Tasks.Length && connector.Target != TargetState.Stopped

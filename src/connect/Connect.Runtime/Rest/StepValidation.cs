@@ -81,7 +81,7 @@ internal static class StepValidation
             {
                 // A plug-in that refuses a value when it starts names the setting without the prefix.
                 var at = results.FindIndex(
-                    result => e.Message.Contains($"for configuration {result.Key.Name[prefix.Length..]}:", StringComparison.Ordinal));
+                    result => e.Message.Contains($"not valid for {result.Key.Name[prefix.Length..]}:", StringComparison.Ordinal));
                 at = at >= 0 ? at : results.FindIndex(result => result.Key.Name == prefix + blamed);
                 results[at] = results[at] with { Errors = [e.Message] };
             }

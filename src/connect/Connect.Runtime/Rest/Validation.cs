@@ -15,17 +15,22 @@ internal static class Validation
     public static async Task ThrowIfInvalidAsync(
         Worker worker, string name, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
     {
-        if (name.Length == 0 || name.Any(char.IsControl))
+        if (name.Length == 0)
         {
-            throw ConnectRequests.BadRequest("A connector needs a name without control characters.");
+            throw ConnectRequests.BadRequest("The connector has no name. Give it one in the field 'name'.");
         }
 
-        var errors = (await CheckAsync(worker.Parts, settings, cancellation)).SelectMany(result => result.Errors).ToList();
+        if (name.Any(char.IsControl))
+        {
+            throw ConnectRequests.BadRequest($"The connector's name has the control character U+{(int)name.First(char.IsControl):X4}. Remove it.");
+        }
+
+        var errors = (await CheckAsync(worker.Parts, settings, cancellation)).SelectMany(result => result.Errors).Distinct().ToList();
         if (errors.Count > 0)
         {
             throw ConnectRequests.BadRequest(
-                $"The connector's settings have {errors.Count} error(s):\n{string.Join('\n', errors)}\nPUT /connector-plugins/CLASS/config/validate "
-                    + "tells which setting each belongs to.");
+                $"The connector's settings have {(errors.Count == 1 ? "an error" : $"{errors.Count} errors")}:\n{string.Join('\n', errors)}\n"
+                    + "PUT /connector-plugins/CLASS/config/validate tells which setting each belongs to.");
         }
     }
 

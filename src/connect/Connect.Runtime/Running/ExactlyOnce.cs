@@ -55,12 +55,12 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
             $"The time between two transactions, in ms, with {BoundaryName}=interval. Without it, the worker's offset.flush.interval.ms.")
         {
             Importance = ConfigImportance.Low, Group = Group, DisplayName = "Transaction boundary interval", Width = ConfigWidth.Short,
-            FindProblem = value => (long)value < 0 ? "Value must be at least 0" : null,
+            FindProblem = value => (long)value < 0 ? "Write a number of at least 0" : null,
         },
         new(OffsetsTopic, ConfigType.String, "A topic for the offsets of this connector alone. Without it, they are in the topic of the workers.")
         {
             Importance = ConfigImportance.Low, Group = "offsets.topic", DisplayName = "Offsets topic", Width = ConfigWidth.Long,
-            FindProblem = value => string.IsNullOrWhiteSpace((string)value) ? "String must be non-empty" : null,
+            FindProblem = value => string.IsNullOrWhiteSpace((string)value) ? "It cannot be empty" : null,
         },
     ];
 

@@ -158,7 +158,7 @@ internal static class RunnerSettings
     {
         if (aliases.Distinct().Count() < aliases.Length)
         {
-            throw new ConfigException(setting, $"[{string.Join(", ", aliases)}]", "Duplicate alias provided.");
+            throw new ConfigException(setting, $"[{string.Join(", ", aliases)}]", "List each alias only once.");
         }
     }
 

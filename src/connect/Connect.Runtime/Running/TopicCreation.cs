@@ -71,7 +71,7 @@ internal sealed class TopicCreation
     private static int? Number(Dictionary<string, string?> settings, string group, string name) =>
         settings.GetValueOrDefault($"{group}.{name}") is not { } text ? null
             : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number is > 0 or -1 ? number
-            : throw new ConfigException($"{Prefix}{group}.{name}", text, "Value must be at least 1, or -1 for the brokers' default");
+            : throw new ConfigException($"{Prefix}{group}.{name}", text, "Write a number of at least 1, or -1 for the brokers' default");
 
     private static List<Regex> Patterns(Dictionary<string, string?> group, string name, string setting)
     {

@@ -51,7 +51,7 @@ public abstract class ExtractField(bool isKey) : DataTransform(isKey)
             var index = schema.IndexOf(step);
             if (index < 0)
             {
-                throw new DataException($"Unknown field: {string.Join('.', _path)}");
+                throw new DataException($"The record has no field '{string.Join('.', _path)}' to extract.");
             }
 
             data = data is null ? null : ValueOf(AsStruct(data, Purpose), index);

@@ -5,7 +5,7 @@ internal static class NonEmpty
 {
     public static string? FindProblem(object value) => value switch
     {
-        string { Length: 0 } => "String must be non-empty",
+        string { Length: 0 } => "It cannot be empty",
         IReadOnlyList<string> { Count: 0 } => "Empty list",
         _ => null,
     };

@@ -39,7 +39,7 @@ public sealed class ValueToKey() : DataTransform(isKey: false)
             Derive(
                 schema,
                 old => Schema.OfStruct(
-                    null, [.. _fields.Select(field => old.FieldOf(field) ?? throw new DataException($"Field does not exist: {field}"))])));
+                    null, [.. _fields.Select(field => old.FieldOf(field) ?? throw new DataException($"The value has no field '{field}'."))])));
         foreach (var field in _fields)
         {
             key[field] = ValueOf(from, schema.IndexOf(field));

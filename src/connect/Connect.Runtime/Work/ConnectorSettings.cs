@@ -46,7 +46,7 @@ internal static class ConnectorSettings
         new(MaxTasks, ConfigType.Int, "The connector divides its work among at most this many tasks.")
         {
             Default = "1", Importance = ConfigImportance.High, Group = CommonGroup, DisplayName = "Tasks max", Width = ConfigWidth.Short,
-            FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null,
+            FindProblem = value => (int)value < 1 ? "Write a number of at least 1" : null,
         },
         new(EnforceMax, ConfigType.Boolean, "Whether a connector that makes more tasks than that fails.")
         {

@@ -214,5 +214,5 @@ internal static class ChangeConfig
             FindProblem = value => Patterns.FindProblem((string)value)
         };
 
-    public static Func<object, string?> AtLeast(int least) => value => (int)value < least ? $"Value must be at least {least}" : null;
+    public static Func<object, string?> AtLeast(int least) => value => (int)value < least ? $"Write a number of at least {least}" : null;
 }

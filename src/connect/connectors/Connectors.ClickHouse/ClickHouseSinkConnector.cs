@@ -44,7 +44,7 @@ public sealed class ClickHouseSinkConnector : SinkConnector
         new(Timeout, ConfigType.Int, "How long to wait for an answer.")
         {
             Default = "30", Group = "Connection", Importance = ConfigImportance.Low,
-            FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null
+            FindProblem = value => (int)value < 1 ? "Write a number of at least 1" : null
         },
         new(ServerSettings, ConfigType.String, "Settings for the statements: name=value,name=value.")
         {
@@ -54,7 +54,7 @@ public sealed class ClickHouseSinkConnector : SinkConnector
         new(RefreshEvery, ConfigType.Long, "After how many seconds the columns of the tables are asked for again; 0 for only after an error.")
         {
             Default = "0", Group = "Tables", Importance = ConfigImportance.Low,
-            FindProblem = value => (long)value < 0 ? "Value must be at least 0" : null
+            FindProblem = value => (long)value < 0 ? "Write a number of at least 0" : null
         },
         new(SkipsMissingTables, ConfigType.Boolean, "Leave out records whose table is missing, rather than end the task.")
         {

@@ -263,7 +263,7 @@ internal static class SinkKeys
 
     private static string? WrongUrl(string text) => AddressOf(text) is null ? "An address looks like http://host:9200" : null;
 
-    private static Func<object, string?> AtLeast(int least) => value => (int)value < least ? $"Value must be at least {least}" : null;
+    private static Func<object, string?> AtLeast(int least) => value => (int)value < least ? $"Write a number of at least {least}" : null;
 
     private static Func<object, string?> Between(long least, long most) =>
         value => Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) is var number && (number < least || number > most)

@@ -165,7 +165,7 @@ internal static class MqttConfig
     private static TimeSpan Time(ConfigValues config, string milliseconds, string seconds) =>
         config.Find(milliseconds) is null ? TimeSpan.FromSeconds(config.GetLong(seconds)) : config.GetMs(milliseconds);
 
-    private static string? AtLeastOne(object value) => (int)value < 1 ? "Value must be at least 1" : null;
+    private static string? AtLeastOne(object value) => (int)value < 1 ? "Write a number of at least 1" : null;
 
     private static string? FindQosProblem(object value) => (int)value is < 0 or > 2 ? "Value must be 0, 1 or 2" : null;
 }

@@ -84,7 +84,7 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         var instance = Find(context);
         if (!context.TryAnswerIn(V2MediaTypes.ForRecords(instance.Format)))
         {
-            throw V2Refusals.FormatMismatch();
+            throw V2Refusals.FormatMismatch(context.Request.Headers.Accept, instance.Format);
         }
 
         var options = upstream.Options;

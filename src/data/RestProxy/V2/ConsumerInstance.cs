@@ -9,6 +9,7 @@ namespace Milena.RestProxy.V2;
 internal sealed class ConsumerInstance
 {
     private readonly InstanceReader _reader;
+    private readonly string _group;
     private readonly InstanceSettings _settings;
     private readonly RestOptions _options;
     private readonly SemaphoreSlim _turn = new(1);
@@ -31,7 +32,7 @@ internal sealed class ConsumerInstance
         Action<ConsumerInstance> expired,
         IDisposable? share)
     {
-        (_settings, _options, _share) = (settings, options, share);
+        (_group, _settings, _options, _share) = (group, settings, options, share);
         _reader = new InstanceReader(client, group, settings, options.Time, logger);
         _usedAt = options.Time.GetTimestamp();
         _expiry = options.Time.CreateTimer(_ => expired(this), null, options.InstanceTimeout, Timeout.InfiniteTimeSpan);
@@ -48,7 +49,7 @@ internal sealed class ConsumerInstance
         {
             if (_isClosed)
             {
-                throw V2Refusals.InstanceNotFound();
+                throw V2Refusals.InstanceNotFound(_group, _settings.Name);
             }
 
             _expiry.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);

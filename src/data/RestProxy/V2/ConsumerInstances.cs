@@ -22,7 +22,8 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
             var name = settings.Name ?? $"rest-consumer-{Guid.NewGuid()}";
             Add(
                 (context.Caller()?.Principal, group, name),
-                key => new ConsumerInstance(client, group, settings, upstream.Options, logger, instance => _ = ExpireAsync(key, instance), share));
+                key => new ConsumerInstance(
+                    client, group, settings with { Name = name }, upstream.Options, logger, instance => _ = ExpireAsync(key, instance), share));
             return name;
         }
         catch
@@ -38,7 +39,7 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
     {
         lock (_lock)
         {
-            return _instances.GetValueOrDefault((user, group, name)) ?? throw V2Refusals.InstanceNotFound();
+            return _instances.GetValueOrDefault((user, group, name)) ?? throw V2Refusals.InstanceNotFound(group, name);
         }
     }
 
@@ -47,7 +48,9 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
     {
         lock (_lock)
         {
-            return _instances.Remove((user, group, name), out var instance) ? instance.CloseAsync(isDone: true) : throw V2Refusals.InstanceNotFound();
+            return _instances.Remove((user, group, name), out var instance)
+                ? instance.CloseAsync(isDone: true)
+                : throw V2Refusals.InstanceNotFound(group, name);
         }
     }
 

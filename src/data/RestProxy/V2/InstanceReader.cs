@@ -223,7 +223,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         if (isOther)
         {
             throw V2Refusals.IllegalState(
-                "an instance reads by topics, by a pattern or by assigned partitions, and cannot mix them. Delete its subscription first.");
+                "An instance reads by topics, by a pattern or by assigned partitions, and cannot mix them. Delete its subscription first.");
         }
     }
 

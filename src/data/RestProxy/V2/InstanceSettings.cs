@@ -55,7 +55,7 @@ internal sealed record InstanceSettings
                     {
                         Format = EmbeddedFormats.Find(text) is { } format and not EmbeddedFormat.String
                             ? format
-                            : throw V2Refusals.Malformed("Invalid format type.")
+                            : throw V2Refusals.Malformed($"'{text}' is no format of an instance. Give binary, json, avro, jsonschema or protobuf.")
                     };
                     break;
                 case "auto.offset.reset":

@@ -26,7 +26,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         var producer = await upstream.ProducerAsync(context);
         if (!await ExistsAsync(topic, context) && !await TopicCreation.TryAsync(producer, topic, upstream.Options, context.RequestAborted))
         {
-            throw V2Refusals.TopicNotFound();
+            throw V2Refusals.TopicNotFound(topic);
         }
 
         // Send all records before awaiting the first result, so that they are batched and keep their order.
@@ -55,7 +55,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
 
         if (partition is not null && answers.TrueForAll(answer => answer.ErrorCode == V2Refusals.PartitionNotFoundCode))
         {
-            throw V2Refusals.PartitionNotFound();
+            throw V2Refusals.PartitionNotFound(context);
         }
 
         // Authentication and authorization errors also set the HTTP status, as in Confluent's proxy.
@@ -73,7 +73,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             switch ((await admin.DescribeTopicsAsync([topic], cancellation: context.RequestAborted)).Errors.GetValueOrDefault(topic)?.Code)
             {
                 case ErrorCode.InvalidTopicException:
-                    throw V2Refusals.TopicNotFound();
+                    throw V2Refusals.TopicNotFound(topic);
                 case ErrorCode.UnknownTopicOrPartition:
                     return false;
                 default:

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Http;
 using Milena.Client;
 using Milena.Http;
 using Milena.Model;
+using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V2;
 
@@ -12,25 +13,36 @@ internal static class V2Refusals
 
     private const int Retriable = 50003;
 
-    public static RefusedException TopicNotFound(Exception? cause = null) => new(40401, "Topic not found.", cause);
+    public static RefusedException TopicNotFound(string topic, Exception? cause = null) =>
+        new(40401, $"There is no topic '{topic}'. Create it, or check the name.", cause);
 
-    public static RefusedException PartitionNotFound(Exception? cause = null) => new(PartitionNotFoundCode, "Partition not found.", cause);
+    public static RefusedException PartitionNotFound(HttpContext context) =>
+        new(
+            PartitionNotFoundCode,
+            $"The topic '{context.Topic()}' has no partition {context.PathValue("partition")}. GET /topics/{context.Topic()}/partitions lists them.");
 
-    public static RefusedException InstanceNotFound() => new(40403, "Consumer instance not found.");
+    public static RefusedException InstanceNotFound(string group, string? name) =>
+        new(
+            40403,
+            $"This node has no instance '{name}' in the group '{group}'. An instance lives on the node that created it, and ends when it is "
+                + $"deleted or idle for too long. POST /consumers/{group} creates one.");
 
-    public static RefusedException FormatMismatch() =>
-        new(40601, "The Accept header asks for another format than the instance was created with. Ask for the instance's format.");
+    public static RefusedException FormatMismatch(string? accept, EmbeddedFormat format) =>
+        new(
+            40601,
+            $"The instance was created with the format {format.Name.ToLowerInvariant()}, but the request accepts only {accept}. "
+                + $"Send the header 'Accept: {V2MediaTypes.ForRecords(format)[0]}'.");
 
     public static RefusedException InstanceExists() =>
         new(40902, "The group has an instance of this name already. Delete it, or choose another name.");
 
-    public static RefusedException IllegalState(string reason, Exception? cause = null) => new(40903, $"Illegal state: {reason}", cause);
+    public static RefusedException IllegalState(string reason, Exception? cause = null) => new(40903, reason, cause);
 
     public static RefusedException Malformed(string reason, Exception? cause = null) => new(StatusCodes.Status422UnprocessableEntity, reason, cause);
 
-    public static RefusedException UnknownField(string name) => Malformed($"Unrecognized field: {name}");
+    public static RefusedException UnknownField(string name) => Malformed($"This request takes no field '{name}'. Remove it, or check its spelling.");
 
-    public static RefusedException InvalidConsumer(string reason) => new(42204, $"Invalid consumer configuration: {reason}");
+    public static RefusedException InvalidConsumer(string reason) => new(42204, $"The instance is not created: {reason}");
 
     public static RefusedException Stopping() => new(StatusCodes.Status503ServiceUnavailable, "The node is stopping.");
 

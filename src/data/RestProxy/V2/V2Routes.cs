@@ -42,7 +42,7 @@ internal static class V2Requests
     public static int Partition(this HttpContext context) =>
         int.TryParse(context.PathValue("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
             ? partition
-            : throw V2Refusals.PartitionNotFound();
+            : throw V2Refusals.PartitionNotFound(context);
 
     /// <returns>Null if the query string does not have the parameter.</returns>
     /// <exception cref="RefusedException">The parameter is not a number.</exception>

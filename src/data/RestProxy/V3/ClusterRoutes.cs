@@ -45,7 +45,7 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, Upstream upstr
             var id = _clusterId ?? "";
             if (context.PathValue(ClusterId) is { } wanted && wanted != id)
             {
-                throw Refusals.NotFound($"Cluster {wanted} cannot be found.");
+                throw Refusals.NotFound($"This proxy serves the cluster '{id}', and not '{wanted}'.");
             }
 
             await answer(new ClusterRequest(context, client, id));

@@ -12,11 +12,12 @@ internal static class Refusals
 
     public static RefusedException BadRequest(string message, Exception? inner = null) => new(400, message, inner);
 
-    public static RefusedException NotFound(string message = "HTTP 404 Not Found") => new(404, message);
+    public static RefusedException NotFound(string message) => new(404, message);
 
-    public static RefusedException TopicNotFound() => new(40401, "Topic not found.");
+    public static RefusedException TopicNotFound(string topic) => new(40401, $"There is no topic '{topic}'. Create it, or check the name.");
 
-    public static RefusedException PartitionNotFound() => new(40402, "Partition not found.");
+    public static RefusedException PartitionNotFound(int? partition) =>
+        new(40402, $"The topic has no partition {partition}. Partitions count from 0, and the topic's /partitions lists them.");
 
     /// <summary>The body is missing or has invalid content.</summary>
     public static RefusedException Payload(string reason) => new(42206, $"Payload error. {reason}");

@@ -86,7 +86,7 @@ internal static class RegistryRequest
     public static int Id(this HttpContext context) =>
         int.TryParse(context.PathValue("id"), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
             ? id
-            : throw new RefusedException(StatusCodes.Status404NotFound, "HTTP 404 Not Found");
+            : throw new RefusedException(StatusCodes.Status404NotFound, $"'{context.PathValue("id")}' is no schema id. Give a whole number.");
 
     public static string? Query(this HttpContext context, string name) =>
         // Check for a query first: most requests have none, and ASP.NET Core would allocate an empty collection for each.

@@ -123,7 +123,7 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader)
     {
         // Catch up with the topic: unlike the schema of an id, the subjects that use it can change.
         var state = await log.ReadAsync(context.RequestAborted);
-        var versions = state.ById.GetValueOrDefault(IdOf(context, state)) ?? throw Refusals.SchemaNotFound();
+        var versions = state.ById.GetValueOrDefault(IdOf(context, state)) ?? throw Refusals.SchemaNotFound(context.Id());
         versions = context.Seen(versions);
         return versions.Where(version => !version.Deleted || context.Flag("deleted"))
             .OrderBy(version => version.Subject, StringComparer.Ordinal)

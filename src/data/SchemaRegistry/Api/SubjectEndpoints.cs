@@ -57,7 +57,7 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var versions = state.VersionsOf(subject).Values.Where(version => withDeleted || !version.Deleted).Reverse().ToList();
         var found = versions.Find(
             version => version.Metadata is not null && wanted.TrueForAll(one => DataContract.PropertyOf(version.Metadata, one.Key) == one.Value))
-            ?? throw (versions.Count == 0 ? Refusals.SubjectNotFound(subject) : Refusals.SchemaNotFound());
+            ?? throw (versions.Count == 0 ? Refusals.SubjectNotFound(subject) : Refusals.SchemaNotInSubject(subject));
         await WriteAsync(context, found, reader.ReadAs(state, found, context.Query("format")).Schema);
     }
 

@@ -28,7 +28,7 @@ internal static class KeyChanges
     /// <summary>The default comes first.</summary>
     private static readonly string[] Algorithms = ["AES256_GCM", "AES128_GCM", "AES256_SIV"];
 
-    public static RefusedException NotFound(string name) => new(40470, $"Key '{name}' not found");
+    public static RefusedException NotFound(string name) => new(40470, $"No key is registered for '{name}'.");
 
     public static RefusedException Invalid(string what) => new(42271, $"Invalid or missing key info: {what}");
 

@@ -162,7 +162,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
 
         RequireText(request);
         normalize |= Levels.ConfigOf(state, subject).Normalize == true;
-        return Lookup(state, subject, request, normalize, withDeleted) ?? throw Refusals.SchemaNotFound();
+        return Lookup(state, subject, request, normalize, withDeleted) ?? throw Refusals.SchemaNotInSubject(subject);
     }
 
     /// <summary>The existing version that a registration would only repeat. If the request gives an id or a version, it must match.</summary>
@@ -227,7 +227,9 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         : request with { Schema = InlineTags.Change(format, RequireText(request), request.SchemaTagsToAdd, request.SchemaTagsToRemove) };
 
     private static string RequireText(SchemaRequest request) =>
-        string.IsNullOrWhiteSpace(request.Schema) ? throw Refusals.InvalidSchema("Empty schema") : request.Schema;
+        string.IsNullOrWhiteSpace(request.Schema)
+            ? throw Refusals.InvalidSchema("The field 'schema' is missing or empty. Put the schema's text there, as a JSON string.")
+            : request.Schema;
 
     /// <summary>
     /// An import keeps the text that was sent, because the guid is a hash of it and records may carry that guid. If the id already has this schema
@@ -270,17 +272,19 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     {
         if (mode is Levels.ReadOnly or Levels.ReadOnlyOverride)
         {
-            throw Refusals.NotPermitted($"Subject {subject} is in read-only mode");
+            throw Refusals.NotPermitted($"The subject '{subject}' takes no schemas in the mode {mode}. Set the mode READWRITE first.");
         }
 
         if (hasId && !Levels.TakesIds(mode))
         {
-            throw Refusals.NotPermitted($"Subject {subject} is not in import mode");
+            throw Refusals.NotPermitted(
+                $"The request has an 'id', but the registry assigns the ids of '{subject}' in the mode {mode}. Remove 'id', or set the mode IMPORT.");
         }
 
         if (!hasId && mode != Levels.ReadWrite)
         {
-            throw Refusals.NotPermitted($"Subject {subject} is not in read-write mode");
+            throw Refusals.NotPermitted(
+                $"The request has no 'id', which the subject '{subject}' needs in the mode {mode}. Add it, or set the mode READWRITE.");
         }
     }
 

@@ -18,18 +18,18 @@ internal sealed class SchemaReader
         RegistryState state, string subject, string? type, string text, IReadOnlyList<SchemaReference>? references, bool isRegistered = false)
     {
         var format = SchemaTypes.Find(type)
-            ?? throw Refusals.InvalidSchema($"Invalid schema type {type}. Valid types are {string.Join(", ", SchemaTypes.All)}");
+            ?? throw Refusals.InvalidSchema($"'{type}' is no schemaType. Give one of {string.Join(", ", SchemaTypes.All)}.");
         try
         {
             return ParsedSchema.Parse(format, text, Resolve(state, subject, references, [], depth: 0), isRegistered);
         }
         catch (InvalidSchemaException e)
         {
-            throw Refusals.InvalidSchema($"Invalid schema of type {type ?? SchemaTypes.Avro}, details: {e.Message}", e);
+            throw Refusals.InvalidSchema($"The text is no valid {type ?? SchemaTypes.Avro} schema: {e.Message}", e);
         }
         catch (NotSupportedException e)
         {
-            throw Refusals.InvalidSchema($"Invalid schema type {type}, details: {e.Message}", e);
+            throw Refusals.InvalidSchema($"This {type ?? SchemaTypes.Avro} schema is not supported: {e.Message}", e);
         }
     }
 

@@ -30,12 +30,12 @@ internal static class SettingChanges
         var config = Read(state.Configs.GetValueOrDefault(subject ?? "") ?? new SubjectConfig(subject), request);
         if (config.CompatibilityLevel is { } level && !Levels.Compatibilities.Contains(level))
         {
-            throw Refusals.InvalidCompatibility();
+            throw Refusals.InvalidCompatibility(level);
         }
 
         if (config.CompatibilityPolicy is { } policy && !Levels.Policies.Contains(policy))
         {
-            throw Refusals.InvalidPolicy();
+            throw Refusals.InvalidPolicy(policy);
         }
 
         ContractShape.RequireMetadata(config.DefaultMetadata);
@@ -76,7 +76,7 @@ internal static class SettingChanges
         mode = mode?.ToUpperInvariant();
         if (mode is null || !Levels.Modes.Contains(mode))
         {
-            throw Refusals.InvalidMode();
+            throw Refusals.UnknownMode(mode);
         }
 
         if (mode == Levels.Forward && subject != SubjectName.AllContexts)

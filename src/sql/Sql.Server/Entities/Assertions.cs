@@ -38,7 +38,7 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
     private static TimeSpan Usual(string setting, SqlSettings settings) =>
         TimeSpan.FromMilliseconds(settings[setting] is not { } text ? UsualTimeoutMs
             : int.TryParse(text, CultureInfo.InvariantCulture, out var ms) && ms >= 0 ? ms
-            : throw new SqlException($"Invalid value {text} for configuration {setting}: it takes a number of milliseconds."));
+            : throw new SqlException($"{setting} takes a number of milliseconds, and not '{text}'."));
 
     private static async Task<string?> ProblemAsync(AssertSchema assert, ISchemaRegistry registry, CancellationToken cancellation)
     {

@@ -47,7 +47,7 @@ internal static class TopicAnswers
         }
         catch (ArgumentException e)
         {
-            throw new SqlException($"Invalid value {patterns} for configuration ksql.hidden.topics: {e.Message}");
+            throw new SqlException($"The value '{patterns}' is not valid for ksql.hidden.topics: {e.Message}");
         }
     }
 }

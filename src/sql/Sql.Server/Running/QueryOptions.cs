@@ -108,7 +108,7 @@ internal static class QueryOptions
         null => !source.IsTable,
         "latest" => true,
         "earliest" => false,
-        var other => throw new SqlException($"Invalid value {other} for configuration auto.offset.reset: String must be one of: latest, earliest"),
+        var other => throw new SqlException($"auto.offset.reset takes latest or earliest, and not '{other}'."),
     };
 
     /// <summary>Whether a query runs with exactly-once processing. The older names of the guarantee mean the same.</summary>
@@ -118,11 +118,11 @@ internal static class QueryOptions
         null or "at_least_once" => false,
         "exactly_once" or "exactly_once_beta" or "exactly_once_v2" => true,
         var other =>
-            throw new SqlException($"Invalid value {other} for configuration {Guarantee}: String must be one of: at_least_once, exactly_once_v2"),
+            throw new SqlException($"{Guarantee} takes at_least_once or exactly_once_v2, and not '{other}'."),
     };
 
     /// <exception cref="SqlException">The value is not a positive integer.</exception>
     private static int Number(SqlSettings settings, string name, int usual) => settings[name] is not { } text ? usual
         : int.TryParse(text, CultureInfo.InvariantCulture, out var number) && number > 0 ? number
-        : throw new SqlException($"Invalid value {text} for configuration {name}: it takes a whole number above 0.");
+        : throw new SqlException($"{name} takes a whole number above 0, and not '{text}'.");
 }

@@ -17,7 +17,9 @@ internal static class Arithmetic
 
         if (left.Type is not { IsNumber: true } || right.Type is not { IsNumber: true })
         {
-            throw new SqlException($"Unsupported arithmetic types. {left.Type?.ToString() ?? "NULL"} {sign} {right.Type?.ToString() ?? "NULL"}");
+            throw new SqlException(
+                $"{left.Type?.ToString() ?? "NULL"} {sign} {right.Type?.ToString() ?? "NULL"} cannot be calculated: {sign} takes two numbers"
+                    + $"{(sign == "+" ? " or two strings" : "")}. Convert an operand with CAST.");
         }
 
         var type = ResultOf(sign, left.Type, right.Type);

@@ -90,7 +90,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
 
     private static Compiled Field(Compiled value, string name)
     {
-        var fields = value.Type as StructType ?? throw new SqlException($"Expected STRUCT type, got: {value.Type}");
+        var fields = value.Type as StructType ?? throw new SqlException($"Only a STRUCT has fields, and the value before -> is {value.Type}.");
         var index = fields.Fields.ToList().FindIndex(field => field.Name == name);
         return index < 0
             ? throw new SqlException($"There is no field '{name}' in {fields}.")

@@ -57,7 +57,7 @@ internal sealed record Catalog
             ?? throw new SqlException(
                 $"{name} does not exist.{(Sources.Keys.FirstOrDefault(one => one.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } similar
                     ? $" Did you mean `{similar}`? A name keeps its case only in back-ticks."
-                    : "")}");
+                    : " SHOW STREAMS and SHOW TABLES list the names.")}");
 
     /// <summary>Whether a stream or table may be created.</summary>
     /// <param name="isReadOnly">Whether the statement is <c>CREATE SOURCE</c>.</param>

@@ -114,7 +114,7 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
             : null,
         InsertInto insert => new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(insert),
         DropSource drop => Catalog.Sources.ContainsKey(drop.Name) ? Checked(RemovalOf(isOld ? drop : CheckUnused(drop)))
-            : drop.IfExists ? null : throw new SqlException($"Source {drop.Name} does not exist."),
+            : drop.IfExists ? null : throw new SqlException($"{drop.Name} does not exist. Add IF EXISTS to drop it only if it does."),
         CreateType create => create.IfNotExists && Catalog.Types.ContainsKey(create.Name) ? null
             : Checked(new AddType(create.Name, isOld ? create.Type : Nesting.Checked(create.Name, create.Type))),
         DropType drop => drop.IfExists && !Catalog.Types.ContainsKey(drop.Name) ? null : Checked(new RemoveType(drop.Name)),
@@ -243,13 +243,13 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
             case RemoveSource { DeletesTopic: true } remove when Find(remove.Name).IsReadOnly:
                 throw new SqlException($"{remove.Name} was created as a read-only SOURCE, so its topic stays. Leave out DELETE TOPIC.");
             case PauseOrResume { Id: { } id } when !Queries.Any(query => query.Id == id):
-                throw new SqlException($"Unknown queryId: {id}");
+                throw new SqlException($"No query has the id {id}. SHOW QUERIES lists the ids.");
             case EndQuery { Id: { } id } when !Queries.Any(query => query.Id == id):
-                throw new SqlException($"Unknown queryId: {id}");
+                throw new SqlException($"No query has the id {id}. SHOW QUERIES lists the ids.");
             case AddType add when Catalog.Types.TryGetValue(add.Name, out var there):
                 throw new SqlException($"The type '{add.Name}' already exists as {there}. Use DROP TYPE first, or another name.");
             case RemoveType remove when !Catalog.Types.ContainsKey(remove.Name):
-                throw new SqlException($"Type {remove.Name} does not exist.");
+                throw new SqlException($"There is no type {remove.Name} to drop. SHOW TYPES lists them.");
         }
     }
 

@@ -63,7 +63,7 @@ internal static class RowInsertion
         CheckWritable(sink);
         if (columns.FirstOrDefault(name => name != RowTimeName && !sink.Keys.Concat(sink.Values).Any(column => column.Name == name)) is { } unknown)
         {
-            throw new SqlException($"Column name {unknown} does not exist.");
+            throw new SqlException($"There is no column {unknown} to insert into. DESCRIBE lists the columns.");
         }
 
         var keys = sink.Keys.Select(valueOf).ToArray();

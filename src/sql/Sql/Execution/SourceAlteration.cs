@@ -11,7 +11,8 @@ internal static class SourceAlteration
     /// <exception cref="SqlException">There is no such stream or table, or it cannot have these columns.</exception>
     public static Source Extend(Catalog catalog, AlterSource change, bool isOld)
     {
-        var source = catalog.Sources.GetValueOrDefault(change.Name) ?? throw new SqlException($"Source {change.Name} does not exist.");
+        var source = catalog.Sources.GetValueOrDefault(change.Name)
+            ?? throw new SqlException($"{change.Name} does not exist. SHOW STREAMS and SHOW TABLES list the names.");
         var kind = source.IsTable ? "TABLE" : "STREAM";
         if (source.IsTable != change.IsTable)
         {

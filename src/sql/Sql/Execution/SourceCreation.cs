@@ -103,7 +103,7 @@ internal static class SourceCreation
     {
         if (create.Columns.GroupBy(column => column.Name).FirstOrDefault(group => group.Count() > 1) is { } twice)
         {
-            throw new SqlException($"Duplicate column names: `{twice.Key}`");
+            throw new SqlException($"Two columns are named `{twice.Key}`. Rename one of them.");
         }
 
         foreach (var column in create.Columns)

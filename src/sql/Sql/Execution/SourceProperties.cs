@@ -69,7 +69,7 @@ internal sealed class SourceProperties
             settings["retention.ms"] = source.IsTable && source.Window is null
                 ? throw new SqlException("A table without windows keeps each row until it is deleted. Remove RETENTION_MS.")
                 : long.TryParse(retention, CultureInfo.InvariantCulture, out _) ? retention
-                : throw new SqlException($"Invalid value {retention} for configuration RETENTION_MS: Not a number of type LONG");
+                : throw new SqlException($"RETENTION_MS takes a whole number of milliseconds, and not '{retention}'.");
         }
 
         return settings;
@@ -151,12 +151,12 @@ internal sealed class SourceProperties
 
     private int? SchemaId(string part) => Text($"{part}_SCHEMA_ID") is not { } text ? null
         : int.TryParse(text, CultureInfo.InvariantCulture, out var id) ? id
-        : throw new SqlException($"Invalid value {text} for configuration {part}_SCHEMA_ID: Not a number of type INT");
+        : throw new SqlException($"{part}_SCHEMA_ID takes a whole number, and not '{text}'.");
 
     private string? Nulls(string part) => Text($"{part}_PROTOBUF_NULLABLE_REPRESENTATION")?.ToUpperInvariant() is not { } nulls ? null
         : nulls is "OPTIONAL" or "WRAPPER" ? nulls
         : throw new SqlException(
-            $"Invalid value {nulls} for configuration {part}_PROTOBUF_NULLABLE_REPRESENTATION: String must be one of: OPTIONAL, WRAPPER");
+            $"{part}_PROTOBUF_NULLABLE_REPRESENTATION takes OPTIONAL or WRAPPER, and not '{nulls}'.");
 
     private string? Text(string name) => _given.GetValueOrDefault(name) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
 }

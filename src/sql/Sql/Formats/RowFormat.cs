@@ -40,7 +40,7 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
                 "The format NONE holds no data, so it cannot have the columns "
                     + string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"))),
         "AVRO" or "PROTOBUF" or "PROTOBUF_NOSR" or "JSON_SR" => new SchemaBasedFormat(format, columns, isWrapped, place),
-        _ => throw new SqlException($"Unknown format: {format}"),
+        _ => throw new SqlException($"{format} is no format. Use JSON, JSON_SR, AVRO, PROTOBUF, PROTOBUF_NOSR, DELIMITED, KAFKA or NONE."),
     };
 
     /// <summary>Whether records begin with the id of a registered schema.</summary>

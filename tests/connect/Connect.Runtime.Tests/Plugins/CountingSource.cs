@@ -32,7 +32,7 @@ public sealed class CountingSource : SourceConnector
         new("topic", ConfigType.String, "Where the numbers go.") { IsRequired = true, Importance = ConfigImportance.High },
         new("count", ConfigType.Long, "The last number.")
         {
-            Default = "10", FindProblem = value => (long)value < 0 ? "Value must be at least 0" : null
+            Default = "10", FindProblem = value => (long)value < 0 ? "Write a number of at least 0" : null
         },
         new("task", ConfigType.Int, "The number of the task.") { Default = "0" },
         new("secret", ConfigType.Password, "Not used.") { Default = "" },

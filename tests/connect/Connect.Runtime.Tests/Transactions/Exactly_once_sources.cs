@@ -119,15 +119,15 @@ public sealed class Exactly_once_sources(ExactWorker connect) : IClassFixture<Ex
     [InlineData(
         "exactly.once.support",
         "maybe",
-        "Invalid value maybe for configuration exactly.once.support: Write one of REQUIRED, REQUESTED")]
+        "The value 'maybe' is not valid for exactly.once.support: Write one of REQUIRED, REQUESTED")]
     [InlineData("transaction.boundary", "connector", "cannot end transactions itself")]
     [InlineData(
         "transaction.boundary",
         "",
-        "Invalid value  for configuration transaction.boundary: Write one of INTERVAL, POLL, CONNECTOR")]
+        "The value '' is not valid for transaction.boundary: Write one of INTERVAL, POLL, CONNECTOR")]
     [InlineData(
-        "transaction.boundary.interval.ms", "-1", "Invalid value -1 for configuration transaction.boundary.interval.ms: Value must be at least 0")]
-    [InlineData("offsets.storage.topic", " ", "for configuration offsets.storage.topic: String must be non-empty")]
+        "transaction.boundary.interval.ms", "-1", "'-1' is not valid for transaction.boundary.interval.ms: Write a number of at least 0")]
+    [InlineData("offsets.storage.topic", " ", "not valid for offsets.storage.topic: It cannot be empty")]
     public async Task What_a_connector_cannot_do_is_refused(string name, string value, string problem)
     {
         var form = await connect.DoAsync(

@@ -164,12 +164,12 @@ public sealed class Consuming(MilenaFixture milena) : IClassFixture<MilenaFixtur
     }
 
     [Theory]
-    [InlineData("""{"format":"xml"}""", 422, "Invalid format type.")]
+    [InlineData("""{"format":"xml"}""", 422, "'xml' is no format of an instance.")]
     [InlineData("""{"auto.offset.reset":"smallest"}""", 42204, "earliest")]
     [InlineData("""{"auto.commit.enable":"yes"}""", 42204, "auto.commit.enable")]
     [InlineData("""{"fetch.min.bytes":10000001}""", 40001, "fetch.min.bytes")]
     [InlineData("""{"consumer.request.timeout.ms":"x"}""", 42204, "consumer.request.timeout.ms")]
-    [InlineData("""{"max.poll.records":"5"}""", 422, "Unrecognized field: max.poll.records")]
+    [InlineData("""{"max.poll.records":"5"}""", 422, "no field 'max.poll.records'")]
     [InlineData("[", 400, "cannot be read")]
     public async Task Settings_that_cannot_be_are_named(string settings, int code, string reason)
     {

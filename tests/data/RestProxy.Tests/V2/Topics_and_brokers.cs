@@ -37,10 +37,10 @@ public sealed class Topics_and_brokers(MilenaFixture milena) : IClassFixture<Mil
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
-        Assert.Equal("Topic not found.", (await rest.GetAsync("/topics/no-such-topic")).AssertError(40401));
+        Assert.Contains("no topic 'no-such-topic'", (await rest.GetAsync("/topics/no-such-topic")).AssertError(40401));
         (await rest.GetAsync("/topics/no-such-topic/partitions")).AssertError(40401);
         (await rest.GetAsync("/topics/no%20topic%2F")).AssertError(40401);
-        Assert.Equal("Partition not found.", (await rest.GetAsync($"/topics/{topic}/partitions/1")).AssertError(40402));
+        Assert.Contains($"'{topic}' has no partition 1", (await rest.GetAsync($"/topics/{topic}/partitions/1")).AssertError(40402));
         (await rest.GetAsync($"/topics/{topic}/partitions/x/offsets")).AssertError(40402);
     }
 

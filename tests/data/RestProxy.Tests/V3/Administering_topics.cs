@@ -28,7 +28,7 @@ public sealed class Administering_topics(MilenaFixture milena) : IClassFixture<M
         Assert.Equal("127.0.0.1", (string?)(await cluster.GetAsync("/brokers/1")).Expect(200)["host"]);
         (await cluster.GetAsync("/brokers/7")).AssertError(404);
         (await cluster.GetAsync("/brokers/first")).AssertError(404);
-        Assert.Equal("Cluster other cannot be found.", (await cluster.Rest.GetAsync("/v3/clusters/other/topics")).AssertError(404));
+        Assert.Contains("and not 'other'", (await cluster.Rest.GetAsync("/v3/clusters/other/topics")).AssertError(404));
     }
 
     [Fact]

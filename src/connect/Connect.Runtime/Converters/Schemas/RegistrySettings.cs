@@ -79,7 +79,7 @@ internal sealed class RegistrySettings
         new(Token, ConfigType.Password, "The token that the registry is sent.") { Default = "" },
         new(CacheName, ConfigType.Int, "How many schemas are remembered.")
         {
-            Default = "1000", Importance = ConfigImportance.Low, FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null
+            Default = "1000", Importance = ConfigImportance.Low, FindProblem = value => (int)value < 1 ? "Write a number of at least 1" : null
         },
     ];
 

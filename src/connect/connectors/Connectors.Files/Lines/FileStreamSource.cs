@@ -56,7 +56,7 @@ public sealed class FileStreamSourceConnector : SourceConnector
         {
             Default = "2000",
             Importance = ConfigImportance.Low,
-            FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null,
+            FindProblem = value => (int)value < 1 ? "Write a number of at least 1" : null,
         },
     ];
 }

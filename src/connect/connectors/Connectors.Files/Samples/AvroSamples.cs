@@ -36,7 +36,7 @@ internal sealed class AvroSamples
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or KeyNotFoundException or DataException
             or OverflowException)
         {
-            throw new ConfigException($"Invalid value for configuration {setting}: {e.Message}", e);
+            throw new ConfigException($"The value of {setting} is not valid: {e.Message}", e);
         }
     }
 

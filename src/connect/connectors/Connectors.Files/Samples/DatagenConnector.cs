@@ -43,7 +43,7 @@ public sealed class DatagenConnector : SourceConnector
         new(Pause, ConfigType.Long, "The longest pause between two records, in ms.")
         {
             Default = "500",
-            FindProblem = value => (long)value < 0 ? "Value must be at least 0" : null,
+            FindProblem = value => (long)value < 0 ? "Write a number of at least 0" : null,
         },
         new(Count, ConfigType.Long, "How many records each task makes before it stops. With 0 or less, it never stops.") { Default = "-1" },
         new(Seed, ConfigType.Long,

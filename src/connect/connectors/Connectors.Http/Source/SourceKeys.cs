@@ -188,7 +188,7 @@ internal static class SourceKeys
     ];
 
     public static Func<object, string?> AtLeast(long least) =>
-        value => Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) >= least ? null : $"Value must be at least {least}";
+        value => Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) >= least ? null : $"Write a number of at least {least}";
 
     /// <summary>The class name without its package, for comparison.</summary>
     public static string ClassOf(ConfigValues config, string name) => SimpleName(config.GetString(name));

@@ -170,7 +170,7 @@ internal static class SourceConfig
     ];
 
     public static Func<object, string?> AtLeast(long least) => value =>
-        Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) < least ? $"Value must be at least {least}" : null;
+        Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) < least ? $"Write a number of at least {least}" : null;
 
     private static string? FindPatternProblem(object value)
     {

@@ -103,7 +103,7 @@ internal static class SinkConfig
     ];
 
     public static Func<object, string?> AtLeast(long least) =>
-        value => Convert.ToInt64(value, null) >= least ? null : $"Value must be at least {least}";
+        value => Convert.ToInt64(value, null) >= least ? null : $"Write a number of at least {least}";
 
     /// <summary>The last part of a Java class's name: <c>JsonFormat</c> of <c>io.confluent.connect.s3.format.json.JsonFormat</c>.</summary>
     public static string ClassName(string name) => name[(name.LastIndexOfAny(['.', '$']) + 1)..].Trim();

@@ -86,7 +86,7 @@ internal static class SalesforceKeys
     ];
 
     public static Func<object, string?> AtLeast(long least) =>
-        value => Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) >= least ? null : $"Value must be at least {least}";
+        value => Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) >= least ? null : $"Write a number of at least {least}";
 
     public static string TopicOf(ConfigValues config, string objectType, string eventType)
     {

@@ -39,7 +39,8 @@ internal static class ClusterEndpoints
     {
         var id = request.Number("broker_id");
         var cluster = await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation);
-        var broker = cluster.Brokers.FirstOrDefault(broker => broker.Id == id) ?? throw Refusals.NotFound($"Broker {id} cannot be found.");
+        var broker = cluster.Brokers.FirstOrDefault(broker => broker.Id == id)
+            ?? throw Refusals.NotFound($"No running broker has the id {id}. The cluster's /brokers lists them.");
         await request.AnswerAsync(BrokerData.Of(request.Cluster, request.ClusterId, broker), V3Json.Relaxed.BrokerData);
     }
 }

@@ -178,5 +178,5 @@ internal static class ConfigEndpoints
     }
 
     private static RefusedException NotFound(ConfigOwner owner, string name) =>
-        Refusals.NotFound($"Config {name} cannot be found for {owner.Resource}.");
+        Refusals.NotFound($"There is no setting '{name}' of {owner.Resource}. Its /configs lists them.");
 }

@@ -34,7 +34,9 @@ internal static class GroupEndpoints
         var id = request.Text("consumer_group_id");
         var group = await request.Admin.DescribeGroupAsync(id, cancellation: request.Cancellation);
         // Before Kafka 4.0, brokers describe groups that do not exist as dead ones.
-        return group.State == "Dead" ? throw Refusals.NotFound($"Consumer Group {id} could not be found.") : group;
+        return group.State == "Dead"
+            ? throw Refusals.NotFound($"There is no consumer group '{id}'. The cluster's /consumer-groups lists them.")
+            : group;
     }
 
     private static async Task List(ClusterRequest request)
@@ -107,6 +109,8 @@ internal static class GroupEndpoints
     {
         var group = await FindAsync(request);
         var id = request.Text("consumer_id");
-        return (group, group.Members.FirstOrDefault(member => member.Id == id) ?? throw Refusals.NotFound($"Consumer {id} could not be found."));
+        var consumer = group.Members.FirstOrDefault(member => member.Id == id)
+            ?? throw Refusals.NotFound($"The group has no consumer '{id}'. Its /consumers lists them.");
+        return (group, consumer);
     }
 }

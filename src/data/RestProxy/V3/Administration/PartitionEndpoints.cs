@@ -113,7 +113,7 @@ internal static class PartitionEndpoints
         var cluster = await request.Admin.DescribeClusterAsync(includeFenced: true, cancellation: request.Cancellation);
         if (cluster.Brokers.All(one => one.Id != broker))
         {
-            throw Refusals.NotFound($"Broker {broker} cannot be found.");
+            throw Refusals.NotFound($"No running broker has the id {broker}. The cluster's /brokers lists them.");
         }
 
         var topics = await TopicEndpoints.DescribeAllAsync(request, includeInternal: true);
@@ -150,7 +150,7 @@ internal static class PartitionEndpoints
     {
         var id = request.Number("partition_id");
         var topic = await request.Admin.DescribeTopicAsync(request.Topic, cancellation: request.Cancellation);
-        return topic.Partitions.FirstOrDefault(partition => partition.Partition == id) ?? throw Refusals.PartitionNotFound();
+        return topic.Partitions.FirstOrDefault(partition => partition.Partition == id) ?? throw Refusals.PartitionNotFound(id);
     }
 
     private static Task AnswerAsync(ClusterRequest request, Place place, IEnumerable<ReplicaData> replicas) =>

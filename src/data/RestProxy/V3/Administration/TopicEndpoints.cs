@@ -91,7 +91,9 @@ internal static class TopicEndpoints
     {
         var body = await request.ReadAsync(V3Json.Relaxed.UpdateTopicRequest);
         await request.Admin.CreatePartitionsAsync(
-            request.Topic, body.PartitionsCount ?? throw Refusals.Payload("Partitions_count is required."), request.Cancellation);
+            request.Topic,
+            body.PartitionsCount ?? throw Refusals.Payload("Give the new number of partitions in the field partitions_count."),
+            request.Cancellation);
         await AnswerAsync(request);
     }
 

@@ -65,9 +65,9 @@ internal sealed class RecordSource : IAsyncDisposable
 
         var partitions = read.Partitions ?? [.. topic.Partitions.Select(partition => partition.Partition)];
         var named = partitions.Concat((read.Seen ?? read.Start.Offsets)?.Keys ?? []);
-        if (named.Any(partition => topic.Partitions.All(known => known.Partition != partition)))
+        if (named.Except(topic.Partitions.Select(known => known.Partition)).ToList() is [var unknown, ..])
         {
-            throw Refusals.PartitionNotFound();
+            throw Refusals.PartitionNotFound(unknown);
         }
 
         var offsets = await FindOffsetsAsync(request, read, partitions);

@@ -70,7 +70,7 @@ internal sealed class RecordRequest
             Partition = Scalars.ReadNumber(ref reader, "partition_id");
             if (Partition < 0)
             {
-                throw Refusals.PartitionNotFound();
+                throw Refusals.PartitionNotFound(Partition);
             }
         }
         else if (reader.ValueTextEquals("timestamp"u8))

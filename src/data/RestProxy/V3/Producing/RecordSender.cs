@@ -58,7 +58,7 @@ internal sealed class RecordSender(
         _isMissing = !_exists;
         if (_isMissing)
         {
-            throw Refusals.TopicNotFound();
+            throw Refusals.TopicNotFound(topic);
         }
     }
 
