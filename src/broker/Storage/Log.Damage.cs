@@ -28,6 +28,9 @@ public sealed partial class Log
     /// <summary>An end offset that the log is known to have had on disk. If the log ends below it, records are lost.</summary>
     public long ExpectedEndOffset => Volatile.Read(ref _expectedEndOffset);
 
+    /// <summary>Whether the list of leader epochs was made from the batches when the log was opened, and so confirms none of them.</summary>
+    public bool HasRebuiltEpochs { get; }
+
     /// <summary>Whether the checkpoint that the log was opened with shows that some records of its lost end were committed.</summary>
     public bool HasLostCommittedEnd => Math.Min(_committedAtStart, ExpectedEndOffset) > LogEndOffset;
 

@@ -58,6 +58,7 @@ public sealed partial class Log : IDisposable
         _isReplica = recovery.IsReplica;
         _gapsBelow = loaded.GapsBelow;
         _mayBeIncomplete = loaded.MayBeIncomplete;
+        HasRebuiltEpochs = loaded.HasRebuiltEpochs;
         _expectedEndOffset = loaded.ExpectedEndOffset;
         _committedAtStart = recovery.IsForeign ? 0 : recovery.HighWatermark;
         // Apply the high watermark now. It may not move until the next append, and READ_COMMITTED consumers would wait until then.

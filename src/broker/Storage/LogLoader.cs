@@ -18,6 +18,9 @@ internal sealed record LoadedLog(
     /// <inheritdoc cref="Log.MayBeIncomplete"/>
     public bool MayBeIncomplete { get; init; }
 
+    /// <inheritdoc cref="Log.HasRebuiltEpochs"/>
+    public bool HasRebuiltEpochs { get; init; }
+
     /// <summary><see cref="Log.ExpectedEndOffset"/> if the log ends below it; else 0.</summary>
     public long ExpectedEndOffset { get; init; }
 }
@@ -103,6 +106,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return new LoadedLog(_segments, _producers, _epochs, logStartOffset, logEndOffset, RecoveryPoint: logEndOffset, _report)
         {
             GapsBelow = gapsBelow,
+            HasRebuiltEpochs = rebuildsEpochs,
             MayBeIncomplete = recovery.IsReplica
                 && (!recovery.CleanShutdown || recovery.CheckpointIsLost || hasLostEnd || rebuildsEpochs || _summary is { MayBeIncomplete: true }),
             ExpectedEndOffset = hasLostEnd ? _expectedEndOffset : 0,

@@ -257,14 +257,13 @@ public sealed partial class DamageRepairTests
         cluster.DiskOf(raised).Replace(file, content, sync: true);
         cluster.DiskOf(raised).DeleteFile(Path.Combine(Path.GetDirectoryName(file)!, LogFiles.LeaderEpochs));
         Array.ForEach(shortened, id => cluster.DiskOf(id).DeleteFile(file));
-        var leader = cluster.StartNode(3);
         if (circumstances == "leads alone")
         {
+            var leader = cluster.StartNode(3);
             await TestCluster.UntilAsync("broker 3 leads", () => leader.Find(Orders) is { Leadership.IsLeader: true });
         }
 
-        cluster.StartNode(1);
-        cluster.StartNode(2);
+        TestCluster.Ids.Except(cluster.Nodes.Keys).ToList().ForEach(id => cluster.StartNode(id));
         Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
         await RepairedAsync(cluster, Orders, () => cluster.Describe(Orders));
         foreach (var read in cluster.Nodes.Values.Select(node => TestCluster.Bytes(node.Find(Orders)!)[..bytes.Length]))

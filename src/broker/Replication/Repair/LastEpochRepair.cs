@@ -18,7 +18,8 @@ internal sealed class LastEpochRepair(
     /// <returns>False if the takeover has to try again.</returns>
     public async Task<bool> CorrectOwnAsync(List<PeerLog> peers, bool givesUp)
     {
-        if (log.LeaderEpochs.Starts is not [.., var last] || peers.Exists(peer => peer.Epochs.Contains(last))
+        if (log.LeaderEpochs.Starts is not [.., var last] || (last.Epoch <= leaderEpoch && !log.HasRebuiltEpochs)
+            || peers.Exists(peer => peer.Epochs.Contains(last))
             || await repairs.OnDiskAsync(() => Read(last.StartOffset).Batch).ConfigureAwait(false) is not { } batch
             || RecordBatchHeader.TryRead(batch, out var own) != ErrorCode.None || own.NextOffset != log.LogEndOffset)
         {
@@ -26,7 +27,8 @@ internal sealed class LastEpochRepair(
         }
 
         var confirmed = new List<int>();
-        foreach (var peer in peers.Where(peer => peer.EndOffset >= own.NextOffset && peer.CommonEndOffset(log) >= own.BaseOffset))
+        var holders = peers.Where(peer => peer.StartOffset <= own.BaseOffset && peer.EndOffset >= own.NextOffset);
+        foreach (var peer in holders.Where(peer => peer.CommonEndOffset(log) >= own.BaseOffset))
         {
             var read = await readPeer(peer.BrokerId, own.BaseOffset).ConfigureAwait(false);
             if (read is null && !givesUp)
@@ -51,7 +53,8 @@ internal sealed class LastEpochRepair(
         var followsDamage = await repairs.OnDiskAsync(() => Read(own.BaseOffset - 1).Error == ErrorCode.CorruptMessage).ConfigureAwait(false);
         if (followsDamage && confirmed.Count == 0)
         {
-            return true;
+            // Only another replica's copy can replace the batch, so wait for those that are starting.
+            return givesUp;
         }
 
         RecordBatchHeader.SetLeaderEpoch(batch, epoch);
