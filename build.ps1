@@ -134,9 +134,10 @@ $Target, $Configuration, $Output, $DryRun, $More = '', 'Release', '', $false, @(
 for ($index = 0; $index -lt $words.Count; $index++) {
     $word = $words[$index]
     if ($More -contains '--') { $More += $word }
-    elseif ($word -match '^(-Dr(y(R(un?)?)?)?|--dry-run|-WhatIf)(:\$?(?<value>true|false))?$') { $DryRun = $Matches.value -ne 'false' }
+    elseif ($word -match '^(--?Dr[a-z-]*|-WhatIf)(:\$?(?<value>true|false))?$') { $DryRun = $Matches.value -ne 'false' }
     elseif ($word -match '^--?(?<name>[a-z]+)(:(?<value>.*))?$' -and ($name = OwnOption $Matches.name)) {
         $value = $Matches.value ?? $words[++$index] ?? (Fail "$word needs a value.")
+        if ($value.StartsWith('-')) { Fail "$word needs a value." }
         Set-Variable $name $value
     }
     elseif (-not $Target -and -not $word.StartsWith('-')) { $Target = $word }
@@ -146,7 +147,9 @@ for ($index = 0; $index -lt $words.Count; $index++) {
 if ($Configuration -notin 'Debug', 'Release') { Fail "the configuration is '$Configuration'; it may be Debug or Release." }
 # Before anything is deleted.
 if ($Target -ne 'bench' -and $More.Where({ $_ -in '--help', '-h', '-?' })) { $Target = 'help' }
-if ($Target -eq 'clean' -and $More) { Fail "clean does not take '$($More[0])'." }
+if ($Target -eq 'clean' -and ($More -or $Output)) { Fail "clean does not take '$($More ? $More[0] : '-Output')'." }
+# Only the targets that delete nothing leave -d to dotnet, as its option for diagnostics.
+if ($Target -in 'pack', 'release' -and $More -contains '-d') { $DryRun = $true }
 if ($Output -and $Target -in 'build', 'test') { $More = @('-o', $Output) + $More }
 
 # dotnet reads global.json from the folder that it is started in.
