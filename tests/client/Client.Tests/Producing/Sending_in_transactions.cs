@@ -128,6 +128,18 @@ public abstract class Sending_in_transactions(int port) : ConsumerTest(port)
     }
 
     [SkippableFact]
+    public async Task Offsets_are_found_for_a_topic_that_was_made_again_without_the_client_noticing()
+    {
+        var partition = new TopicPartition("unnoticed", 0);
+        CreateTopic("unnoticed", 1);
+        await using var consumer = Connect(new ClientOptions()).CreateConsumer<string, int>("unnoticed", Committed);
+        Assert.Empty(await consumer.CommittedAsync([partition], Patience));
+        await Client.Admin.DeleteTopicAsync("unnoticed", Patience);
+        CreateTopic("unnoticed", 1);
+        Assert.Empty(await consumer.CommittedAsync([partition], Patience));
+    }
+
+    [SkippableFact]
     public async Task A_transaction_that_loses_a_partition_between_two_reads_can_only_be_aborted()
     {
         CreateTopic("moving", 2);

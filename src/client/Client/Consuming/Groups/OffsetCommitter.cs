@@ -141,6 +141,12 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
             ConnectionUse.Group, ApiKey.OffsetFetch, request, cancellation).ConfigureAwait(false);
         var found = answer.Message.Groups.Single();
         Check(found.ErrorCode, "asked for");
+        if (found.Topics.Exists(topic => topic.Partitions.Exists(partition => partition.ErrorCode == ErrorCode.UnknownTopicId)))
+        {
+            // Refresh the metadata, so that the next attempt names the topic that exists now.
+            await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
+        }
+
         var offsets = new Dictionary<TopicPartition, CommittedOffset>();
         foreach (var topic in found.Topics)
         {
