@@ -1,3 +1,4 @@
+using Milena.Coordinators.Groups.Classic;
 using Milena.Coordinators.Groups.Offsets;
 using Milena.Coordinators.Runtime;
 using Milena.Model;
@@ -58,6 +59,19 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
         if (!groups.TryGet(groupId, out var group))
         {
             return ErrorCode.GroupIdNotFound;
+        }
+
+        // A timer may fire milliseconds late. A client that has waited for exactly the session timeout must find the member gone.
+        var now = step.Now;
+        if (group is ClassicGroup { Members.Count: > 0 } classic && classic.Members.All(member => !member.IsExcused && member.Deadline <= now))
+        {
+            var rebalancing = new Rebalancing(settings);
+            foreach (var member in classic.Members.ToList())
+            {
+                rebalancing.SessionTimerFired(classic, member.Id, step);
+            }
+
+            budget -= ClassicRecords.MaxBytesOf(classic);
         }
 
         if (group.State != GroupState.Empty)

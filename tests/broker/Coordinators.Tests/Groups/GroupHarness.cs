@@ -111,6 +111,9 @@ internal sealed class GroupHarness
         Now = until;
     }
 
+    /// <summary>Lets time pass while all timers are late.</summary>
+    public void AdvanceWithoutTimers(TimeSpan time) => Now += time;
+
     /// <summary>Lets time pass from timer to timer until all are answered.</summary>
     public void AdvanceUntilAnswered(params Ticket[] tickets)
     {
