@@ -80,9 +80,12 @@ public sealed class Access_that_follows
         Assert.Equal(new HashSet<AclRule> { added, both, last }, (await own.DescribeAclsAsync()).ToHashSet());
 
         // A login that may change users, and is no broker, is not told their keys.
-        await source.SetScramPasswordAsync("joe", "first", iterations: 4096);
         (await source.CreateAclsAsync([new(AclResourceType.Topic, "*", "User:ann", AclOperation.All)])).ThrowIfFailed();
         await own.ChangeMirrorAsync("old", Login("ann", "second").ToDictionary(one => one.Name, string? (one) => one.Value));
+        // Ann may not read quotas. Until a round says so, one with the administrator's login could still copy a new user.
+        await TwoClusters.UntilAsync(ownBroker, "old", status => status.Rounds.SelectMany(round => round.Notes).Any(
+            note => note is { Subject: "quotas", IsWarning: true }));
+        await source.SetScramPasswordAsync("joe", "first", iterations: 4096);
         await TwoClusters.UntilAsync(ownBroker, "old", status => status.Rounds.SelectMany(round => round.Notes).Any(
             note => note is { Subject: "user joe", IsWarning: true } && note.Text.Contains("ClusterAction", StringComparison.Ordinal)));
 
