@@ -1,11 +1,71 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 
 namespace Milena.Support;
 
-/// <summary>Waiting for what other processes do.</summary>
+/// <summary>The one timeout of all tests, and the one way to poll.</summary>
+/// <remarks>A test awaits an event where there is one, with <see cref="InTime(Task, string?)"/>. Polling is for what cannot announce a change.</remarks>
 public static class Wait
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+    /// <summary>How long any wait may take. It only ends a test that has failed, so it is generous enough for an overloaded machine.</summary>
+    public static TimeSpan Timeout { get; } = TimeSpan.FromMinutes(TestProfile.IsNightly ? 10 : 3);
+
+    /// <summary>A token that is cancelled after <see cref="Timeout"/>.</summary>
+    public static CancellationToken Token() => new CancellationTokenSource(Timeout).Token;
+
+    /// <exception cref="TimeoutException">The task did not end within <see cref="Timeout"/>.</exception>
+    public static async Task InTime(this Task task, [CallerArgumentExpression(nameof(task))] string? what = null)
+    {
+        await task.WaitAsync(Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await (task.IsCompleted ? task : throw TimedOut(what));
+    }
+
+    /// <inheritdoc cref="InTime(Task, string?)"/>
+    public static async Task<T> InTime<T>(this Task<T> task, [CallerArgumentExpression(nameof(task))] string? what = null)
+    {
+        await ((Task)task).InTime(what);
+        return await task;
+    }
+
+    /// <summary>Reads a value again and again, until it is the expected one.</summary>
+    /// <param name="describe">Says what a value lacks, for the timeout's message.</param>
+    /// <exception cref="TimeoutException">No value within <see cref="Timeout"/> was the expected one. The message has the last.</exception>
+    public static async Task<T> UntilAsync<T>(
+        Func<Task<T>> read, Func<T, bool> isExpected, Func<T, string>? describe = null,
+        [CallerArgumentExpression(nameof(isExpected))] string? expected = null)
+    {
+        var began = Stopwatch.StartNew();
+        while (true)
+        {
+            var value = await read();
+            if (isExpected(value))
+            {
+                return value;
+            }
+
+            if (began.Elapsed > Timeout)
+            {
+                throw TimedOut($"{expected}\n{(describe is null ? value : describe(value))}");
+            }
+
+            await Task.Delay(Pause(began.Elapsed));
+        }
+    }
+
+    /// <param name="describe">Says what is there instead, for the timeout's message.</param>
+    public static Task UntilAsync(
+        Func<Task<bool>> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        UntilAsync(condition, holds => holds, _ => describe?.Invoke() ?? "", expected);
+
+    /// <inheritdoc cref="UntilAsync(Func{Task{bool}}, Func{string}?, string?)"/>
+    public static Task UntilAsync(
+        Func<bool> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        UntilAsync(() => Task.FromResult(condition()), describe, expected);
+
+    /// <inheritdoc cref="UntilAsync(Func{Task{bool}}, Func{string}?, string?)"/>
+    public static void Until(
+        Func<bool> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Until(condition, Timeout, () => $"{expected}\n{describe?.Invoke()}");
 
     /// <param name="what">What is awaited, for the message.</param>
     /// <exception cref="TimeoutException">It did not come about.</exception>
@@ -17,7 +77,7 @@ public static class Wait
         }
     }
 
-    /// <summary>As <see cref="Until"/>, for what is asked of others over the network.</summary>
+    /// <summary>As the blocking wait, for what is asked of others over the network.</summary>
     public static async Task UntilAsync(Func<Task<bool>> condition, TimeSpan patience, Func<string> what)
     {
         var began = Stopwatch.StartNew();
@@ -28,7 +88,7 @@ public static class Wait
                 throw new TimeoutException($"Not within {patience}: {what()}");
             }
 
-            await Task.Delay(Interval);
+            await Task.Delay(Pause(began.Elapsed));
         }
     }
 
@@ -43,9 +103,14 @@ public static class Wait
                 return false;
             }
 
-            Thread.Sleep(Interval);
+            Thread.Sleep(Pause(began.Elapsed));
         }
 
         return true;
     }
+
+    /// <summary>A long wait asks less often, and leaves the CPU to what it waits for.</summary>
+    private static TimeSpan Pause(TimeSpan waited) => TimeSpan.FromMilliseconds(Math.Clamp(waited.TotalMilliseconds / 20, 20, 100));
+
+    private static TimeoutException TimedOut(string? what) => new($"Not within {Timeout}: {what}");
 }
