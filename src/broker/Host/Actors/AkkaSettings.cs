@@ -1,0 +1,58 @@
+using Akka.Cluster.Sharding;
+using Akka.Configuration;
+using Milena.Host.Configuration;
+using Milena.Remoting;
+using Milena.Settings;
+
+namespace Milena.Host;
+
+/// <summary>The node's Akka configuration. The user's settings override this node's address and the built-in <c>reference.conf</c>.</summary>
+internal static class AkkaSettings
+{
+    /// <summary>Akka's timeouts after which a silent node, or the connection to it, counts as failed.</summary>
+    private static readonly string[] SilenceTimeouts =
+    [
+        "akka.cluster.failure-detector.acceptable-heartbeat-pause",
+        "akka.remote.watch-failure-detector.acceptable-heartbeat-pause",
+        "akka.remote.transport-failure-detector.acceptable-heartbeat-pause",
+        "akka.remote.initial-system-message-delivery-timeout",
+        "akka.remote.handshake-timeout",
+        "akka.remote.dot-netty.tcp.connection-timeout",
+    ];
+
+    /// <summary>Akka's timeouts for one response of another node.</summary>
+    private static readonly string[] ResponseTimeouts =
+        ["akka.cluster.sharding.waiting-for-state-timeout", "akka.cluster.sharding.updating-state-timeout"];
+
+    public static Config Of(NodeConfiguration configuration)
+    {
+        using var stream = typeof(AkkaSettings).Assembly.GetManifestResourceStream("reference.conf")!;
+        using var reader = new StreamReader(stream);
+        var address = ConfigurationFactory.ParseString($$"""
+            akka.remote.dot-netty.tcp {
+              hostname = "{{configuration.ClusterListen.Host}}"
+              port = {{configuration.ClusterListen.Port}}
+              enable-ssl = {{(configuration.ClusterTls ? "true" : "false")}}
+            }
+            """);
+        var builtIn = ConfigurationFactory.ParseString(reader.ReadToEnd());
+        return configuration.Akka
+            .WithFallback(address)
+            .WithFallback(Lengthened(builtIn, configuration.Timeouts))
+            .WithFallback(builtIn)
+            .WithFallback(ConfigurationFactory.ParseString(SessionSerializer.Settings))
+            .WithFallback(ClusterSharding.DefaultConfig())
+            .WithFallback(Akka.Cluster.Tools.Singleton.ClusterSingleton.DefaultConfig())
+            .WithFallback(Akka.DistributedData.DistributedData.DefaultConfig());
+    }
+
+    private static Config Lengthened(Config builtIn, FailureTimeouts timeouts)
+    {
+        var lines = SilenceTimeouts.Select(path => Line(path, timeouts.ForSilence(builtIn.GetTimeSpan(path))))
+            .Concat(ResponseTimeouts.Select(path => Line(path, timeouts.ForResponse(builtIn.GetTimeSpan(path)))))
+            .Append(Line("akka.cluster.failure-detector.heartbeat-interval", timeouts.HeartbeatInterval));
+        return ConfigurationFactory.ParseString(string.Join('\n', lines));
+
+        static string Line(string path, TimeSpan time) => $"{path} = {(long)time.TotalMilliseconds}ms";
+    }
+}

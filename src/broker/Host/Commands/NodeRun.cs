@@ -1,0 +1,98 @@
+using System.Runtime.InteropServices;
+using Microsoft.Extensions.Logging;
+using Milena.Host.Configuration;
+using Milena.Host.Health;
+using Milena.Host.Telemetry;
+
+namespace Milena.Host.Commands;
+
+/// <summary>A node in this process, which runs until it is told to stop.</summary>
+internal static class NodeRun
+{
+    /// <param name="Health">Null where health is not served.</param>
+    /// <param name="IsFirst">False when the node has started again within its process.</param>
+    public sealed record Served(MilenaNode Node, NodeConfiguration Configuration, Uri? Health, bool IsFirst);
+
+    /// <param name="serve">Called each time that the node can be used. What it returns is disposed before the node ends.</param>
+    /// <param name="stopping">Stops the node, as SIGINT and SIGTERM do.</param>
+    /// <returns>The program's exit code.</returns>
+    /// <exception cref="StartupException">The node could not be started.</exception>
+    public static async Task<int> RunAsync(
+        NodeConfiguration configuration,
+        Terminal terminal,
+        Func<Served, CancellationToken, Task<IAsyncDisposable?>> serve,
+        CancellationToken stopping = default)
+    {
+        var hasServed = false;
+        using var telemetry = TelemetryExport.Start(configuration);
+        using var logs = new StandardErrorLogs(
+            Enum.TryParse<LogLevel>(configuration.LogLevel, ignoreCase: true, out var level) ? level : LogLevel.Information,
+            TimeProvider.System,
+            configuration.LogFormat,
+            telemetry?.Logs);
+        configuration.Loggers.ApplyTo(logs.Levels);
+        using var trouble = telemetry is null ? null : new ExportTrouble(logs.CreateLogger("Milena.Node"));
+        try
+        {
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+            void Stop(PosixSignalContext signal)
+            {
+                signal.Cancel = true;
+                stop.Cancel();
+            }
+
+            using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
+            using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
+            await using var health = configuration.MetricsListen is { } metrics ? await HealthEndpoints.StartAsync(metrics, logs) : null;
+            while (true)
+            {
+                health?.Node = null;
+                health?.Metrics = null;
+                await using var node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, stop.Token);
+                health?.Node = node.Health;
+                health?.Metrics = node.Metrics;
+                using var measured = telemetry is null ? null : await telemetry.MeasureAsync(node.Metrics);
+                var isFirst = !hasServed;
+                hasServed |= !node.Ended.IsCompleted;
+                await using var guest = node.Ended.IsCompleted
+                    ? null
+                    : await serve(new Served(node, configuration, health?.Address, isFirst), stop.Token);
+                var stopped = Task.Delay(Timeout.Infinite, stop.Token);
+                if (await Task.WhenAny(stopped, node.Ended) == stopped)
+                {
+                    return ExitCodes.Success;
+                }
+
+                var end = await node.Ended;
+                if (!end.StartAgain)
+                {
+                    await SayLastAsync(end.Reason);
+                    return end.IsMisconfigured ? ExitCodes.Usage : ExitCodes.Failure;
+                }
+
+                NodeLog.StartsAgain(logs.CreateLogger("Milena.Node"), end.Reason);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            return ExitCodes.Success;
+        }
+        catch (StartupException e) when (hasServed || configuration.LogFormat == LogFormat.Json)
+        {
+            await SayLastAsync(e.Message);
+            // If the node has already served with this configuration, a failed restart is not a configuration error.
+            return hasServed ? ExitCodes.Failure : ExitCodes.Usage;
+        }
+
+        Task SayLastAsync(string reason)
+        {
+            if (configuration.LogFormat == LogFormat.Text)
+            {
+                return terminal.Errors.WriteLineAsync($"milena: {reason}");
+            }
+
+            NodeLog.Ends(logs.CreateLogger("Milena.Node"), reason);
+            return Task.CompletedTask;
+        }
+    }
+}

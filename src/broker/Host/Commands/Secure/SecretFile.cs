@@ -1,0 +1,49 @@
+namespace Milena.Host.Commands.Secure;
+
+/// <summary>Files that only their owner may read.</summary>
+internal static class SecretFile
+{
+    /// <summary>Replaces the file atomically, because nodes may be reading it.</summary>
+    public static Task WriteAsync(string path, string text) => WriteAsync([KeyValuePair.Create(path, text)]);
+
+    /// <summary>Writes all texts to temporary files first, so that a full disk replaces none of the files.</summary>
+    /// <param name="texts">The contents by path.</param>
+    public static async Task WriteAsync(IReadOnlyCollection<KeyValuePair<string, string>> texts)
+    {
+        try
+        {
+            foreach (var (path, text) in texts)
+            {
+                await WriteUnfinishedAsync(Unfinished(path), text);
+            }
+
+            foreach (var path in texts.Select(one => one.Key))
+            {
+                File.Move(Unfinished(path), path, overwrite: true);
+            }
+        }
+        catch
+        {
+            foreach (var path in texts.Select(one => one.Key))
+            {
+                File.Delete(Unfinished(path));
+            }
+
+            throw;
+        }
+    }
+
+    private static string Unfinished(string path) => $"{path}.new";
+
+    private static async Task WriteUnfinishedAsync(string path, string text)
+    {
+        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
+        await using var writer = new StreamWriter(path, options);
+        await writer.WriteAsync(text);
+    }
+}

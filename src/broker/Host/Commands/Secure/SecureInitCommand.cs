@@ -1,0 +1,101 @@
+using System.Net;
+using System.Net.Sockets;
+using Milena.Host.Configuration;
+
+namespace Milena.Host.Commands.Secure;
+
+/// <summary>Writes the certificates, passwords and settings of a cluster whose nodes and clients log in over TLS.</summary>
+public sealed class SecureInitCommand(TimeProvider time) : ICommand
+{
+    internal const string AuthorityFile = "ca.pem";
+    internal const string AuthorityKeyFile = "ca.key";
+
+    private const string Nodes = "--nodes";
+    private const string Admin = "--admin";
+
+    public string Name => "secure init";
+
+    public string Summary => "make certificates, passwords and settings for a closed cluster";
+
+    public string Help => """
+        FOLDER [options]
+
+        Writes into a new folder: a certificate authority, a certificate and a configuration for each node, and settings for clients that log in as the administrator.
+
+          --nodes HOST,...   where the nodes run, by names or addresses that clients can reach (default: three on 127.0.0.1)
+          --admin NAME       the first user, which may do everything                          (default: admin)
+
+        ca.key can make more nodes: keep it where no node is. milena secure renew issues new certificates.
+        """;
+
+    public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        var typed = new Arguments(arguments, Nodes, Admin);
+        var folder = Path.GetFullPath(typed.TheWord("FOLDER"));
+        var hosts = (typed.Find(Nodes) ?? "127.0.0.1,127.0.0.1,127.0.0.1")
+            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        // Accept IPv6 addresses with or without brackets.
+        hosts = [.. hosts.Select(
+            host => IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? address.ToString() : host)];
+        if (hosts.Length == 0 || Array.Find(hosts, host => Uri.CheckHostName(host) is UriHostNameType.Unknown or UriHostNameType.Basic) is { }
+            || Array.Exists(hosts, host => host is "0.0.0.0" or "::"))
+        {
+            throw new StartupException(
+                $"{Nodes} takes names or addresses of hosts that clients can reach, with commas in between, not '{typed.Find(Nodes)}'.");
+        }
+
+        var admin = typed.Find(Admin) ?? "admin";
+        if (admin.Length == 0 || admin.Any(letter => !char.IsAsciiLetterOrDigit(letter) && letter is not ('-' or '_' or '.')))
+        {
+            throw new StartupException($"{Admin} takes letters, digits, '-', '_' and '.', not '{admin}'.");
+        }
+
+        if (admin == SecuredCluster.NodeUser)
+        {
+            throw new StartupException($"{Admin} cannot be '{admin}': the nodes log in to each other by this name.");
+        }
+
+        try
+        {
+            if (Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder).Any())
+            {
+                throw new StartupException($"{folder} is not empty: name a new folder. The passwords and certificates in it may be in use.");
+            }
+
+            Directory.CreateDirectory(folder);
+            await WriteAsync(folder, new SecuredCluster(hosts, admin), hosts);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new StartupException($"{folder} cannot be written: {e.Message}");
+        }
+
+        await terminal.Output.WriteLineAsync($"""
+            {folder} has all that a closed cluster needs. Start each node in this folder, on its own machine:
+
+            {string.Join(Environment.NewLine, hosts.Select((host, index) => $"  milena start --config node-{index + 1}.properties   # {host}"))}
+
+            Clients log in as {admin}: client.properties is for Java's clients and for milena, librdkafka.properties for kcat and Confluent's clients for .NET, Python and Go.
+
+              milena topic list --command-config {Path.Combine(folder, "client.properties")}
+            """);
+        return ExitCodes.Success;
+    }
+
+    private async Task WriteAsync(string folder, SecuredCluster cluster, IReadOnlyList<string> hosts)
+    {
+        var now = time.GetUtcNow();
+        using var certificates = ClusterCertificates.Create(now);
+        var authority = Path.Combine(folder, AuthorityFile);
+        await File.WriteAllTextAsync(authority, certificates.AuthorityPem);
+        await SecretFile.WriteAsync(Path.Combine(folder, AuthorityKeyFile), certificates.AuthorityKeyPem);
+        for (var number = 1; number <= hosts.Count; number++)
+        {
+            await SecretFile.WriteAsync(Path.Combine(folder, $"node-{number}.pem"), certificates.Issue(hosts[number - 1], now));
+            await SecretFile.WriteAsync(Path.Combine(folder, $"node-{number}.properties"), cluster.NodeProperties(number));
+        }
+
+        await SecretFile.WriteAsync(Path.Combine(folder, "client.properties"), cluster.ClientProperties(authority));
+        await SecretFile.WriteAsync(Path.Combine(folder, "librdkafka.properties"), cluster.NativeProperties(authority));
+    }
+}

@@ -1,0 +1,80 @@
+using System.Security.Cryptography;
+using Milena.Host.Configuration;
+using Milena.TextFiles;
+
+namespace Milena.Host.Commands.Secure;
+
+/// <summary>Issues new certificates for the nodes of a cluster that <see cref="SecureInitCommand"/> has made.</summary>
+public sealed class SecureRenewCommand(TimeProvider time) : ICommand
+{
+    public string Name => "secure renew";
+
+    public string Summary => "issue new certificates for the nodes of a closed cluster";
+
+    public string Help => """
+        FOLDER
+
+        Issues new certificates, valid for two years, for all nodes in a folder that milena secure init has written, or for those of which it has node-N.pem. A running node takes a new
+        file over by itself.
+        """;
+
+    public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        var folder = Path.GetFullPath(new Arguments(arguments).TheWord("FOLDER"));
+        var authority = Path.Combine(folder, SecureInitCommand.AuthorityFile);
+        var authorityKey = await ReadAsync(Path.Combine(folder, SecureInitCommand.AuthorityKeyFile));
+        using var certificates = Use(authority, await ReadAsync(authority), pem => ClusterCertificates.Of(pem, authorityKey));
+        var files = Directory.GetFiles(folder, "node-*.pem").Order(StringComparer.Ordinal).ToList();
+        if (files.Count == 0)
+        {
+            throw new StartupException($"{folder} has no node-N.pem, whose certificate could be renewed.");
+        }
+
+        // All are read before the first is written.
+        var hosts = new Dictionary<string, string>();
+        foreach (var file in files)
+        {
+            hosts[file] = Use(file, await ReadAsync(file), certificates.HostOf);
+        }
+
+        try
+        {
+            await SecretFile.WriteAsync([.. hosts.Select(one => KeyValuePair.Create(one.Key, certificates.Issue(one.Value, time.GetUtcNow())))]);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new StartupException($"The new certificates cannot be written: {e.Message}");
+        }
+
+        foreach (var (file, host) in hosts)
+        {
+            await terminal.Output.WriteLineAsync($"{file} is new, for {host}.");
+        }
+
+        return ExitCodes.Success;
+    }
+
+    private static async Task<string> ReadAsync(string file)
+    {
+        try
+        {
+            return TextFile.DecodePem(await File.ReadAllBytesAsync(file));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new StartupException($"{file} cannot be read, and no certificate was renewed: {e.Message}");
+        }
+    }
+
+    private static T Use<T>(string file, string pem, Func<string, T> use)
+    {
+        try
+        {
+            return use(pem);
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException)
+        {
+            throw new StartupException($"{file} cannot be used, and no certificate was renewed: {e.Message}");
+        }
+    }
+}

@@ -1,0 +1,94 @@
+using System.Security.Cryptography;
+using Milena.Host.Configuration;
+
+namespace Milena.Host.Commands.Secure;
+
+/// <summary>The settings of a cluster whose nodes and clients log in over TLS. Nodes on one host get ports of their own.</summary>
+internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin)
+{
+    /// <summary>The user that nodes log in as, to each other.</summary>
+    public const string NodeUser = "node";
+
+    private readonly string _adminPassword = NewPassword();
+    private readonly string _nodePassword = NewPassword();
+
+    private string Bootstrap => string.Join(',', hosts.Select((host, index) => new HostPort(host, 9092 + Before(index))));
+
+    /// <param name="number">The node's number, starting at 1.</param>
+    public string NodeProperties(int number)
+    {
+        var (host, before) = (hosts[number - 1], Before(number - 1));
+        string At(int port, int step = 1) => $"{new HostPort(host, port + (step * before))}";
+        var copies = Math.Min(hosts.Count, 3);
+        return $"""
+            # Node {number} of {hosts.Count}. Paths are those of the folder that the node starts in.
+            node.id={number}
+            log.dirs=data-{number}
+            listeners=CLIENTS://{At(9092)}
+            listener.security.protocol.map=CLIENTS:SASL_SSL
+            default.replication.factor={copies}
+            min.insync.replicas={Math.Max(1, copies - 1)}
+
+            # Clients log in as users of the cluster, and nodes as "{NodeUser}" with the password below.
+            sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN
+            inter.broker.listener.name=CLIENTS
+            sasl.mechanism.inter.broker.protocol=PLAIN
+            listener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="{NodeUser}" password="{_nodePassword}";
+            ssl.keystore.location=node-{number}.pem
+            ssl.truststore.location=ca.pem
+
+            # Users may do what access rules say: milena acl allow --help
+            # Connectors and SQL work as services of their own, which check the rights of their users first.
+            authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+            super.users=User:{admin};User:{NodeUser};Service:connect;Service:sql
+            {NodeKeys.AddScram}=SCRAM-SHA-512=[name={admin},password={_adminPassword}]
+
+            {NodeKeys.ClusterListen}={At(4053, 2)}
+            {NodeKeys.Join}={string.Join(',', hosts.Select((one, index) => new HostPort(one, 4053 + (2 * Before(index)))))}
+            {NodeKeys.ClusterTls}=true
+            {NodeKeys.MetricsListen}=127.0.0.1:{9404 + before}
+            {NodeKeys.RegistryListen}={At(8081, 10)}
+            {NodeKeys.RestListen}={At(8082, 10)}
+            {NodeKeys.ConnectListen}={At(8083, 10)}
+            {NodeKeys.SqlListen}={At(8088, 10)}
+            {NodeKeys.ConsoleListen}={At(9021, 10)}
+            {NodeKeys.HttpAuthentication}=basic
+            {NodeKeys.HttpTls}=true
+            {NodeKeys.AllowOpenListeners}=false
+
+            """;
+    }
+
+    /// <summary>For Java's clients and tools, and for <c>milena</c>.</summary>
+    public string ClientProperties(string authority) => $"""
+        bootstrap.servers={Bootstrap}
+        security.protocol=SASL_SSL
+        ssl.truststore.type=PEM
+        ssl.truststore.location={authority.Replace("\\", "\\\\", StringComparison.Ordinal)}
+        sasl.mechanism=SCRAM-SHA-512
+        sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="{admin}" password="{_adminPassword}";
+        # The schema registry, connectors and SQL take the same user.
+        basic.auth.credentials.source=SASL_INHERIT
+        schema.registry.url=https://{new HostPort(hosts[0], 8081)}
+
+        """;
+
+    /// <summary>
+    /// For librdkafka, on which Confluent's clients for .NET, Python and Go are built. Uses PLAIN, because its SCRAM is refused before version 2.6.1.
+    /// </summary>
+    public string NativeProperties(string authority) => $"""
+        bootstrap.servers={Bootstrap}
+        security.protocol=SASL_SSL
+        ssl.ca.location={authority}
+        sasl.mechanism=PLAIN
+        sasl.username={admin}
+        sasl.password={_adminPassword}
+
+        """;
+
+    /// <summary>How many nodes before this one are on the same host.</summary>
+    private int Before(int index) => hosts.Take(index).Count(host => host == hosts[index]);
+
+    /// <summary>Uses only letters and digits, which need no escaping in settings or shells.</summary>
+    private static string NewPassword() => RandomNumberGenerator.GetString("ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789", 24);
+}

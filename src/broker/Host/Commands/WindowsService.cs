@@ -1,0 +1,119 @@
+using System.Diagnostics;
+using System.Runtime.Versioning;
+using System.ServiceProcess;
+using System.Text;
+using Milena.Host.Configuration;
+
+namespace Milena.Host.Commands;
+
+/// <summary>Runs a node for the service manager of Windows, which tells it when to stop. <c>deploy/windows-service.ps1</c> installs it.</summary>
+/// <remarks>
+/// The service manager restarts a service whose process just exits, but not one that reports that it has stopped. So a failed node exits, and a
+/// misconfigured node reports a stop, because a restart would not help.
+/// </remarks>
+[SupportedOSPlatform("windows")]
+internal sealed class WindowsService : ServiceBase
+{
+    private static readonly TimeSpan StopPatience = TimeSpan.FromMinutes(2);
+
+    private readonly IReadOnlyList<string> _arguments;
+    private readonly CancellationTokenSource _stop = new();
+    private Task<int> _node = Task.FromResult(ExitCodes.Success);
+
+    private WindowsService(IReadOnlyList<string> arguments)
+    {
+        _arguments = arguments;
+        ServiceName = "milena";
+        CanShutdown = true;
+    }
+
+    /// <param name="arguments">Those of <c>milena start</c>, which may begin with that word.</param>
+    /// <returns>The program's exit code, once the service has stopped.</returns>
+    public static int Run(IReadOnlyList<string> arguments)
+    {
+        using var service = new WindowsService(arguments);
+        Run(service);
+        return service.ExitCode;
+    }
+
+    protected override void OnStart(string[] args)
+    {
+        // A service has no console, so its output goes to the event log.
+        var log = TextWriter.Synchronized(new EventWriter(EventLog));
+        Console.SetError(log);
+        _node = Task.Run(() => RunNodeAsync(new Terminal(log, log)));
+        _ = EndAsync();
+    }
+
+    protected override void OnStop()
+    {
+        RequestAdditionalTime((int)StopPatience.TotalMilliseconds);
+        _stop.Cancel();
+        _node.GetAwaiter().GetResult();
+    }
+
+    protected override void OnShutdown() => OnStop();
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+        {
+            _stop.Dispose();
+        }
+
+        base.Dispose(disposing);
+    }
+
+    private async Task<int> RunNodeAsync(Terminal terminal)
+    {
+        try
+        {
+            return await new StartCommand { Stopping = _stop.Token }.RunAsync(_arguments, terminal);
+        }
+        catch (StartupException e)
+        {
+            await terminal.Errors.WriteLineAsync($"milena: {e.Message}");
+            return ExitCodes.Usage;
+        }
+        catch (Exception e)
+        {
+            await terminal.Errors.WriteLineAsync($"milena: {e}");
+            return ExitCodes.Failure;
+        }
+    }
+
+    /// <summary>Acts on a node that ends by itself.</summary>
+    private async Task EndAsync()
+    {
+        var code = await _node;
+        if (_stop.IsCancellationRequested)
+        {
+            return;
+        }
+
+        if (code == ExitCodes.Failure)
+        {
+            Environment.Exit(code);
+        }
+
+        ExitCode = code;
+        Stop();
+    }
+
+    /// <summary>Makes an event of each line.</summary>
+    private sealed class EventWriter(EventLog events) : TextWriter
+    {
+        /// <summary>The event log refuses longer texts.</summary>
+        private const int MaxLength = 31_000;
+
+        public override Encoding Encoding => Encoding.Unicode;
+
+        public override void WriteLine(string? value)
+        {
+            if (!string.IsNullOrWhiteSpace(value))
+            {
+                events.WriteEntry(value.Length > MaxLength ? value[..MaxLength] : value);
+            }
+        }
+    }
+}

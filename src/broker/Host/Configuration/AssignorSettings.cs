@@ -1,0 +1,33 @@
+using Milena.Settings;
+
+namespace Milena.Host.Configuration;
+
+/// <summary>Turns <c>group.consumer.assignors</c>, which may name Java classes, into the names of the built-in assignors.</summary>
+internal static class AssignorSettings
+{
+    private const string Setting = "group.consumer.assignors";
+    private const string Package = "org.apache.kafka.coordinator.group.assignor.";
+
+    /// <returns>A sentence if the setting names assignors that do not exist here.</returns>
+    public static IReadOnlyList<string> Correct(Dictionary<string, string> kafka)
+    {
+        if (!kafka.TryGetValue(Setting, out var given))
+        {
+            return [];
+        }
+
+        var names = SettingDefinition.SplitList(given);
+        var known = names.Select(BuiltIn).OfType<string>().Distinct().ToList();
+        kafka[Setting] = known.Count > 0 ? string.Join(',', known) : SettingTable.Broker.Find(Setting)!.Default!;
+        return names.All(name => BuiltIn(name) is not null)
+            ? []
+            : [$"{Setting} is {kafka[Setting]} instead of {given}: only the assignors uniform and range exist here"];
+    }
+
+    private static string? BuiltIn(string name) => name switch
+    {
+        "uniform" or $"{Package}UniformAssignor" => "uniform",
+        "range" or $"{Package}RangeAssignor" => "range",
+        _ => null,
+    };
+}

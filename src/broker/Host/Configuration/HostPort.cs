@@ -1,0 +1,68 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Milena.Model;
+
+namespace Milena.Host.Configuration;
+
+/// <summary>A host name or address, and a port.</summary>
+public sealed record HostPort(string Host, int Port)
+{
+    /// <summary>True if no setting names the host. It is no part of equality: a setting that repeats a default address changes nothing.</summary>
+    internal bool IsDefaultHost { get; init; }
+
+    public static HostPort Parse(string text, string setting)
+    {
+        var colon = text.LastIndexOf(':');
+        if (colon < 0 || !int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) || port > 65535)
+        {
+            throw new StartupException($"'{text}' is no value for {setting}: it takes HOST:PORT.");
+        }
+
+        // Normalize IPv6 addresses, so that two nodes write the same address as the same string.
+        var host = text[..colon].Trim('[', ']');
+        return new HostPort(
+            IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? address.ToString() : host, port);
+    }
+
+    /// <summary>
+    /// The address to bind. An empty host is every address of the machine, in IPv6 too where it has that; 0.0.0.0 is every IPv4 address.
+    /// The default host and localhost are both loopback addresses; 127.0.0.1 in a setting is that address alone, as in Kafka.
+    /// </summary>
+    /// <exception cref="StartupException">The name has no address.</exception>
+    public IPEndPoint ToEndPoint()
+    {
+        if (Host is "" or "*")
+        {
+            return new IPEndPoint(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, Port);
+        }
+
+        if ((IsDefaultHost && Host == "127.0.0.1") || Host.Equals("localhost", StringComparison.OrdinalIgnoreCase))
+        {
+            return new BothLoopbacksEndPoint(Port);
+        }
+
+        if (IPAddress.TryParse(Host, out var address))
+        {
+            return new IPEndPoint(address, Port);
+        }
+
+        try
+        {
+            var addresses = Dns.GetHostAddresses(Host);
+            return new IPEndPoint(addresses.FirstOrDefault(one => one.AddressFamily == AddressFamily.InterNetwork) ?? addresses[0], Port);
+        }
+        catch (SocketException e)
+        {
+            throw new StartupException($"The host name '{Host}' cannot be resolved: {e.Message}");
+        }
+    }
+
+    public bool IsWildcard => Host is "" or "*" or "0.0.0.0" or "::";
+
+    public bool Equals(HostPort? other) => other is not null && Host == other.Host && Port == other.Port;
+
+    public override int GetHashCode() => HashCode.Combine(Host, Port);
+
+    public override string ToString() => Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
+}

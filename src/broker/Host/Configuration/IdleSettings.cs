@@ -1,0 +1,95 @@
+using System.Collections.Frozen;
+using Microsoft.Extensions.Logging;
+using Milena.Metadata.Image;
+using Milena.Settings;
+
+namespace Milena.Host.Configuration;
+
+/// <summary>Tells the operator which settings a node was given and does not act on.</summary>
+internal static partial class IdleSettings
+{
+    private const string Meeting = "nodes meet at the addresses in --join";
+
+    /// <summary>Settings of Kafka whose purpose is served by something else here.</summary>
+    private static readonly FrozenDictionary<string, string> Replaced = new Dictionary<string, string>
+    {
+        ["process.roles"] = "every node is a broker, and votes on the metadata where the cluster needs it to",
+        ["controller.quorum.voters"] = Meeting,
+        ["controller.quorum.bootstrap.servers"] = Meeting,
+        ["controller.listener.names"] = "these listeners are not opened, since nodes talk to each other at --cluster-listen and --quorum-listen",
+    }.ToFrozenDictionary();
+
+    public static void Log(NodeConfiguration configuration, ILogger logger)
+    {
+        foreach (var name in configuration.Kafka.SetNames.Where(Replaced.ContainsKey).Order(StringComparer.Ordinal))
+        {
+            HasNoEffect(logger, name, Replaced[name]);
+        }
+
+        var waiting = configuration.Kafka.SetNames
+            .Where(name => !Replaced.ContainsKey(name))
+            .Where(name => SettingsWithoutEffect.Contains(name)
+                || (name.EndsWith(LoginMechanisms.Handler, StringComparison.Ordinal) && !LoginMechanisms.IsLdap(configuration.Kafka.FindSet(name))))
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        if (waiting.Count > 0)
+        {
+            HaveNoEffect(logger, string.Join(", ", waiting));
+        }
+
+        foreach (var notice in configuration.SecretNotices.Prepend(configuration.FileNotice).OfType<string>())
+        {
+            IsNoUnicode(logger, notice);
+        }
+
+        foreach (var sentence in configuration.Unknown)
+        {
+            IsUnknown(logger, sentence);
+        }
+
+        foreach (var sentence in configuration.Corrections.Concat(configuration.Timeouts.Corrections))
+        {
+            IsCorrected(logger, sentence);
+        }
+    }
+
+    /// <summary>Logs each setting without effect that is set for this broker, or for all brokers, at run time.</summary>
+    public static void Watch(MetadataStore metadata, int nodeId, ILogger logger)
+    {
+        ConfigResource[] resources = [ConfigResource.Broker(nodeId), ConfigResource.AllBrokers];
+        var before = MetadataImage.Empty;
+        metadata.Observe(change =>
+        {
+            foreach (var resource in resources.Where(change.ChangedConfigs.Contains))
+            {
+                foreach (var (name, _) in change.Image.ConfigOf(resource).Except(before.ConfigOf(resource)))
+                {
+                    if (SettingsWithoutEffect.ExplainAtRunTime(name, isOfOneBroker: resource != ConfigResource.AllBrokers) is { } reason)
+                    {
+                        IsOnlyStored(logger, name, reason);
+                    }
+                }
+            }
+
+            before = change.Image;
+        });
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The setting {Name} is stored. {Reason}")]
+    private static partial void IsOnlyStored(ILogger log, string name, string reason);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The setting {Name} has no effect: {Reason}")]
+    private static partial void HasNoEffect(ILogger log, string name, string reason);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "These settings have no effect in this version of Milena: {Names}")]
+    private static partial void HaveNoEffect(ILogger log, string names);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "A setting of the configuration file is ignored. {Sentence}")]
+    private static partial void IsUnknown(ILogger log, string sentence);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The configuration file {Sentence}")]
+    private static partial void IsNoUnicode(ILogger log, string sentence);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The setting {Sentence}")]
+    private static partial void IsCorrected(ILogger log, string sentence);
+}

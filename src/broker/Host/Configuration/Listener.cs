@@ -1,0 +1,93 @@
+using System.Net;
+using Milena.Metadata.Image;
+using Milena.Settings;
+
+namespace Milena.Host.Configuration;
+
+/// <summary>One Kafka listener: its name, its bound address, its advertised address and its security protocol.</summary>
+public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, short SecurityProtocol)
+{
+    /// <summary>The security protocols, indexed by Kafka's numbers.</summary>
+    private static readonly string[] Protocols = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+
+    /// <summary>Kafka's name of the security protocol.</summary>
+    public string Protocol => Protocols[SecurityProtocol];
+
+    public bool HasTls => Protocol.EndsWith("SSL", StringComparison.Ordinal);
+
+    public bool HasSasl => Protocol.StartsWith("SASL", StringComparison.Ordinal);
+
+    /// <param name="port">The port that is really bound. It replaces an advertised port of 0.</param>
+    public HostPort AdvertisedWith(int port) => Advertised.Port == 0 ? Advertised with { Port = port } : Advertised;
+
+    /// <param name="listen">The short form, HOST:PORT of one plain listener; it wins over <c>listeners</c>.</param>
+    /// <exception cref="StartupException">A listener is named twice, or its protocol is missing or unknown.</exception>
+    public static IReadOnlyList<Listener> Parse(string? listen, IReadOnlyDictionary<string, string> kafka)
+    {
+        var protocols = Map(
+            kafka.GetValueOrDefault("listener.security.protocol.map") ?? SettingTable.Broker.Find("listener.security.protocol.map")!.Default!);
+        // Kafka's controller listeners are skipped: here the quorum has its own address.
+        var controllers = SettingDefinition.SplitList(kafka.GetValueOrDefault("controller.listener.names") ?? "")
+            .Select(name => name.ToUpperInvariant())
+            .ToHashSet();
+        var bound = listen is not null
+            ? [("PLAINTEXT", HostPort.Parse(listen, NodeKeys.Listen))]
+            : kafka.GetValueOrDefault("listeners") is { } configured ? Split(configured, "listeners", controllers)
+            : [("PLAINTEXT", new HostPort("127.0.0.1", 9092) { IsDefaultHost = true })];
+        var advertised = Split(kafka.GetValueOrDefault("advertised.listeners") ?? "", "advertised.listeners", controllers)
+            .ToDictionary(one => one.Name, one => one.Address);
+        var listeners = new List<Listener>();
+        foreach (var (name, address) in bound)
+        {
+            if (name == BrokerEndPoint.ClusterListener)
+            {
+                throw new StartupException($"The listener name {name} is taken: under it a node is known to the others.");
+            }
+
+            var protocol = Array.IndexOf(Protocols, protocols.GetValueOrDefault(name, name));
+            if (protocol < 0)
+            {
+                throw new StartupException(
+                    $"The listener {name} has no security protocol: name it in listener.security.protocol.map, "
+                        + $"with one of {string.Join(", ", Protocols)}.");
+            }
+
+            // The machine's full name: Environment.MachineName ends at its first dot.
+            var shown = advertised.GetValueOrDefault(name) ?? (address.IsWildcard ? address with { Host = Dns.GetHostName() } : address);
+            listeners.Add(new Listener(name, address, shown, (short)protocol));
+        }
+
+        if (advertised.Keys.FirstOrDefault(name => listeners.All(listener => listener.Name != name)) is { } unknown)
+        {
+            throw new StartupException($"advertised.listeners names {unknown}, but listeners does not.");
+        }
+
+        return listeners.Count > 0
+            ? listeners
+            : throw new StartupException("listeners has none for clients, and a node needs one, such as PLAINTEXT://127.0.0.1:9092.");
+    }
+
+    private static List<(string Name, HostPort Address)> Split(string text, string setting, HashSet<string> controllers)
+    {
+        var named = SettingDefinition.SplitList(text).Select(one => one.Split("://") is [var name, var address]
+            ? (Name: name.Trim().ToUpperInvariant(), HostPort.Parse(address.Trim(), setting))
+            : throw new StartupException($"'{one}' is no value for {setting}: it takes NAME://HOST:PORT."))
+                .Where(one => !controllers.Contains(one.Name))
+                .ToList();
+        return named.CountBy(one => one.Name).FirstOrDefault(one => one.Value > 1).Key is { } twice
+            ? throw new StartupException($"{setting} has the listener {twice} twice: every listener needs a name of its own.")
+            : named;
+    }
+
+    /// <summary>Parses the protocol map. If a name appears twice, the last entry counts, as in Kafka.</summary>
+    private static Dictionary<string, string> Map(string text)
+    {
+        var protocols = new Dictionary<string, string>();
+        foreach (var pair in SettingDefinition.SplitList(text).Select(pair => pair.Split(':', 2, StringSplitOptions.TrimEntries)))
+        {
+            protocols[pair[0].ToUpperInvariant()] = pair[^1].ToUpperInvariant();
+        }
+
+        return protocols;
+    }
+}

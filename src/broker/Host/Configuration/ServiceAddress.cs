@@ -1,0 +1,23 @@
+namespace Milena.Host.Configuration;
+
+/// <summary>Where a node serves an API over HTTP.</summary>
+/// <param name="IsDefault">True if no setting names the address. If a default address is taken, the node runs without the API.</param>
+public sealed record ServiceAddress(HostPort Address, bool IsDefault)
+{
+    /// <summary>The value that switches an API off; an empty one does so too.</summary>
+    public const string None = "none";
+
+    /// <param name="text">Null where nothing is set.</param>
+    /// <param name="default">The address to use if nothing is set.</param>
+    /// <returns>Null where the API is switched off.</returns>
+    /// <exception cref="StartupException">The text is no address.</exception>
+    public static ServiceAddress? Parse(string? text, string setting, HostPort @default) =>
+        text is null ? new ServiceAddress(@default with { IsDefaultHost = true }, IsDefault: true)
+            : Parse(text, setting) is { } address ? new ServiceAddress(address, IsDefault: false)
+            : null;
+
+    /// <returns>Null where the API is switched off.</returns>
+    /// <exception cref="StartupException">The text is no address.</exception>
+    public static HostPort? Parse(string? text, string setting) =>
+        string.IsNullOrWhiteSpace(text) || text.Trim().Equals(None, StringComparison.OrdinalIgnoreCase) ? null : HostPort.Parse(text, setting);
+}

@@ -1,0 +1,126 @@
+using Milena.ObjectStorage;
+using Milena.Tier;
+
+namespace Milena.Host.Configuration;
+
+/// <param name="Place">The store's location without credentials. The same store always gives the same string.</param>
+public sealed record TierChoice(string Place, Func<ITierStore> Open);
+
+/// <summary>Which store the tiered storage has: a folder, or a bucket.</summary>
+/// <remarks>The settings of a bucket have the names of its connector's, with the prefix <c>milena.tier.</c></remarks>
+internal static class TierSettings
+{
+    private const string StoreUrl = "milena.tier.store.url";
+    private const string Region = "milena.tier.s3.region";
+    private const string PathStyle = "milena.tier.s3.path.style.access.enabled";
+    private const string KeyId = "milena.tier.aws.access.key.id";
+    private const string Secret = "milena.tier.aws.secret.access.key";
+    private const string Account = "milena.tier.azblob.account.name";
+    private const string AccountKey = "milena.tier.azblob.account.key";
+    private const string SasToken = "milena.tier.azblob.sas.token";
+    private const string KeyPath = "milena.tier.gcs.credentials.path";
+
+    private const string AmazonsCredentials = $"set {KeyId} and {Secret}, or the variables that Amazon's tools read";
+    private const string GooglesCredentials = $"set {KeyPath}, or the variable GOOGLE_APPLICATION_CREDENTIALS";
+
+    /// <summary>The settings for buckets.</summary>
+    public static IReadOnlyList<string> Keys { get; } = [StoreUrl, Region, PathStyle, KeyId, Secret, Account, AccountKey, SasToken, KeyPath];
+
+    private static AzureSettingNames AzureNames => new(NodeKeys.TierUrl, Account, AccountKey, SasToken);
+
+    /// <returns>Null where no store is named.</returns>
+    /// <exception cref="StartupException">The settings name no usable store. The message contains no credentials.</exception>
+    public static TierChoice? Read(IReadOnlyDictionary<string, string> own)
+    {
+        if (Given(own, NodeKeys.TierUrl) is not { } url)
+        {
+            return null;
+        }
+
+        if (url.StartsWith("file:///", StringComparison.Ordinal) && Uri.TryCreate(url, UriKind.Absolute, out var address)
+            && address is { IsFile: true, IsUnc: false })
+        {
+            var folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(address.LocalPath));
+            return new TierChoice(new Uri(folder).AbsoluteUri, () => new FolderTierStore(folder));
+        }
+
+        return ReadBucket(url, own);
+    }
+
+    private static TierChoice ReadBucket(string url, IReadOnlyDictionary<string, string> own)
+    {
+        if (BucketAddress.Parse(url) is not { } address)
+        {
+            var credentials = url.Split(':')[0] switch
+            {
+                BucketAddress.Azure => AzureNames.Credentials,
+                BucketAddress.Gcs => GooglesCredentials,
+                _ => AmazonsCredentials,
+            };
+            throw new StartupException(BucketAddress.MayHoldCredentials(url)
+                ? $"{NodeKeys.TierUrl} takes no credentials: {credentials}."
+                : $"'{url}' is no value for {NodeKeys.TierUrl}: it takes the address of a folder, such as file:///mnt/share/milena, or of a bucket, "
+                    + $"such as {BucketAddress.Examples}.");
+        }
+
+        var server = StoreUrlOf(Given(own, StoreUrl));
+        var open = address.Scheme switch
+        {
+            BucketAddress.Azure => ReadAzure(address, server, own),
+            BucketAddress.Gcs => ReadGcs(address, server, own),
+            _ => ReadS3(address, server, own),
+        };
+        // The name of a container is unique only within its account.
+        var at = server?.TrimEnd('/') ?? (address.Scheme == BucketAddress.Azure ? Given(own, Account) : null);
+        return new TierChoice(at is null ? $"{address}" : $"{address} at {at}", () => new BucketTierStore(open()));
+    }
+
+    private static Func<Bucket> ReadS3(BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
+    {
+        var settings = new S3Settings
+        {
+            Bucket = address.Bucket,
+            Prefix = address.Prefix,
+            Url = server,
+            Region = Given(own, Region) ?? Variable("AWS_REGION") ?? Variable("AWS_DEFAULT_REGION"),
+            PathStyle = Given(own, PathStyle) is not { } style || (bool.TryParse(style, out var isPath)
+                ? isPath
+                : throw new StartupException($"'{style}' is no value for {PathStyle}: it takes true or false.")),
+            KeyId = Given(own, KeyId),
+            Secret = Given(own, Secret),
+        };
+        return settings.KeyId is null == settings.Secret is null
+            ? () => new S3Bucket(settings, new S3SettingNames(NodeKeys.TierUrl, StoreUrl, Region, AmazonsCredentials))
+            : throw new StartupException($"{KeyId} and {Secret} need each other: one of them is not set.");
+    }
+
+    private static Func<Bucket> ReadAzure(BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
+    {
+        var settings = new AzureSettings
+        {
+            Bucket = address.Bucket,
+            Prefix = address.Prefix,
+            Url = server,
+            Account = Given(own, Account),
+            Key = Given(own, AccountKey),
+            SasToken = Given(own, SasToken),
+        };
+        return settings.FindProblem(AzureNames) is { } problem ? throw new StartupException(problem) : () => new AzureBucket(settings, AzureNames);
+    }
+
+    private static Func<Bucket> ReadGcs(BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
+    {
+        var settings = new GcsSettings { Bucket = address.Bucket, Prefix = address.Prefix, Url = server, KeyPath = Given(own, KeyPath) };
+        return () => new GcsBucket(settings, new GcsSettingNames(NodeKeys.TierUrl, GooglesCredentials));
+    }
+
+    private static string? StoreUrlOf(string? url) =>
+        url is null || (Uri.TryCreate(url, UriKind.Absolute, out var address) && address is { Scheme: "http" or "https", UserInfo: "", Query: "" })
+            ? url
+            : throw new StartupException($"{StoreUrl} must be a URL without credentials, such as http://minio:9000.");
+
+    private static string? Given(IReadOnlyDictionary<string, string> own, string key) =>
+        own.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
+
+    private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+}

@@ -1,0 +1,58 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Logging;
+using Milena.Http;
+using Milena.Host.Configuration;
+using Milena.Host.Metrics;
+
+namespace Milena.Host.Health;
+
+/// <summary>HTTP paths for operators and their tools: probes, restart safety, decommission progress and draining.</summary>
+/// <remarks>
+/// The endpoints outlive the node instances of the process, and report when a node is starting or restarting. Any client that reaches the port can
+/// drain the node, so they are off unless an address is given.
+/// </remarks>
+public sealed class HealthEndpoints : IAsyncDisposable
+{
+    private static readonly HttpLimits Limits = new() { MaxConnections = 100, MaxBodyBytes = 1024 };
+
+    private readonly HealthPaths _paths;
+    private readonly HttpHost _host;
+
+    private HealthEndpoints(HealthPaths paths, HttpHost host) => (_paths, _host) = (paths, host);
+
+    /// <summary>The node that runs now; null while none does.</summary>
+    public NodeHealth? Node
+    {
+        get => _paths.Node;
+        set => _paths.Node = value;
+    }
+
+    /// <summary>The metrics of the running node.</summary>
+    internal MetricsPage? Metrics
+    {
+        get => _paths.Metrics;
+        set => _paths.Metrics = value;
+    }
+
+    /// <summary>The address that is really bound.</summary>
+    public Uri Address => _host.Address;
+
+    /// <exception cref="StartupException">The address cannot be listened on.</exception>
+    public static async Task<HealthEndpoints> StartAsync(HostPort listen, ILoggerFactory logs)
+    {
+        var paths = new HealthPaths();
+        // Probes send and accept all kinds of media types, and look at the status alone.
+        var api = new HttpApi("health endpoint", [], routes => routes.Map("{**path}", paths.AnswerAsync));
+        try
+        {
+            return new HealthEndpoints(paths, await HttpHost.StartAsync(listen.ToEndPoint(), api, logs, Limits));
+        }
+        catch (IOException e)
+        {
+            throw new StartupException(
+                $"Cannot listen on {listen} for health and draining: {e.Message.TrimEnd('.')}. Choose another address with --metrics-listen.");
+        }
+    }
+
+    public async ValueTask DisposeAsync() => await _host.DisposeAsync();
+}

@@ -1,0 +1,178 @@
+using System.Buffers;
+using System.Text.Json;
+using Microsoft.AspNetCore.Http;
+using Milena.Http;
+using Milena.Metadata.Controller.Balancing;
+using Milena.Metrics;
+using Milena.Host.Metrics;
+
+namespace Milena.Host.Health;
+
+/// <summary>Answers the requests of <see cref="HealthEndpoints"/>.</summary>
+internal sealed class HealthPaths
+{
+    private const int MostWarnings = 20;
+
+    private static readonly string[] Starting = ["It starts"];
+
+    /// <summary>How long a probe waits for a new verdict before it gets the last one. Kubernetes gives a probe one second.</summary>
+    private static readonly TimeSpan ProbePatience = TimeSpan.FromMilliseconds(300);
+
+    private volatile NodeHealth? _node;
+    private volatile MetricsPage? _metrics;
+
+    /// <summary>The node that runs now; null while none does.</summary>
+    public NodeHealth? Node
+    {
+        get => _node;
+        set => _node = value;
+    }
+
+    /// <summary>The metrics of the running node.</summary>
+    public MetricsPage? Metrics
+    {
+        get => _metrics;
+        set => _metrics = value;
+    }
+
+    public Task AnswerAsync(HttpContext context)
+    {
+        var request = context.Request;
+        return (request.Path.Value?.TrimEnd('/'), request.Method) switch
+        {
+            ("/health/live", "GET") => WriteAsync(context, isUp: true, []),
+            ("/health/startup", "GET") => WriteAsync(context, _node is not null, _node is null ? Starting : []),
+            ("/health/ready", "GET") => ReadyAsync(context),
+            ("/health/safe-to-restart", "GET") => SafeToRestartAsync(context),
+            ("/metrics", "GET") => MetricsAsync(context),
+            ("/decommission", "GET") => DecommissionAsync(context),
+            ("/drain", "GET") => DrainedAsync(context, StatusCodes.Status200OK),
+            ("/drain", "POST") => ChangeAsync(context, node => node.Drain()),
+            ("/drain", "DELETE") => ChangeAsync(context, node => node.Return()),
+            ("/health/live" or "/health/startup" or "/health/ready" or "/health/safe-to-restart" or "/metrics" or "/decommission" or "/drain", _) =>
+                EndAsync(context, StatusCodes.Status405MethodNotAllowed),
+            _ => EndAsync(context, StatusCodes.Status404NotFound),
+        };
+    }
+
+    /// <summary>The cluster's alerts do not make a node unready: clients would be sent away from all nodes at once.</summary>
+    private async Task ReadyAsync(HttpContext context)
+    {
+        if (_node is not { } node)
+        {
+            await WriteAsync(context, isUp: false, Starting);
+            return;
+        }
+
+        var (alerts, isCurrent) = await node.JudgeAsync(ProbePatience, context.RequestAborted);
+        var reasons = node.NotReady();
+        string[] more = alerts.Count > MostWarnings ? [$"And {alerts.Count - MostWarnings} more: milena doctor"] : [];
+        more = isCurrent ? more : [.. more, "The cluster is still being asked. These warnings may be out of date."];
+        await WriteAsync(context, reasons.IsEmpty, reasons, [.. alerts.Take(MostWarnings).Select(alert => $"{alert.Finding}"), .. more]);
+    }
+
+    private Task SafeToRestartAsync(HttpContext context)
+    {
+        var safety = _node?.SafeToRestart() ?? new RestartSafety([.. Starting], 0);
+        return WriteAsync(context, safety.IsSafe ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, json =>
+        {
+            json.WriteBoolean("safe", safety.IsSafe);
+            WriteReasons(json, safety.Reasons);
+            json.WriteNumber("interruptedPartitions", safety.Interrupted);
+        });
+    }
+
+    private async Task MetricsAsync(HttpContext context)
+    {
+        if (_metrics is not { } metrics)
+        {
+            await WriteAsync(context, isUp: false, Starting);
+            return;
+        }
+
+        var page = await metrics.WriteAsync(context.RequestAborted);
+        (context.Response.ContentType, context.Response.ContentLength) = (MetricsText.MediaType, page.Length);
+        await context.Response.Body.WriteAsync(page, context.RequestAborted);
+    }
+
+    private Task DecommissionAsync(HttpContext context)
+    {
+        if (_node is not { } node)
+        {
+            return WriteAsync(context, isUp: false, Starting);
+        }
+
+        return WriteAsync(context, StatusCodes.Status200OK, json =>
+        {
+            json.WriteStartArray("brokers");
+            foreach (var one in DecommissionProgress.Of(node.Image()))
+            {
+                json.WriteStartObject();
+                json.WriteNumber("id", one.BrokerId);
+                json.WriteBoolean("empty", one.IsEmpty);
+                json.WriteNumber("replicas", one.Replicas);
+                json.WriteNumber("moving", one.Moving);
+                WriteReasons(json, one.Reasons);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+        });
+    }
+
+    private async Task ChangeAsync(HttpContext context, Func<NodeHealth, Task<bool>> change)
+    {
+        var isDone = _node is { } node && await change(node);
+        await DrainedAsync(context, isDone ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
+    }
+
+    private Task DrainedAsync(HttpContext context, int status) =>
+        WriteAsync(context, status, json => json.WriteBoolean("drained", _node?.IsDrained == true));
+
+    /// <param name="warnings">Left out where there are none.</param>
+    private static Task WriteAsync(
+        HttpContext context, bool isUp, IReadOnlyCollection<string> reasons, IReadOnlyCollection<string>? warnings = null) => WriteAsync(
+            context,
+            isUp ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
+            json =>
+            {
+                json.WriteString("status", isUp ? "UP" : "DOWN");
+                WriteReasons(json, reasons);
+                if (warnings is { Count: > 0 })
+                {
+                    WriteTexts(json, "warnings", warnings);
+                }
+            });
+
+    private static Task WriteAsync(HttpContext context, int status, Action<Utf8JsonWriter> write)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(body))
+        {
+            json.WriteStartObject();
+            write(json);
+            json.WriteEndObject();
+        }
+
+        return context.WriteAsync(body.WrittenMemory, status);
+    }
+
+    private static void WriteReasons(Utf8JsonWriter json, IEnumerable<string> reasons) => WriteTexts(json, "reasons", reasons);
+
+    private static void WriteTexts(Utf8JsonWriter json, string name, IEnumerable<string> texts)
+    {
+        json.WriteStartArray(name);
+        foreach (var text in texts)
+        {
+            json.WriteStringValue(text);
+        }
+
+        json.WriteEndArray();
+    }
+
+    private static Task EndAsync(HttpContext context, int status)
+    {
+        (context.Response.StatusCode, context.Response.ContentLength) = (status, 0);
+        return Task.CompletedTask;
+    }
+}

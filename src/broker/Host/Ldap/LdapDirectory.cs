@@ -1,0 +1,96 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Milena.Host.Configuration;
+using Milena.Security.Authentication;
+
+namespace Milena.Host.Ldap;
+
+/// <summary>A node's directory. It judges a password by finding the user's entry, and logging in as that entry.</summary>
+internal sealed partial class LdapDirectory : IPasswords
+{
+    /// <summary>Each login that is under way has a thread. Further ones wait.</summary>
+    private const int MaxLogins = 16;
+
+    /// <summary>For a name and for a password, in characters.</summary>
+    private const int MaxLength = 1024;
+
+    private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
+
+    private readonly Channel<bool> _logins = Channel.CreateBounded<bool>(MaxLogins);
+    private readonly Lock _gate = new();
+    private readonly LdapSettings _settings;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private long? _toldAt;
+
+    /// <exception cref="StartupException">The system lacks the native library.</exception>
+    public LdapDirectory(LdapSettings settings, TimeProvider time, ILogger log)
+    {
+        LdapSession.RequireLibrary();
+        (_settings, _time, _log) = (settings, time, log);
+        Groups = settings.ReadsGroups ? new LdapGroups(settings, time, log) : null;
+        foreach (var server in settings.Servers.Where(server => server.Tls is null))
+        {
+            IsInClearText(log, server);
+        }
+    }
+
+    /// <summary>Null where the directory only judges passwords.</summary>
+    public LdapGroups? Groups { get; }
+
+    public async ValueTask<bool> IsRightAsync(string user, string password, CancellationToken cancellation = default)
+    {
+        // Directories accept an empty password for any name, as an anonymous login. The native library ends a text at its first NUL.
+        if (!IsUsable(user) || !IsUsable(password))
+        {
+            return false;
+        }
+
+        try
+        {
+            await _logins.Writer.WriteAsync(true, cancellation);
+            try
+            {
+                // A directory also finds ALICE as alice. That spelling would escape the rules that deny User:alice, and its groups.
+                return await LdapSession.RunAsync(
+                    _settings,
+                    session => session.Search(_settings.Users, user) is [var entry] && entry.Names.Contains(user)
+                        && session.TryBind(entry.DistinguishedName, password),
+                    cancellation);
+            }
+            finally
+            {
+                _logins.Reader.TryRead(out _);
+            }
+        }
+        catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+        {
+            return false;
+        }
+        catch (IOException e)
+        {
+            Tell(e.Message);
+            return false;
+        }
+
+        static bool IsUsable(string text) => text.Length is > 0 and <= MaxLength && !text.Contains('\0', StringComparison.Ordinal);
+    }
+
+    private void Tell(string reason)
+    {
+        lock (_gate)
+        {
+            if (_toldAt is not { } told || _time.GetElapsedTime(told) >= LogInterval)
+            {
+                CannotJudge(_log, reason);
+                _toldAt = _time.GetTimestamp();
+            }
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "Passwords and groups travel in clear text to the directory at {Server}: use ldaps://")]
+    private static partial void IsInClearText(ILogger log, LdapServer server);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "Logins are refused, since the directory cannot judge their passwords: {Reason}")]
+    private static partial void CannotJudge(ILogger log, string reason);
+}

@@ -1,0 +1,114 @@
+using Microsoft.Extensions.Logging;
+using Milena.Model;
+using Milena.Host.Services;
+using Milena.Security.Rules;
+
+namespace Milena.Host.Ldap;
+
+/// <summary>The groups of all users of a directory, in memory, read anew at an interval. No decision waits for the directory.</summary>
+internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider time, ILogger log) : IUserGroups, INodeService
+{
+    /// <summary>How long the node's start waits for the first reading.</summary>
+    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
+
+    private readonly TaskCompletionSource _tried = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private CancellationTokenSource? _stopping;
+    private Task _reading = Task.CompletedTask;
+    private volatile Reading _last = new(null, null);
+    private string? _told;
+
+    /// <param name="ByUser">Null while the groups are not known.</param>
+    /// <param name="FailingSince">The timestamp of the first failure since the groups were read; null for none.</param>
+    private sealed record Reading(Dictionary<string, string[]>? ByUser, long? FailingSince);
+
+    public string Name => "ldap-groups";
+
+    public IReadOnlyList<string> After => [];
+
+    public IReadOnlyList<string>? Of(string user) =>
+        _last is { ByUser: { } byUser } last && (last.FailingSince is not { } since || time.GetElapsedTime(since) < settings.RetryTimeout)
+            ? byUser.GetValueOrDefault(user) ?? []
+            : null;
+
+    /// <summary>The node starts without the directory too: its brokers and super users do not depend on it.</summary>
+    public async Task StartAsync(CancellationToken stopping)
+    {
+        var token = (_stopping = new CancellationTokenSource()).Token;
+        _reading = SupervisedLoop.GoesOn((error, _) => Fail(error.Message)).Start(() => KeepReadingAsync(token), token);
+        await _tried.Task.WaitAsync(StartPatience, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public async Task StopAsync()
+    {
+        using var stopping = Interlocked.Exchange(ref _stopping, null);
+        await (stopping?.CancelAsync() ?? Task.CompletedTask);
+        await _reading;
+    }
+
+    /// <returns>Whether the groups are known.</returns>
+    internal async Task<bool> ReadAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            var entries = await LdapSession.RunAsync(settings, session => session.Search(settings.Groups ?? settings.Users), cancellation);
+            var pairs = from entry in entries
+                        from name in entry.Names
+                        from link in entry.Links
+                        select settings.Groups is null ? (User: name, Group: link) : (User: link, Group: name);
+            var byUser = pairs.Distinct().GroupBy(pair => pair.User, pair => pair.Group).ToDictionary(one => one.Key, one => one.ToArray());
+            if (byUser.Count == 0)
+            {
+                // A directory shows nothing to a node that has lost its right to read. Believing that would lift all rules that deny groups.
+                _last = new Reading(null, null);
+                Fail($"the search finds {entries.Count} entries, and no member of a group in them");
+                return false;
+            }
+
+            _last = new Reading(byUser, null);
+            Tell("", () => AreRead(log, byUser.Count));
+            return true;
+        }
+        catch (IOException e)
+        {
+            Fail(e.Message);
+            return false;
+        }
+    }
+
+    private async Task KeepReadingAsync(CancellationToken stopping)
+    {
+        while (true)
+        {
+            var isRead = await ReadAsync(stopping);
+            _tried.TrySetResult();
+            await Task.Delay(isRead || settings.RefreshInterval < RetryInterval ? settings.RefreshInterval : RetryInterval, time, stopping);
+        }
+    }
+
+    private void Fail(string reason)
+    {
+        _last = _last with { FailingSince = _last.FailingSince ?? time.GetTimestamp() };
+        var effect = Of("") is null
+            ? "No group of it gives a right, and rules that deny a group hold for all users"
+            : "The groups from before count until ldap.retry.timeout.ms is over";
+        Tell(effect + reason, () => AreNotRead(log, reason, effect));
+    }
+
+    /// <summary>Logs a state only when it begins.</summary>
+    private void Tell(string state, Action write)
+    {
+        if (_told != state)
+        {
+            _told = state;
+            write();
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "The directory has groups for {Users} users")]
+    private static partial void AreRead(ILogger log, int users);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The groups of the directory cannot be read: {Reason}. {Effect}")]
+    private static partial void AreNotRead(ILogger log, string reason, string effect);
+}

@@ -1,0 +1,147 @@
+using System.DirectoryServices.Protocols;
+using System.Net;
+using Milena.Host.Configuration;
+
+namespace Milena.Host.Ldap;
+
+/// <summary>An entry that a search has found, with the names in its two attributes.</summary>
+internal sealed record LdapEntry(string DistinguishedName, IReadOnlyList<string> Names, IReadOnlyList<string> Links);
+
+/// <summary>One connection to a directory, under the node's own login. The only class that uses the LDAP library; its calls block.</summary>
+internal sealed class LdapSession
+{
+    private const int InvalidCredentials = 49;
+
+    private readonly LdapConnection _connection;
+    private readonly LdapSettings _settings;
+    private readonly LdapServer _server;
+    private readonly Action _answered;
+
+    private LdapSession(LdapConnection connection, LdapSettings settings, LdapServer server, Action answered) =>
+        (_connection, _settings, _server, _answered) = (connection, settings, server, answered);
+
+    /// <exception cref="StartupException">The system lacks the native library.</exception>
+    public static void RequireLibrary()
+    {
+        try
+        {
+            Prepare(1).Dispose();
+        }
+        catch (Exception e) when (e is DllNotFoundException or TypeInitializationException)
+        {
+            throw new StartupException(
+                $"{LdapSettings.Url} needs OpenLDAP's library libldap, which cannot be loaded. Install the package libldap2 (Debian 13, "
+                + "Ubuntu 24.04, Milena's image), libldap-2.5-0 (Debian 12, Ubuntu 22.04) or openldap (Fedora, RHEL).");
+        }
+    }
+
+    /// <summary>Does the work at the first server at which it succeeds.</summary>
+    /// <exception cref="IOException">It has failed at all servers. The message has the reason for each.</exception>
+    public static async Task<T> RunAsync<T>(LdapSettings settings, Func<LdapSession, T> work, CancellationToken cancellation)
+    {
+        var failures = new List<string>();
+        foreach (var server in settings.Servers)
+        {
+            try
+            {
+                return await LdapRelay.RunAsync(server, settings, (port, answered) => Run(port, settings, server, answered, work), cancellation);
+            }
+            catch (IOException e)
+            {
+                failures.Add($"{server}: {e.Message}");
+            }
+        }
+
+        throw new IOException(string.Join("; ", failures));
+    }
+
+    /// <summary>Logs in as an entry. Later searches have its rights.</summary>
+    /// <returns>False for a wrong password.</returns>
+    public bool TryBind(string name, string password)
+    {
+        try
+        {
+            _connection.Bind(new NetworkCredential(name, password));
+            _answered();
+            return true;
+        }
+        catch (LdapException e) when (e.ErrorCode == InvalidCredentials)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>All entries, or an exception: a part of them could lack a group that a rule denies.</summary>
+    /// <param name="name">Limits the search to entries with this name, and leaves their links out.</param>
+    public List<LdapEntry> Search(LdapSearch search, string? name = null)
+    {
+        var request = new SearchRequest(
+            string.Join(',', new[] { search.Base, _server.Root }.Where(part => part.Length > 0)),
+            $"(&{search.Filter}{(name is null ? "" : search.Name.FilterFor(name))})",
+            (SearchScope)search.Scope,
+            name is null ? [search.Name.Type, search.Links.Type] : [search.Name.Type]);
+        var page = new PageResultRequestControl(_settings.PageSize);
+        if (page.PageSize > 0 && name is null)
+        {
+            request.Controls.Add(page);
+        }
+
+        var entries = new List<LdapEntry>();
+        do
+        {
+            var response = (SearchResponse)_connection.SendRequest(request);
+            _answered();
+            if (response.ResultCode != ResultCode.Success)
+            {
+                throw new IOException($"the search in {request.DistinguishedName} ends with {response.ResultCode}");
+            }
+
+            entries.AddRange(response.Entries.Cast<SearchResultEntry>()
+                .Select(entry => new LdapEntry(entry.DistinguishedName, NamesOf(entry, search.Name), NamesOf(entry, search.Links))));
+            page.Cookie = response.Controls.OfType<PageResultResponseControl>().FirstOrDefault()?.Cookie ?? [];
+        }
+        while (page.Cookie.Length > 0);
+        return entries;
+    }
+
+    private static LdapConnection Prepare(int port) => new(new LdapDirectoryIdentifier(IPAddress.Loopback.ToString(), port));
+
+    private static T Run<T>(int port, LdapSettings settings, LdapServer server, Action answered, Func<LdapSession, T> work)
+    {
+        try
+        {
+            using var connection = Prepare(port);
+            (connection.AuthType, connection.Timeout) = (settings.User.Length > 0 ? AuthType.Basic : AuthType.Anonymous, settings.ReadTimeout * 2);
+            connection.SessionOptions.ProtocolVersion = 3;
+            // A referral could send the node's login to any host.
+            connection.SessionOptions.ReferralChasing = ReferralChasingOptions.None;
+            var session = new LdapSession(connection, settings, server, answered);
+            if (settings.User.Length == 0)
+            {
+                connection.Bind();
+                connection.AuthType = AuthType.Basic;
+            }
+            else if (!session.TryBind(settings.User, settings.Password))
+            {
+                throw new IOException("it refuses ldap.java.naming.security.principal with ldap.java.naming.security.credentials");
+            }
+
+            return work(session);
+        }
+        catch (DirectoryException e)
+        {
+            throw new IOException(e.Message.TrimEnd('.', ' '), e);
+        }
+    }
+
+    private static List<string> NamesOf(SearchResultEntry entry, LdapAttribute attribute)
+    {
+        // Active Directory sends only the first 1,500 values, under such a name.
+        if (entry.Attributes.AttributeNames.Cast<string>().Any(type => type.Contains(";range=", StringComparison.OrdinalIgnoreCase)))
+        {
+            throw new IOException($"it sends only a part of {entry.DistinguishedName}: set ldap.search.mode=USERS");
+        }
+
+        return [.. attribute.NamesIn(entry.Attributes[attribute.Type]?.GetValues(typeof(string)).Cast<string>() ?? [])];
+    }
+}

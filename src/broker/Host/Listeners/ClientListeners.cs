@@ -1,0 +1,358 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Net.Sockets;
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Metadata.Configs;
+using Milena.Metadata.Image;
+using Milena.Model;
+using Milena.Network;
+using Milena.Host.Configuration;
+using Milena.Remoting.Server;
+using Milena.Replication;
+using Milena.Security.Auditing;
+using Milena.Security.Quotas;
+using Milena.Storage;
+
+namespace Milena.Host;
+
+/// <summary>The Kafka listeners of a node and their limits, first by its configuration, and later by the cluster's settings for it.</summary>
+internal sealed class ClientListeners : IAsyncDisposable
+{
+    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
+
+    private readonly NodeConfiguration _configuration;
+    private readonly IRequestDispatcher _dispatcher;
+    private readonly ConfigResolver _configs;
+    private readonly MetadataStore _metadata;
+    private readonly LoginMechanisms _logins;
+    private readonly TimeProvider _time;
+    private readonly ILoggerFactory _logs;
+    private readonly ILogger _log;
+    private readonly NetworkSettings _settings;
+    private readonly ConnectionQuota _quota;
+    private readonly ByteBudget _budget;
+    private readonly DiskThreads _disk = new("milena.fetches", most: 8);
+    private readonly ListenerSecurity _security;
+    private readonly WantedListeners _wanted;
+    private readonly Lock _ending = new();
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+
+    /// <summary>Changed by one task at a time: the start, then <see cref="_following"/>, then the end.</summary>
+    private volatile ImmutableList<Running> _running = [];
+    private Task _following = Task.CompletedTask;
+    private Task? _hangingUp;
+
+    private ClientListeners(
+        NodeConfiguration configuration, IRequestDispatcher dispatcher, ConfigResolver configs, MetadataStore metadata, ClientQuotas quotas,
+        LoginMechanisms logins, AuditTrail? audit, TimeProvider time, ILoggerFactory logs)
+    {
+        (_configuration, _dispatcher, _configs, _metadata) = (configuration, dispatcher, configs, metadata);
+        (_logins, _time, _logs, _log) = (logins, time, logs, logs.CreateLogger("Milena.Node"));
+        _settings = SettingsOf(configuration, audit);
+        _quota = new ConnectionQuota(time, quotas.TryConnect);
+        _budget = new ByteBudget(_settings.MaxInFlightBytes);
+        _security = CreateSecurity(_log);
+        _wanted = new WantedListeners(configuration);
+        Gateway = new GatewayServices(
+            dispatcher, BrokerEndPoint.ClusterListener, _settings, _budget, _disk.RunAsync, time, logs.CreateLogger("Milena.Remoting.Server"))
+        {
+            Closed = () => _running.Exists(one => one.Listener.SecurityProtocol == 0)
+                ? null
+                : "clients of this node show who they are, which they cannot over Akka remoting: connect to one of its listeners",
+        };
+    }
+
+    /// <param name="Port">The port that is really bound.</param>
+    private sealed record Running(Listener Listener, int Port, KafkaListener Socket)
+    {
+        /// <summary>Whether the socket can stay for that listener: only the advertised address may differ.</summary>
+        public bool Serves(Listener wanted) => wanted with { Advertised = Listener.Advertised } == Listener;
+    }
+
+    /// <summary>The listeners' names and the addresses they really have.</summary>
+    public IReadOnlyList<(Listener Listener, int Port)> Bound => [.. _running.Select(one => (one.Listener, one.Port))];
+
+    /// <summary>What the gateway for clients over Akka remoting shares with the listeners.</summary>
+    public GatewayServices Gateway { get; }
+
+    /// <summary>Binds the listeners of the configuration. Clients that connect wait until the listeners are opened.</summary>
+    /// <exception cref="StartupException">An address is taken.</exception>
+    public static async Task<ClientListeners> BindAsync(
+        NodeConfiguration configuration, IRequestDispatcher dispatcher, ConfigResolver configs, MetadataStore metadata, ClientQuotas quotas,
+        LoginMechanisms logins, AuditTrail? audit, TimeProvider time, ILoggerFactory logs)
+    {
+        var listeners = new ClientListeners(configuration, dispatcher, configs, metadata, quotas, logins, audit, time, logs);
+        try
+        {
+            await listeners.BindAllAsync();
+            return listeners;
+        }
+        catch
+        {
+            await listeners.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>How many connections each listener has.</summary>
+    public IEnumerable<(string Listener, int Count)> Connections => _running.Select(one => (one.Listener.Name, one.Socket.Connections));
+
+    /// <inheritdoc cref="ListenerSecurity.CertificateEnds"/>
+    public IReadOnlyList<(string Listener, DateTimeOffset End)> CertificateEnds => _security.CertificateEnds;
+
+    /// <summary>The way in for clients of this process; null until all ports are bound.</summary>
+    public InProcessListener? InProcess { get; private set; }
+
+    /// <summary>Whether clients are accepted.</summary>
+    public bool IsOpen { get; private set; }
+
+    /// <summary>Accepts clients, and follows the cluster's settings from now on. Call it when the node's metadata is current.</summary>
+    /// <param name="advertise">Gets the addresses for clients whenever they may have changed.</param>
+    public async Task OpenAsync(Action<IReadOnlyList<BrokerEndPoint>> advertise)
+    {
+        // First the settings, because a listener that the operator has removed must not accept one client. The loop logs what fails here.
+        await FollowAsync();
+        _running.ForEach(one => one.Socket.Open());
+        InProcess!.Open();
+        IsOpen = true;
+        _changes.Writer.TryWrite(true);
+        _following = SupervisedLoop.GoesOn(TryAgain).Pausing(FirstPause, LongestPause, _time).Start(KeepFollowingAsync, _stopping.Token);
+
+        async Task KeepFollowingAsync()
+        {
+            await foreach (var _ in _changes.Reader.ReadAllAsync(_stopping.Token))
+            {
+                var failure = await FollowAsync();
+                advertise([.. _running.Select(one => new BrokerEndPoint(
+                    one.Listener.Name, one.Listener.Advertised.Host, one.Listener.AdvertisedWith(one.Port).Port, one.Listener.SecurityProtocol))]);
+                if (failure is not null)
+                {
+                    throw failure;
+                }
+            }
+        }
+
+        void TryAgain(Exception error, TimeSpan pause)
+        {
+            _changes.Writer.TryWrite(true);
+            NodeLog.ListenersNotChanged(_log, pause, error.Message);
+        }
+    }
+
+    /// <summary>Why the listeners could not follow the settings of an image; null if they could. Changes nothing.</summary>
+    /// <param name="askedAt">The listener at which the client waits for its answer.</param>
+    public string? Refusal(MetadataImage image, string askedAt)
+    {
+        try
+        {
+            var (wanted, running, own) = (_wanted.In(image), _running, _wanted.Fixed);
+            if (!wanted.Contains(own))
+            {
+                return $"Brokers and this node's services use the listener {own.Name}://{own.Bind} ({own.Protocol}, advertised as {own.Advertised}). "
+                    + "Keep it as it is, or change it in the configuration and restart.";
+            }
+
+            if (running.Exists(one => one.Listener.Name == askedAt && !wanted.Any(one.Serves)))
+            {
+                return $"The change would close the listener {askedAt} before it answers. Ask at another listener.";
+            }
+
+            var security = CreateSecurity(NullLogger.Instance);
+            foreach (var added in wanted.Where(listener => !running.Exists(one => one.Serves(listener))))
+            {
+                security.Secure(_settings, added, image);
+                if (!running.Exists(one => one.Port == added.Bind.Port && !wanted.Any(one.Serves)))
+                {
+                    Probe(added);
+                }
+            }
+
+            return null;
+        }
+        catch (StartupException e)
+        {
+            return e.Message;
+        }
+    }
+
+    /// <summary>Closes all listeners in parallel, because each may wait for its last requests. A second call does nothing.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        InProcess?.Dispose();
+        await HangUpAsync();
+    }
+
+    /// <summary>Ends the connections over sockets, and takes no more of them.</summary>
+    public Task HangUpAsync()
+    {
+        lock (_ending)
+        {
+            IsOpen = false;
+            return _hangingUp ??= CloseAllAsync();
+        }
+
+        async Task CloseAllAsync()
+        {
+            _stopping.Cancel();
+            await _following;
+            _stopping.Dispose();
+            await Task.WhenAll(_running.Select(one => one.Socket.DisposeAsync().AsTask()));
+        }
+    }
+
+    private static NetworkSettings SettingsOf(NodeConfiguration configuration, AuditTrail? audit)
+    {
+        var settings = new NetworkSettings
+        {
+            MaxRequestBytes = configuration.Kafka.GetInt("socket.request.max.bytes"),
+            MaxInFlightRequests = configuration.MaxInFlightRequests,
+            MaxInFlightBytes = configuration.MaxInFlightBytes,
+            MaxInFlightBytesPerConnection = configuration.MaxInFlightBytesPerConnection,
+            // The value is not used for a timer, so long times such as a month work too.
+            MaxIdle = TimeSpan.FromMilliseconds(
+                Math.Clamp(configuration.Kafka.GetLong("connections.max.idle.ms"), -1, (long)TimeSpan.MaxValue.TotalMilliseconds)),
+            Audit = audit,
+        };
+        if (configuration.Kafka.FindSet("socket.listen.backlog.size") is not null)
+        {
+            // Use the setting only if it is given: Kafka's default of 50 overflows when many clients connect at once.
+            settings = settings with { Backlog = configuration.Kafka.GetInt("socket.listen.backlog.size") };
+        }
+
+        return settings;
+    }
+
+    /// <exception cref="StartupException">The listener's address cannot be bound.</exception>
+    private static void Probe(Listener listener)
+    {
+        try
+        {
+            ListeningSockets.Bind(listener.Bind.ToEndPoint()).Dispose();
+        }
+        catch (SocketException e)
+        {
+            throw Taken(listener, e, "in listeners");
+        }
+    }
+
+    private static StartupException Taken(Listener listener, SocketException cause, string how) =>
+        new($"Cannot listen on {listener.Bind}: {cause.Message.TrimEnd('.')}. Stop what listens there, or choose another address {how}.");
+
+    private ListenerSecurity CreateSecurity(ILogger log) => new(_configs, _logins, new OpenAddresses(_configuration, log), _time, log);
+
+    private async Task BindAllAsync()
+    {
+        var addresses = new AddressLimits(_quota, _logs);
+        Limit(MetadataImage.Empty);
+        _metadata.Observe(change => Limit(change.Image));
+        foreach (var listener in _configuration.Listeners)
+        {
+            await BindAsync(listener, MetadataImage.Empty, "with --listen");
+        }
+
+        _metadata.Observe(change =>
+        {
+            _security.Change(change.Image);
+            if (change.ChangedConfigs.Contains(ConfigResource.Broker(_configuration.NodeId)))
+            {
+                _changes.Writer.TryWrite(true);
+            }
+        });
+        _security.Change(_metadata.Current);
+        // In-process clients use the inter-broker listener, if there is one: they reach the other nodes there, with this node's own login.
+        var (own, port, _) = _running.First(one => one.Listener == _wanted.Fixed);
+        InProcess = new InProcessListener(
+            own.Name, own.Advertised.Host, own.AdvertisedWith(port).Port, _dispatcher, _disk.RunAsync, _logs.CreateLogger("Milena.Network"));
+
+        void Limit(MetadataImage image)
+        {
+            _quota.Change(LimitsOf(image));
+            _ = addresses.ChangeAsync(_configs.BrokerValue(image, "max.connections.per.ip.overrides") ?? "");
+        }
+    }
+
+    /// <param name="how">How the operator chooses another address.</param>
+    /// <exception cref="StartupException">The address is taken, or the listener's settings cannot be used.</exception>
+    private async Task<Running> BindAsync(Listener listener, MetadataImage image, string how)
+    {
+        try
+        {
+            // As in Kafka, where brokers and clients share a listener, brokers are held to the limits of clients.
+            var own = _settings with
+            {
+                IsForBrokers = _configuration.Listeners.Count > 1 && listener.Name == ReplicationSettings.From(_configs).ListenerName
+            };
+            var socket = await KafkaListener.BindAsync(
+                listener.Name, listener.Bind.ToEndPoint(), _dispatcher, _security.Secure(own, listener, image), _quota, _budget, _disk.RunAsync,
+                _time, _logs);
+            var running = new Running(listener, socket.EndPoint.Port, socket);
+            _running = _running.Add(running);
+            return running;
+        }
+        catch (SocketException e)
+        {
+            throw Taken(listener, e, how);
+        }
+    }
+
+    /// <summary>Closes and binds listeners as the current settings say, as far as that is possible.</summary>
+    /// <returns>Why a part of the settings is not in force; null if all are.</returns>
+    private async Task<StartupException?> FollowAsync()
+    {
+        var image = _metadata.Current;
+        List<Listener> wanted;
+        try
+        {
+            wanted = [_wanted.Fixed, .. _wanted.In(image).Where(listener => listener.Name != _wanted.Fixed.Name)];
+        }
+        catch (StartupException e)
+        {
+            return e;
+        }
+
+        foreach (var gone in _running.Where(one => !wanted.Exists(one.Serves)))
+        {
+            _running = _running.Remove(gone);
+            _security.Forget(gone.Listener);
+            await gone.Socket.DisposeAsync();
+            NodeLog.ListenerChanged(_log, gone.Listener.Name, "it is closed, as the cluster's settings for this broker say");
+        }
+
+        _running = _running.ConvertAll(one => one with { Listener = wanted.First(one.Serves) });
+        StartupException? failure = null;
+        foreach (var listener in wanted.Except(_running.Select(one => one.Listener)))
+        {
+            try
+            {
+                var added = await BindAsync(listener, image, "in listeners");
+                if (IsOpen)
+                {
+                    added.Socket.Open();
+                }
+
+                NodeLog.ListenerChanged(_log, listener.Name, $"it listens on {listener.Bind with { Port = added.Port }} with {listener.Protocol}");
+            }
+            catch (StartupException e)
+            {
+                _security.Forget(listener);
+                failure ??= e;
+            }
+        }
+
+        // The settings for TLS may have changed while a listener was bound.
+        _security.Change(_metadata.Current);
+        return failure;
+    }
+
+    private ConnectionLimits LimitsOf(MetadataImage image)
+    {
+        int Number(string name) => int.Parse(_configs.BrokerValue(image, name)!, CultureInfo.InvariantCulture);
+        return new ConnectionLimits(Number("max.connections"), Number("max.connections.per.ip"), Number("max.connection.creation.rate"))
+            .Within(FileDescriptors.Limit);
+    }
+}

@@ -1,0 +1,168 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+using Milena.Metadata.Configs;
+using Milena.Metadata.Image;
+using Milena.Network;
+using Milena.Host.Configuration;
+using Milena.Settings;
+using Milena.Wire;
+
+namespace Milena.Host;
+
+/// <summary>TLS and logins of the node's listeners, by its own settings and those that the cluster has for it.</summary>
+/// <remarks>A setting for one listener wins over that for all (<see cref="ListenerSettings"/>).</remarks>
+internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms mechanisms, OpenAddresses open, TimeProvider time, ILogger log)
+{
+    private static readonly string[] TlsSettings = [.. SettingTable.Broker.All.Select(one => one.Name)
+        .Where(name => name.StartsWith("ssl.", StringComparison.Ordinal))
+        .Order(StringComparer.Ordinal)];
+
+    private readonly Lock _gate = new();
+    private readonly List<(Listener Listener, ServerTls Tls)> _withTls = [];
+    private readonly Dictionary<string, string> _inForce = [];
+
+    /// <summary>When the certificate of each listener with TLS expires.</summary>
+    public IReadOnlyList<(string Listener, DateTimeOffset End)> CertificateEnds
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _withTls.ConvertAll(one => (one.Listener.Name, (DateTimeOffset)one.Tls.Certificates.Identity!.TargetCertificate.NotAfter));
+            }
+        }
+    }
+
+    /// <returns>The settings, with what the listener's protocol asks for.</returns>
+    /// <exception cref="StartupException">
+    /// A certificate or a setting cannot be used, or the listener is open to everybody and must not be.
+    /// </exception>
+    public NetworkSettings Secure(NetworkSettings settings, Listener listener, MetadataImage image)
+    {
+        try
+        {
+            var find = Finder(image, listener);
+            var tls = listener.HasTls ? TlsOf(image, listener, find) : null;
+            var login = listener.HasSasl ? LoginOf(listener, find) : null;
+            if (login is null && tls?.ClientCertificates != ClientCertificates.Required)
+            {
+                open.Check(listener);
+            }
+
+            return settings with { Tls = tls, Login = login };
+        }
+        catch (FormatException e)
+        {
+            throw new StartupException($"The listener {listener.Name} cannot be opened: {e.Message}");
+        }
+    }
+
+    /// <summary>Call it when a listener has closed, or could not be opened.</summary>
+    public void Forget(Listener listener)
+    {
+        lock (_gate)
+        {
+            _withTls.RemoveAll(one => one.Listener.Name == listener.Name);
+            _inForce.Remove(listener.Name);
+        }
+    }
+
+    /// <summary>Applies the cluster's current settings. Unusable certificates are logged, and the previous ones stay in use.</summary>
+    public void Change(MetadataImage image)
+    {
+        lock (_gate)
+        {
+            _withTls.ForEach(one => Change(image, one.Listener, one.Tls));
+        }
+    }
+
+    private void Change(MetadataImage image, Listener listener, ServerTls tls)
+    {
+        var find = Finder(image, listener);
+        var wanted = Fingerprint(find);
+        if (wanted == _inForce[listener.Name])
+        {
+            return;
+        }
+
+        _inForce[listener.Name] = wanted;
+        try
+        {
+            tls.Change(TlsOptions.From(find), ClientCertificatesOf(image, listener), MappingOf(find));
+            NodeLog.ListenerChanged(log, listener.Name, "new connections use its new settings for TLS");
+        }
+        catch (FormatException e)
+        {
+            // Still apply ssl.client.auth: the previous certificates are enough to keep out clients that have none.
+            tls.Change(ClientCertificatesOf(image, listener));
+            NodeLog.ListenerChanged(log, listener.Name, $"its new settings for TLS cannot be used, and the ones from before stay. {e.Message}");
+        }
+    }
+
+    private ServerTls TlsOf(MetadataImage image, Listener listener, Func<string, string?> find)
+    {
+        var tls = new ServerTls(
+            TlsOptions.From(find),
+            ClientCertificatesOf(image, listener),
+            MappingOf(find),
+            time,
+            change => NodeLog.ListenerChanged(log, listener.Name, change));
+        lock (_gate)
+        {
+            _withTls.Add((listener, tls));
+            _inForce[listener.Name] = Fingerprint(find);
+        }
+
+        if (tls.Certificates.Identity!.TargetCertificate is var own && own.NotAfter < time.GetUtcNow().LocalDateTime)
+        {
+            NodeLog.CertificateExpired(log, listener.Name, own.Subject, own.NotAfter.ToUniversalTime());
+        }
+
+        return tls;
+    }
+
+    private LoginSettings LoginOf(Listener listener, Func<string, string?> find) =>
+        new(mechanisms.Of(listener, ChosenMechanisms(listener), (setting, mechanism) => FindFor(MetadataImage.Empty, listener, setting, mechanism)))
+        {
+            FailureDelay = TimeSpan.FromMilliseconds(Number(find("connection.failed.authentication.delay.ms"))),
+            MaxRequestBytes = (int)Number(find("sasl.server.max.receive.size")),
+        };
+
+    /// <returns>Null where only Kafka's default is left.</returns>
+    private string? ChosenMechanisms(Listener listener)
+    {
+        const string name = "sasl.enabled.mechanisms";
+        return new[] { ListenerSettings.NameOf(listener.Name, name), name }
+            .Select(one => DynamicBrokerSettings.Find(one) is { } definition ? configs.Broker(MetadataImage.Empty, definition) : null)
+            .FirstOrDefault(one => one is { Value: not null, Source: not ConfigSource.Default })?.Value;
+    }
+
+    private Func<string, string?> Finder(MetadataImage image, Listener listener) => name => FindFor(image, listener, name, null);
+
+    private string? FindFor(MetadataImage image, Listener listener, string name, string? mechanism) =>
+        (mechanism is null ? null : ValueOf(image, ListenerSettings.NameOf(listener.Name, name, mechanism)))
+        ?? ValueOf(image, ListenerSettings.NameOf(listener.Name, name))
+        ?? ValueOf(image, name);
+
+    /// <returns>Null also where a setting cannot be for one listener alone.</returns>
+    private string? ValueOf(MetadataImage image, string name) =>
+        DynamicBrokerSettings.Find(name) is { } definition ? configs.Broker(image, definition).Value : null;
+
+    /// <summary>As in Kafka, clients that log in with SASL show a certificate only where the setting is for their listener alone.</summary>
+    private ClientCertificates ClientCertificatesOf(MetadataImage image, Listener listener) =>
+        (listener.HasSasl
+            ? ValueOf(image, ListenerSettings.NameOf(listener.Name, "ssl.client.auth"))
+            : FindFor(image, listener, "ssl.client.auth", null)) switch
+        {
+            "required" => ClientCertificates.Required,
+            "requested" => ClientCertificates.Requested,
+            _ => ClientCertificates.None,
+        };
+
+    private static PrincipalMapping MappingOf(Func<string, string?> find) =>
+        find("ssl.principal.mapping.rules") is { Length: > 0 } rules ? new PrincipalMapping(rules) : PrincipalMapping.Default;
+
+    private static string Fingerprint(Func<string, string?> find) => string.Join('\n', TlsSettings.Select(find));
+
+    private static long Number(string? text) => long.Parse(text!, CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,328 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
+using Milena.Model;
+using Milena.Host.Configuration;
+using Milena.Protocol;
+using Milena.Storage;
+
+namespace Milena.Host;
+
+/// <summary>
+/// This node's life as a broker: registers it, asks to be unfenced when it has caught up and whenever it is fenced again, reports failed and cordoned
+/// log directories and changed listeners, and runs the controlled shutdown.
+/// </summary>
+/// <remarks>A running broker is fenced when it was cut off from the others or too slow for them. It keeps asking until it is unfenced.</remarks>
+public sealed partial class BrokerLifecycle : IAsyncDisposable
+{
+    /// <summary>The built-in value of <see cref="HandOverTimeout"/>.</summary>
+    public static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The first pause is short, because a sole node elects itself within milliseconds.</summary>
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(5);
+    private static readonly Task Never = new TaskCompletionSource().Task;
+
+    private readonly int _brokerId;
+    private readonly ControllerClient _controller;
+    private readonly MetadataStore _metadata;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly Func<IReadOnlyList<LogDirectory>> _offlineDirectories;
+    private readonly Func<MetadataImage, IReadOnlyList<Guid>> _cordonedDirectories;
+    private readonly TimeSpan _tellWithin;
+    private readonly Action<string> _failed;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly TaskCompletionSource _unfenced = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Task _running = Task.CompletedTask;
+    private long _epoch = -1;
+    private string _clusterId = "";
+    private volatile IReadOnlyList<BrokerEndPoint>? _advertised;
+
+    /// <summary>The failed directories that the controller does not know of yet, with the time at which each was noticed.</summary>
+    private readonly Dictionary<LogDirectory, long> _untold = [];
+
+    /// <param name="offlineDirectories">The log directories that have failed.</param>
+    /// <param name="cordonedDirectories">Returns the ids of the directories that take no new replicas, according to an image.</param>
+    /// <param name="tellWithin"><c>log.dir.failure.timeout.ms</c>: how long a failed directory may stay unknown to the controller.</param>
+    /// <param name="failed">
+    /// Called with a reason when another process has taken this broker's id, or a failed directory could not be reported in time.
+    /// </param>
+    public BrokerLifecycle(
+        int brokerId,
+        ControllerClient controller,
+        MetadataStore metadata,
+        Func<IReadOnlyList<LogDirectory>> offlineDirectories,
+        Func<MetadataImage, IReadOnlyList<Guid>> cordonedDirectories,
+        TimeSpan tellWithin,
+        TimeProvider time,
+        ILogger logger,
+        Action<string> failed)
+    {
+        (_brokerId, _controller, _metadata, _time, _logger, _failed) = (brokerId, controller, metadata, time, logger, failed);
+        (_offlineDirectories, _cordonedDirectories, _tellWithin) = (offlineDirectories, cordonedDirectories, tellWithin);
+        metadata.Observe(_ => _changes.Writer.TryWrite(true));
+    }
+
+    /// <summary>How long a stopping or draining node waits for other brokers to take over its leaderships.</summary>
+    public TimeSpan HandOverTimeout => _controller.Timeouts.ForResponse(LeaveTimeout);
+
+    private TimeSpan RequestTimeout => _controller.Timeouts.ForResponse(TimeSpan.FromSeconds(5));
+
+    /// <summary>The epoch of this incarnation, -1 before it is registered.</summary>
+    public long Epoch => Interlocked.Read(ref _epoch);
+
+    /// <summary>Registers, however long it takes until there is a controller.</summary>
+    /// <exception cref="StartupException">The controller refuses this broker for a permanent reason.</exception>
+    public async Task RegisterAsync(BrokerRegistrationRequest request, CancellationToken cancel)
+    {
+        for (var pause = FirstPause; ; pause = pause * 2 < Pause ? pause * 2 : Pause)
+        {
+            if (await TryAskAsync<BrokerRegistrationResponse>(request) is { } response)
+            {
+                switch (response.ErrorCode)
+                {
+                    case ErrorCode.None:
+                        _clusterId = request.ClusterId;
+                        Interlocked.Exchange(ref _epoch, response.BrokerEpoch);
+                        _running = SupervisedLoop.GoesOn(LookAgain).RunAsync(StayInAsync, _stopping.Token);
+                        _changes.Writer.TryWrite(true);
+                        return;
+                    case ErrorCode.NotController:
+                        break;
+                    default:
+                        throw new StartupException(Explain(request, response.ErrorCode));
+                }
+            }
+
+            await Task.Delay(pause, _time, cancel);
+        }
+    }
+
+    /// <summary>Completes when this broker is unfenced for the first time.</summary>
+    public Task WhenUnfencedAsync(CancellationToken cancel) => _unfenced.Task.WaitAsync(cancel);
+
+    /// <summary>Notes that another log directory has failed, so that it is reported to the controller.</summary>
+    public void DirectoryFailed() => _changes.Writer.TryWrite(true);
+
+    /// <summary>Notes the addresses that the broker's listeners have now, so that they are reported to the controller.</summary>
+    public void Advertise(IReadOnlyList<BrokerEndPoint> listeners)
+    {
+        _advertised = listeners;
+        _changes.Writer.TryWrite(true);
+    }
+
+    /// <summary>
+    /// Asks the controller to move this broker's leaderships, so that clients need not wait until its absence is noticed. Gives up after the timeout.
+    /// </summary>
+    /// <returns>True if the controller has confirmed it.</returns>
+    public Task<bool> LeaveAsync(TimeSpan timeout) => AskUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, Never);
+
+    /// <summary>
+    /// Like <see cref="LeaveAsync"/>, but also gives up when no other broker could lead. When all nodes stop at once, the last one would otherwise
+    /// wait for a quorum that is gone.
+    /// </summary>
+    public Task<bool> LeaveToOthersAsync(TimeSpan timeout)
+    {
+        var alone = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _metadata.Observe(change => Look(change.Image));
+        Look(_metadata.Current);
+        return AskUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, alone.Task);
+
+        void Look(MetadataImage image)
+        {
+            if (!image.Brokers.Values.Any(broker => broker.Id != _brokerId && broker is { Fenced: false, InControlledShutdown: false }))
+            {
+                alone.TrySetResult();
+            }
+        }
+    }
+
+    /// <summary>Takes part again after <see cref="LeaveAsync"/>, without a restart.</summary>
+    public Task<bool> ReturnAsync(TimeSpan timeout) => AskUntilAsync(wantShutDown: false, response => !response.IsFenced, timeout, Never);
+
+    /// <param name="inVain">Completes when further requests are pointless.</param>
+    private async Task<bool> AskUntilAsync(bool wantShutDown, Func<BrokerHeartbeatResponse, bool> isDone, TimeSpan timeout, Task inVain)
+    {
+        var began = _time.GetTimestamp();
+        while (Epoch >= 0 && !inVain.IsCompleted && timeout - _time.GetElapsedTime(began) is var left && left > TimeSpan.Zero)
+        {
+            var beat = new BrokerHeartbeatRequest
+            {
+                BrokerId = _brokerId,
+                BrokerEpoch = Epoch,
+                CurrentMetadataOffset = _metadata.Current.Offset,
+                WantShutDown = wantShutDown
+            };
+            var answer = TryAskAsync<BrokerHeartbeatResponse>(beat, left < RequestTimeout ? left : RequestTimeout);
+            if (await Task.WhenAny(answer, inVain) == answer && await answer is { } response
+                && (response.ErrorCode != ErrorCode.None || isDone(response)))
+            {
+                return response.ErrorCode == ErrorCode.None;
+            }
+
+            await Task.WhenAny(Task.Delay(Pause, _time), inVain);
+        }
+
+        return false;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync();
+        await _running;
+        _stopping.Dispose();
+    }
+
+    private async Task StayInAsync()
+    {
+        await foreach (var _ in _changes.Reader.ReadAllAsync(_stopping.Token))
+        {
+            await LookAsync();
+        }
+    }
+
+    /// <summary>Schedules another check after a failure, because the failed check may have consumed the last change notification.</summary>
+    private void LookAgain(Exception error, TimeSpan pause)
+    {
+        _changes.Writer.TryWrite(true);
+        LookFailed(_logger, error, pause);
+    }
+
+    private async Task LookAsync()
+    {
+        var image = _metadata.Current;
+        if (!image.Brokers.TryGetValue(_brokerId, out var self) || self.Epoch < Epoch)
+        {
+            // This node's image is from before the registration.
+            return;
+        }
+
+        if (self.Epoch > Epoch)
+        {
+            _failed($"Another process has registered as node {_brokerId}. Give every node an id of its own with --node-id.");
+            return;
+        }
+
+        var (offline, cordoned) = (_offlineDirectories(), _cordonedDirectories(image));
+        if (TimeToTell([.. offline.Where(directory => self.LogDirectories.Contains(directory.Identity.DirectoryId))]) is var left
+            && left <= TimeSpan.Zero)
+        {
+            return;
+        }
+
+        if (!self.Fenced)
+        {
+            _unfenced.TrySetResult();
+            if (_untold.Count == 0 && self.CordonedDirectories.ToHashSet().SetEquals(cordoned))
+            {
+                await AdvertiseAsync(self);
+                return;
+            }
+        }
+
+        var beat = new BrokerHeartbeatRequest
+        {
+            BrokerId = _brokerId,
+            BrokerEpoch = Epoch,
+            CurrentMetadataOffset = image.Offset,
+            OfflineLogDirs = [.. offline.Select(directory => directory.Identity.DirectoryId)],
+            CordonedLogDirs = [.. cordoned],
+        };
+        if (await TryAskAsync<BrokerHeartbeatResponse>(beat, left).WaitAsync(_stopping.Token) is not { ErrorCode: ErrorCode.None, IsFenced: false })
+        {
+            await Task.Delay(Pause, _time, _stopping.Token);
+            _changes.Writer.TryWrite(true);
+        }
+    }
+
+    private async Task AdvertiseAsync(BrokerRegistration self)
+    {
+        if (_advertised is not { } listeners)
+        {
+            return;
+        }
+
+        BrokerEndPoint[] wanted = [.. listeners, .. self.EndPoints.Where(one => one.ListenerName == BrokerEndPoint.ClusterListener)];
+        if (!wanted.ToHashSet().SetEquals(self.EndPoints)
+            && await TryAskAsync<BrokerRegistrationResponse>(RegisterBrokerDecision.Amendment(self, _clusterId, wanted)).WaitAsync(_stopping.Token)
+                is not { ErrorCode: ErrorCode.None })
+        {
+            await Task.Delay(Pause, _time, _stopping.Token);
+            _changes.Writer.TryWrite(true);
+        }
+    }
+
+    /// <summary>
+    /// How long the next request to the controller may take. Partitions in a failed directory get no new leader until the controller knows of the
+    /// failure. If it cannot be reported in time, this broker ends, which the other nodes notice by themselves.
+    /// </summary>
+    /// <param name="untold">The failed directories that the controller still lists as online.</param>
+    private TimeSpan TimeToTell(IReadOnlyList<LogDirectory> untold)
+    {
+        foreach (var told in _untold.Keys.Except(untold).ToList())
+        {
+            _untold.Remove(told);
+        }
+
+        var now = _time.GetTimestamp();
+        foreach (var directory in untold)
+        {
+            _untold.TryAdd(directory, now);
+        }
+
+        if (untold.Count == 0)
+        {
+            return RequestTimeout;
+        }
+
+        var (first, since) = _untold.MinBy(pair => pair.Value);
+        var left = _tellWithin - _time.GetElapsedTime(since, now);
+        if (left <= TimeSpan.Zero)
+        {
+            _failed(
+                $"The disk under {first.FullPath} failed, and the controller could not be told so within {_tellWithin.TotalMilliseconds:0} ms "
+                    + "(log.dir.failure.timeout.ms): until it knows, "
+                    + "no other node leads its partitions. Fix the disk, or the connection to the controller, and start the node again.");
+        }
+
+        return left < RequestTimeout ? left : RequestTimeout;
+    }
+
+    /// <returns>Null if there was no response, for a reason that may be temporary.</returns>
+    private async Task<TResponse?> TryAskAsync<TResponse>(IRequestMessage request, TimeSpan? timeout = null)
+        where TResponse : class, IResponseMessage
+    {
+        try
+        {
+            return await _controller.AskAsync<TResponse>(request, timeout ?? RequestTimeout);
+        }
+        catch (Exception e) when (ControllerClient.IsNoAnswer(e))
+        {
+            NodeLog.NoController(_logger, request.GetType().Name, e.Message);
+            return null;
+        }
+    }
+
+    private static string Explain(BrokerRegistrationRequest request, ErrorCode error) => error switch
+    {
+        ErrorCode.DuplicateBrokerRegistration =>
+            $"Node {request.BrokerId} is in this cluster already, and lives. Give every node an id of its own with --node-id.",
+        ErrorCode.InconsistentClusterId =>
+            $"This node's data belongs to the cluster '{request.ClusterId}', and the controller to another one. Check --join and --data.",
+        ErrorCode.InvalidRegistration =>
+            $"The log directories of node {request.BrokerId} are new, and what it held was the only complete copy of some partitions. "
+                + "Start it with its old ones; "
+            + "or, if they are lost, elect other replicas uncleanly (leader election) and start it again.",
+        ErrorCode.UnsupportedVersion =>
+            "The cluster works at a feature level that this version of Milena does not know. Start it with the version that the others run.",
+        _ => $"The controller refused this broker: {error}.",
+    };
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "This broker has failed to keep its place in the cluster, and tries again in {Pause}")]
+    private static partial void LookFailed(ILogger logger, Exception error, TimeSpan pause);
+}

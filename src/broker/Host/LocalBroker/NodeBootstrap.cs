@@ -1,0 +1,114 @@
+using System.Net.Sockets;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Quorum;
+using Milena.Host.Configuration;
+using Milena.Host.Membership;
+using Milena.Host.Services;
+using Milena.Storage;
+
+namespace Milena.Host;
+
+/// <summary>
+/// What a node needs before it can have services: its ports to other nodes, the cluster that it finds through them, and its directories.
+/// </summary>
+/// <remarks>The node's services end what is in here. <see cref="DisposeAsync"/> is for a node that fails before it has services.</remarks>
+/// <param name="WasEmpty">Its directories held no data.</param>
+internal sealed record NodeBootstrap(
+    NodeConfiguration Configuration, ActorSystem System, TcpQuorumTransport Transport, NodeSelf Self, ClusterIdentity Identity,
+    DataDirectories Directories, bool WasEmpty) : IAsyncDisposable
+{
+    /// <summary>Null where nodes talk to each other in clear text.</summary>
+    public ClusterTls? Tls { get; init; }
+
+    /// <summary>How long the actor system may take to end. Akka waits for nodes that do not answer.</summary>
+    public static readonly TimeSpan SystemTimeout = TimeSpan.FromSeconds(8);
+
+    /// <param name="recordTime">
+    /// As in <see cref="MilenaNode.StartAsync(NodeConfiguration, ILoggerFactory, TimeProvider, TimeProvider, NodeLinks, CancellationToken)"/>.
+    /// </param>
+    /// <param name="stopping">Ends the wait for other nodes.</param>
+    /// <exception cref="StartupException">A port is taken, or a directory cannot be used: one line that says what to do.</exception>
+    public static async Task<NodeBootstrap> RunAsync(
+        NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, CancellationToken stopping)
+    {
+        var logger = logs.CreateLogger("Milena.Node");
+        var backups = new IdentityBackups(PhysicalDisk.Instance, DataDirectories.AllPathsOf(configuration), logger);
+        backups.Restore();
+        var knownClusterId = DataDirectories.CheckClusterId(configuration, PhysicalDisk.Instance);
+        if (configuration.NodeId == NodeIdDecision.NoId && DataDirectories.FindOwner(configuration, PhysicalDisk.Instance) is { } owner)
+        {
+            configuration = configuration.WithNodeId(owner.NodeId);
+        }
+
+        IdleSettings.Log(configuration, logger);
+        new OpenAddresses(configuration, logger).CheckOthers();
+        var tls = ClusterTls.Of(configuration, time, logger);
+        var transport = MetadataService.Bind(configuration, tls, time, logger);
+        var system = await CreateSystemAsync(configuration, tls, transport, logs);
+        try
+        {
+            var self = new NodeSelf(
+                configuration.NodeId,
+                new QuorumEndpoint(VoterList.EndpointName, (configuration.QuorumListen ?? configuration.ClusterListen).Host, (ushort)transport.Port));
+            system.ActorOf(Greeter.Props(self), Greeter.Name);
+            var founding = new Founding(
+                system, configuration, self, DataDirectories.MetadataPathOf(configuration), knownClusterId, PhysicalDisk.Instance, time, logger);
+            var identity = await founding.FindAsync(stopping);
+            configuration = configuration.WithNodeId(identity.NodeId);
+            var directories = DataDirectories.Open(configuration, identity.ClusterId, logs, recordTime);
+            backups.Save();
+            return new NodeBootstrap(configuration, system, transport, self, identity, directories, knownClusterId is null) { Tls = tls };
+        }
+        catch (Exception e)
+        {
+            await EndAsync(system, transport);
+            if (e.IsDiskError())
+            {
+                throw DataDirectories.Unusable(configuration, e);
+            }
+
+            throw;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await EndAsync(System, Transport);
+        Directories.Dispose();
+    }
+
+    private static async Task EndAsync(ActorSystem system, TcpQuorumTransport transport)
+    {
+        await transport.DisposeAsync();
+        await Task.WhenAny(system.Terminate(), Task.Delay(SystemTimeout));
+    }
+
+    /// <param name="transport">Disposed where the system cannot be made.</param>
+    private static async Task<ActorSystem> CreateSystemAsync(
+        NodeConfiguration configuration, ClusterTls? tls, TcpQuorumTransport transport, ILoggerFactory logs)
+    {
+        try
+        {
+            var setup = BootstrapSetup.Create().WithConfig(AkkaSettings.Of(configuration)).And(new NodeLogsSetup(logs));
+            return ActorSystem.Create(NodeAddress.SystemName, tls is null ? setup : setup.And(tls.Akka));
+        }
+        catch (Exception e)
+        {
+            await transport.DisposeAsync();
+            if (SocketErrorIn(e) is { } socket)
+            {
+                throw new StartupException(
+                    $"Cannot listen for other nodes on {configuration.ClusterListen}: {socket.Message.TrimEnd('.')}. Stop what listens there, "
+                        + "or choose another address with --cluster-listen.");
+            }
+
+            throw;
+        }
+    }
+
+    /// <summary>Finds a socket error, which Akka wraps several times in exceptions of different types.</summary>
+    private static SocketException? SocketErrorIn(Exception? error) =>
+        error as SocketException ?? (error is null ? null : SocketErrorIn(error.InnerException));
+}

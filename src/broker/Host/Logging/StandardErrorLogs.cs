@@ -1,0 +1,79 @@
+using Microsoft.Extensions.Logging;
+using Milena.Broker;
+using Milena.Storage;
+
+namespace Milena.Host;
+
+/// <summary>What a line of the log is: text for people, or an object for programs.</summary>
+public enum LogFormat
+{
+    Text,
+    Json,
+}
+
+/// <summary>Log lines on standard error: time, level, category, message. A service manager keeps and rotates them.</summary>
+/// <param name="also">A second logger factory that gets the same entries; null for none.</param>
+public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogFormat format = LogFormat.Text, ILoggerFactory? also = null)
+    : ILoggerFactory
+{
+    private static readonly LogLevels.Logger Nothing = new LogLevels(LogLevel.None).Root;
+    private static readonly LogLevels.Logger Warnings = new LogLevels(LogLevel.Warning).Root;
+
+    /// <summary>The level that the process was started with.</summary>
+    public LogLevel Level => level;
+
+    /// <summary>The levels in force.</summary>
+    public LogLevels Levels { get; } = new(level);
+
+    /// <summary>The same log for a service that chooses by itself what to write.</summary>
+    public StandardErrorLogs WithAll() => new(LogLevel.Trace, time, format, also);
+
+    public ILogger CreateLogger(string categoryName) =>
+        new Lines(categoryName, LeastOf(categoryName), time, format, also?.CreateLogger(categoryName));
+
+    public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("The node writes its log to standard error only.");
+
+    public void Dispose()
+    {
+    }
+
+    /// <summary>
+    /// The lowest level logged for a category. The web server logs only warnings, because its messages about sockets are of no use to an operator.
+    /// Its host logs nothing, because it also throws every startup error.
+    /// </summary>
+    private LogLevels.Logger LeastOf(string category) => category switch
+    {
+        _ when category.StartsWith("Microsoft.Extensions.Hosting.", StringComparison.Ordinal) => Nothing,
+        _ when category.StartsWith("Microsoft.", StringComparison.Ordinal) => Warnings,
+        _ => Levels.Of(category),
+    };
+
+    /// <summary>Formats an exception. Disk and network errors get only their message, because a stack trace says nothing about their cause.</summary>
+    private static string? Cause(Exception? exception) => exception switch
+    {
+        null => null,
+        _ when exception.IsDiskError() => exception.Message,
+        _ => exception.ToString(),
+    };
+
+    private sealed class Lines(string category, LogLevels.Logger least, TimeProvider time, LogFormat format, ILogger? also) : ILogger
+    {
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= least.Level;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (IsEnabled(logLevel))
+            {
+                var (now, message, cause) = (time.GetUtcNow(), formatter(state, exception), Cause(exception));
+                Console.Error.WriteLine(format == LogFormat.Json
+                    ? JsonLogLine.Of(now, logLevel, category, message, state, cause)
+                    : $"{now:yyyy-MM-ddTHH:mm:ss.fffZ} {logLevel,-11} {category}: "
+                        + $"{message.ReplaceLineEndings(" ")}{(cause is null ? "" : $": {cause}")}");
+                also?.Log(logLevel, eventId, state, exception, formatter);
+            }
+        }
+    }
+}

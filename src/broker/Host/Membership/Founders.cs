@@ -1,0 +1,42 @@
+using System.Security.Cryptography;
+using System.Text;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Quorum;
+using Milena.Model;
+
+namespace Milena.Host.Membership;
+
+/// <summary>What each founder of a cluster computes from the answers of all founders, with the same result. No I/O.</summary>
+internal static class Founders
+{
+    /// <summary>Founders without an id get the lowest free ones from 1 on, in the order of their addresses.</summary>
+    public static VoterSet VotersOf(IReadOnlyList<IAm> founders)
+    {
+        var free = new Queue<int>(Enumerable.Range(1, founders.Count).Except(founders.Select(one => one.NodeId)));
+        return VoterSet.Of(
+        [
+            .. founders.OrderBy(one => one.Quorum.Host, StringComparer.Ordinal).ThenBy(one => one.Quorum.Port).ThenBy(one => one.DirectoryId)
+                .Select(one => new Voter(
+                    new ReplicaKey(one.NodeId == NodeIdDecision.NoId ? free.Dequeue() : one.NodeId, one.DirectoryId), [one.Quorum])),
+        ]);
+    }
+
+    /// <summary>Derives the cluster id from the voters. Other clusters differ because directory ids are random.</summary>
+    /// <remarks>
+    /// Kafka's tools take an id that starts with a dash for an option. Earlier versions keep such an id, so it is avoided only without them.
+    /// </remarks>
+    public static string ClusterIdOf(IReadOnlyList<IAm> founders)
+    {
+        var avoidsDash = founders.All(one => one.GivesIds);
+        var hash = Encoding.UTF8.GetBytes(string.Join('\n', VotersOf(founders).All.Select(voter => voter.Key.ToString())));
+        while (true)
+        {
+            hash = SHA256.HashData(hash);
+            var id = Uuid.ToText(new Guid(hash.AsSpan(0, 16)));
+            if (!avoidsDash || id[0] != '-')
+            {
+                return id;
+            }
+        }
+    }
+}

@@ -1,0 +1,237 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Cluster;
+using Microsoft.Extensions.Logging;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Quorum;
+using Milena.Model;
+using Milena.Host.Configuration;
+using Milena.Storage;
+
+namespace Milena.Host.Membership;
+
+/// <summary>What a node knows of its cluster before its metadata log tells it more.</summary>
+/// <param name="NodeId"><see cref="NodeIdDecision.NoId"/> only while a node that joins waits for one.</param>
+/// <param name="FirstVoters">The voters until the metadata log lists them. Equal on all founders; empty on a node that joins later.</param>
+/// <param name="Bootstrap">Where to look for the quorum's leader.</param>
+public sealed record ClusterIdentity(string ClusterId, int NodeId, Guid DirectoryId, VoterSet FirstVoters, ImmutableArray<QuorumPeer> Bootstrap);
+
+/// <summary>
+/// Finds out which cluster this node belongs to: its own, the one it was in, the one that others founded, or the one that it founds with them.
+/// </summary>
+/// <remarks>
+/// The directory's contents win over <c>--join</c>. An empty node that is listed waits until all listed nodes answer. If one of them belongs to a
+/// cluster, the node joins it; if all are empty, they found a cluster, and each computes the same voters and the same id. A node that is not listed
+/// joins and never founds. Founders persist the agreement before they act on it, so each may crash at any point. A node without an id gets
+/// one with that agreement, or from the controller of the cluster that it joins.
+/// </remarks>
+/// <param name="directory">The directory of the metadata log.</param>
+/// <param name="knownClusterId">The cluster that another directory of this node belongs to; null where all are new.</param>
+internal sealed class Founding(
+    ActorSystem system,
+    NodeConfiguration configuration,
+    NodeSelf self,
+    string directory,
+    string? knownClusterId,
+    IDisk disk,
+    TimeProvider time,
+    ILogger logger)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
+
+    /// <exception cref="StartupException">Another node has this node's id, or the files of the directory contradict each other.</exception>
+    public async Task<ClusterIdentity> FindAsync(CancellationToken cancel)
+    {
+        disk.CreateFolder(directory);
+        var meta = MetaProperties.TryRead(disk, directory, out var problem);
+        if (problem.Length > 0)
+        {
+            throw new StartupException(problem);
+        }
+
+        var founding = ReadFounding();
+        if (founding is not null && founding.ClusterId.Length > 0)
+        {
+            var id = HasId ? configuration.NodeId
+                : founding.NodeId != NodeIdDecision.NoId ? founding.NodeId
+                : throw new StartupException($"'{directory}' belongs to a node that was started with an id. Name that id with --node-id.");
+            return Belong(new ClusterIdentity(founding.ClusterId, id, founding.DirectoryId, founding.FirstVoters, Listed()), meta);
+        }
+
+        if (meta is not null)
+        {
+            return Belong(Alone(meta.ClusterId, meta.DirectoryId, Listed()), meta);
+        }
+
+        if (configuration.Join.Count == 0 || (configuration.Join.Count == 1 && IsListed))
+        {
+            var clusterId = knownClusterId ?? configuration.NewClusterId ?? Uuid.ToText(Uuid.New(Random.Shared));
+            return Belong(Alone(clusterId, Uuid.New(Random.Shared), []), meta);
+        }
+
+        return Belong(await MeetAsync(founding?.DirectoryId ?? NewDirectoryId(), cancel), meta);
+    }
+
+    private bool IsListed => configuration.Join.Contains(configuration.ClusterListen);
+
+    private bool HasId => configuration.NodeId != NodeIdDecision.NoId;
+
+    /// <summary>What all founders must be given alike: the list of them, and feature levels and cluster id if these were chosen.</summary>
+    private string Terms => string.Join(',', configuration.Join.Select(one => one.ToString()).Distinct().Order(StringComparer.Ordinal))
+        + (configuration.FirstFeatures is { } levels ? $" with {string.Join(',', levels.Select(one => $"{one.Key}={one.Value}"))}" : "")
+        + (configuration.NewClusterId is { } id ? $" with {NodeKeys.ClusterId}={id}" : "");
+
+    private FoundingFile? ReadFounding()
+    {
+        try
+        {
+            return FoundingFile.TryRead(disk, directory);
+        }
+        catch (Exception e) when (e is InvalidDataException or FormatException)
+        {
+            throw new StartupException(e.Message);
+        }
+    }
+
+    private Guid NewDirectoryId()
+    {
+        var id = Uuid.New(Random.Shared);
+        new FoundingFile(id, "", NodeIdDecision.NoId, VoterSet.Empty).Write(disk, directory);
+        return id;
+    }
+
+    private ClusterIdentity Belong(ClusterIdentity identity, MetaProperties? meta)
+    {
+        if (meta is null)
+        {
+            new MetaProperties(identity.ClusterId, identity.NodeId, identity.DirectoryId).Write(disk, directory);
+        }
+        else if (meta.ClusterId != identity.ClusterId || meta.DirectoryId != identity.DirectoryId)
+        {
+            throw new StartupException($"'{directory}' holds files of two clusters. Empty it to start this node as a new one.");
+        }
+
+        if (configuration.NewClusterId is { } wanted && wanted != identity.ClusterId)
+        {
+            MembershipLog.KeepsClusterId(logger, wanted, identity.ClusterId);
+        }
+
+        self.BelongsTo(identity.ClusterId, identity.DirectoryId, identity.FirstVoters, identity.NodeId);
+        return identity;
+    }
+
+    private async Task<ClusterIdentity> MeetAsync(Guid directoryId, CancellationToken cancel)
+    {
+        self.IsEmpty(directoryId, Terms);
+        var others = configuration.Join.Where(address => address != configuration.ClusterListen).ToList();
+        var timeout = configuration.Timeouts.QuorumRequest;
+        var reported = time.GetTimestamp();
+        while (true)
+        {
+            var answers = await Task.WhenAll(others.Select(other => Greeter.AskAsync(system, NodeAddress.Of(other, configuration), timeout)));
+            var identity = TryAgree(directoryId, answers);
+            if (identity is { NodeId: NodeIdDecision.NoId })
+            {
+                var members = others.Where((_, index) => answers[index] is { GivesIds: true } one && one.ClusterId == identity.ClusterId).ToList();
+                identity = identity with { NodeId = await AskForIdAsync(members, directoryId) };
+            }
+
+            if (identity is { NodeId: not NodeIdDecision.NoId })
+            {
+                new FoundingFile(directoryId, identity.ClusterId, identity.NodeId, identity.FirstVoters).Write(disk, directory);
+                return identity;
+            }
+
+            if (time.GetElapsedTime(reported) >= ReportInterval)
+            {
+                reported = time.GetTimestamp();
+                if (identity is null)
+                {
+                    MembershipLog.WaitingForOthers(logger, string.Join(", ", others.Where((_, index) => answers[index] is null)));
+                }
+                else
+                {
+                    MembershipLog.WaitingForId(logger, identity.ClusterId);
+                }
+            }
+
+            await Task.Delay(Pause, time, cancel);
+        }
+    }
+
+    /// <summary>Asks all members at once, since some may be cut off from the controller. Those that get an id get the same one.</summary>
+    private async Task<int> AskForIdAsync(List<HostPort> members, Guid directoryId) =>
+        (await Task.WhenAll(members.Select(one => Greeter.AskForIdAsync(system, NodeAddress.Of(one, configuration), directoryId))))
+        .Append(NodeIdDecision.NoId).Max();
+
+    private ClusterIdentity? TryAgree(Guid directoryId, IAm?[] answers)
+    {
+        // Ignore nodes that have not read their directory yet: their identity is unknown.
+        var there = answers.OfType<IAm>().Where(one => one.DirectoryId != Guid.Empty).ToList();
+        if (there.Exists(one => one.DirectoryId == directoryId))
+        {
+            throw new StartupException(
+                $"--join names this node by another address than its --cluster-listen, {configuration.ClusterListen}. Write it the same in both.");
+        }
+
+        var ids = there.Select(one => one.NodeId).Append(configuration.NodeId).Where(id => id != NodeIdDecision.NoId);
+        if (ids.GroupBy(id => id).FirstOrDefault(same => same.Count() > 1) is { } twice)
+        {
+            throw new StartupException($"Two of the nodes in --join have the id {twice.Key}. Give every node an id of its own with --node-id.");
+        }
+
+        if (there.Find(one => one.ClusterId.Length > 0) is { } member)
+        {
+            var founders = there.Select(one => one.FirstVoters).FirstOrDefault(voters => IdIn(voters) is not null) ?? VoterSet.Empty;
+            return new ClusterIdentity(
+                member.ClusterId, IdIn(founders) ?? configuration.NodeId, directoryId, founders,
+                [.. there.Select(one => new QuorumPeer(-1, one.Quorum.Host, one.Quorum.Port))]);
+        }
+
+        if (!IsListed)
+        {
+            return null;
+        }
+
+        RequireSameTerms(there);
+        if (there.Count < answers.Length)
+        {
+            return null;
+        }
+
+        List<IAm> all = [.. there, self.Answer(Cluster.Get(system), asker: "")];
+        var first = Founders.VotersOf(all);
+        return new ClusterIdentity(configuration.NewClusterId ?? Founders.ClusterIdOf(all), IdIn(first)!.Value, directoryId, first, Listed());
+
+        int? IdIn(VoterSet voters) =>
+            voters.All.FirstOrDefault(one => one.Key.DirectoryId == directoryId && (!HasId || one.Key.Id == configuration.NodeId))?.Key.Id;
+    }
+
+    /// <summary>Nodes with different lists would found different clusters. Among different feature levels, the first election would choose.</summary>
+    private void RequireSameTerms(List<IAm> founders)
+    {
+        if (founders.Find(one => one.Join.Length > 0 && one.Join != Terms) is { } other)
+        {
+            var name = other.NodeId == NodeIdDecision.NoId ? $"the node on {other.Quorum.Host}" : $"node {other.NodeId}";
+            throw new StartupException(
+                $"--join is {Terms} here, and {other.Join} at {name}. Write the same list at every node, and the same feature levels.");
+        }
+
+        if (!HasId && founders.Find(one => !one.GivesIds) is { } earlier)
+        {
+            throw new StartupException($"Node {earlier.NodeId} runs a version that cannot found a cluster with --node-id auto. Name an id here.");
+        }
+    }
+
+    /// <summary>The identity of a sole founder, whose id is 1 unless it has another.</summary>
+    private ClusterIdentity Alone(string clusterId, Guid directoryId, ImmutableArray<QuorumPeer> bootstrap)
+    {
+        var id = HasId ? configuration.NodeId : 1;
+        return new ClusterIdentity(clusterId, id, directoryId, VoterSet.Of(new Voter(new ReplicaKey(id, directoryId), [self.Quorum])), bootstrap);
+    }
+
+    /// <summary>By convention the quorum listens one port above the cluster.</summary>
+    private ImmutableArray<QuorumPeer> Listed() =>
+        [.. configuration.Join.Where(one => one != configuration.ClusterListen).Select(one => new QuorumPeer(-1, one.Host, (ushort)(one.Port + 1)))];
+}

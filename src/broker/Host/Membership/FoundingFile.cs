@@ -1,0 +1,53 @@
+using System.Globalization;
+using System.Text;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Quorum;
+using Milena.Model;
+using Milena.Storage;
+
+namespace Milena.Host.Membership;
+
+/// <summary>
+/// The file <c>milena-founding</c>: what a node that was started to meet others has agreed on with them, from before it has a metadata log.
+/// </summary>
+/// <param name="ClusterId">Empty while nothing is agreed.</param>
+/// <param name="NodeId"><see cref="NodeIdDecision.NoId"/> while nothing is agreed, and in the files of earlier versions.</param>
+/// <param name="FirstVoters">The voters until the metadata log lists them; empty on a node that joined later.</param>
+/// <remarks>
+/// The directory id is written before other nodes learn it. A node that returns with its disk must keep the identity that the others rely on, and a
+/// node whose disk was emptied must not.
+/// </remarks>
+internal sealed record FoundingFile(Guid DirectoryId, string ClusterId, int NodeId, VoterSet FirstVoters)
+{
+    public const string FileName = "milena-founding";
+
+    /// <summary>Null where there is none.</summary>
+    /// <exception cref="InvalidDataException">It is there and cannot be read.</exception>
+    public static FoundingFile? TryRead(IDisk disk, string directory)
+    {
+        var path = Path.Combine(directory, FileName);
+        if (!disk.FileExists(path))
+        {
+            return null;
+        }
+
+        var values = Encoding.UTF8.GetString(disk.ReadAll(path)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => line.Split('=', 2)).Where(pair => pair.Length == 2).DistinctBy(pair => pair[0])
+            .ToDictionary(pair => pair[0], pair => pair[1]);
+        return Uuid.TryParse(values.GetValueOrDefault("directory.id", ""), out var directoryId)
+            && values.TryGetValue("cluster.id", out var clusterId)
+            && int.TryParse(values.GetValueOrDefault("node.id", "-1"), CultureInfo.InvariantCulture, out var nodeId)
+            && values.TryGetValue("first.voters", out var voters)
+            && VoterList.TryDecode(Convert.FromHexString(voters)) is { } firstVoters
+            ? new FoundingFile(directoryId, clusterId, nodeId, firstVoters)
+            : throw new InvalidDataException($"'{path}' cannot be read: it was damaged. Empty the directory to start this node as a new one.");
+    }
+
+    public void Write(IDisk disk, string directory)
+    {
+        var text = $"version=1\ndirectory.id={Uuid.ToText(DirectoryId)}\ncluster.id={ClusterId}\n"
+            + $"node.id={NodeId.ToString(CultureInfo.InvariantCulture)}\n"
+            + $"first.voters={Convert.ToHexString(VoterList.Encode(FirstVoters))}\n";
+        disk.Replace(Path.Combine(directory, FileName), Encoding.UTF8.GetBytes(text), sync: true);
+    }
+}

@@ -1,0 +1,65 @@
+using System.Net.Sockets;
+using Akka.Actor;
+using Milena.Metadata.Image;
+using Milena.Settings;
+
+namespace Milena.Host.Membership;
+
+/// <summary>Brokers whose process has ended, as shown by their machine refusing connections.</summary>
+/// <remarks>
+/// A killed node breaks its connections at once, while heartbeats detect it only after a timeout. Entries hold the broker epoch, so a restarted
+/// broker is not affected.
+/// </remarks>
+internal sealed class GoneBrokers(TimeProvider time, FailureTimeouts timeouts)
+{
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ProbePause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>
+    /// Several probes are needed: the system closes a dying process's sockets one by one, so it may still listen after its connections broke.
+    /// </summary>
+    private const int Probes = 5;
+
+    /// <summary>How long an entry is valid. By then heartbeats have confirmed it, or the process is alive after all.</summary>
+    private static readonly TimeSpan BelieveFor = TimeSpan.FromSeconds(5);
+
+    private readonly Dictionary<int, (long Epoch, long Since)> _gone = [];
+
+    /// <summary>
+    /// Whether the machine refuses connections at that address, now or within half a second. A timeout does not count as a refusal.
+    /// </summary>
+    public static async Task<bool> IsRefusedAsync(Address address, TimeProvider time)
+    {
+        for (var probe = 1; probe < Probes; probe++)
+        {
+            if (await IsRefusedNowAsync(address, time))
+            {
+                return true;
+            }
+
+            await Task.Delay(ProbePause, time);
+        }
+
+        return await IsRefusedNowAsync(address, time);
+    }
+
+    private static async Task<bool> IsRefusedNowAsync(Address address, TimeProvider time)
+    {
+        using var limit = new CancellationTokenSource(ProbeTimeout, time);
+        using var client = new TcpClient();
+        try
+        {
+            await client.ConnectAsync(address.Host!, address.Port!.Value, limit.Token);
+            return false;
+        }
+        catch (Exception e) when (e is SocketException or OperationCanceledException)
+        {
+            return e is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
+        }
+    }
+
+    public void Add(BrokerRegistration broker) => _gone[broker.Id] = (broker.Epoch, time.GetTimestamp());
+
+    public bool Has(BrokerRegistration broker) =>
+        _gone.TryGetValue(broker.Id, out var gone) && gone.Epoch == broker.Epoch && time.GetElapsedTime(gone.Since) < timeouts.ForSilence(BelieveFor);
+}

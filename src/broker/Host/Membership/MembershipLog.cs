@@ -1,0 +1,29 @@
+using Microsoft.Extensions.Logging;
+
+namespace Milena.Host.Membership;
+
+internal static partial class MembershipLog
+{
+    [LoggerMessage(Level = LogLevel.Information, Message = "Waiting for other nodes to found or join a cluster with: no answer from {Missing}")]
+    public static partial void WaitingForOthers(ILogger log, string missing);
+
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "Waiting for a node id from the cluster {ClusterId}: its controller and a node in --join must run, in a version that gives ids")]
+    public static partial void WaitingForId(ILogger log, string clusterId);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "Port {Port} of the metadata quorum is taken; it listens on {Chosen}. Choose one with --quorum-listen.")]
+    public static partial void QuorumPortTaken(ILogger log, int port, int chosen);
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "This node leads the metadata quorum in epoch {Epoch}: the controller runs here")]
+    public static partial void Controller(ILogger log, int epoch);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The cluster id {Wanted} has no effect: this node's cluster was founded as {ClusterId}, and keeps that id")]
+    public static partial void KeepsClusterId(ILogger log, string wanted, string clusterId);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "No snapshot could be written in place of the damaged metadata log: {Error}")]
+    public static partial void ImageNotSaved(ILogger log, string error);
+}

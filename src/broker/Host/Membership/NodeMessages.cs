@@ -1,0 +1,161 @@
+using Akka.Actor;
+using Akka.Serialization;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Quorum;
+using Milena.Protocol;
+
+namespace Milena.Host.Membership;
+
+/// <summary>Asks another node for its identity: before the asker belongs to a cluster, and while it looks for the quorum's leader.</summary>
+/// <param name="Asker">The asker's own address.</param>
+public sealed record WhoAreYou(string Asker);
+
+/// <summary>The answer to <see cref="WhoAreYou"/>.</summary>
+/// <param name="NodeId"><see cref="NodeIdDecision.NoId"/> while the node waits for its cluster to give it one.</param>
+/// <param name="ClusterId">Empty while the node belongs to none.</param>
+/// <param name="Quorum">Where its replica of the metadata log is reached.</param>
+/// <param name="IsMember">Whether it is in an Akka cluster.</param>
+/// <param name="KnowsAsker">Whether the asker is a member of that Akka cluster.</param>
+/// <param name="LeaderId">The quorum's leader as far as the node knows; -1 if unknown.</param>
+/// <param name="FirstVoters">The founders of the cluster; empty if the node does not know them or was not one of them.</param>
+/// <param name="Join">
+/// The node's <c>--join</c> list, and the feature levels that it has chosen; empty if it belongs to a cluster, or if its version does not send them.
+/// </param>
+/// <param name="WouldVote">Whether the quorum's leader may make the node a voter automatically.</param>
+/// <param name="GivesIds">Whether its version knows nodes without an id, and derives cluster ids that do not start with a dash.</param>
+public sealed record IAm(
+    int NodeId,
+    Guid DirectoryId,
+    string ClusterId,
+    QuorumEndpoint Quorum,
+    bool IsMember,
+    bool KnowsAsker,
+    int LeaderId,
+    VoterSet FirstVoters,
+    string Join = "",
+    bool WouldVote = false,
+    bool GivesIds = false);
+
+/// <summary>Asks a node of a cluster to get a node id from its controller. Only for nodes with <see cref="IAm.GivesIds"/>.</summary>
+/// <param name="DirectoryId">That of the asker's metadata log.</param>
+public sealed record GiveId(Guid DirectoryId);
+
+/// <summary>The answer to <see cref="GiveId"/>.</summary>
+/// <param name="NodeId"><see cref="NodeIdDecision.NoId"/> if no controller has given one.</param>
+public sealed record IdGiven(int NodeId);
+
+/// <summary>Serializes these messages as a sequence of Kafka's primitive types. Fields that a later version appends are ignored.</summary>
+public sealed class NodeMessageSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+{
+    private const string Question = "nq";
+    private const string Answer = "na";
+    private const string IdQuestion = "iq";
+    private const string IdAnswer = "ia";
+
+    public override int Identifier => 53_002;
+
+    public override string Manifest(object o) => o switch
+    {
+        WhoAreYou => Question,
+        IAm => Answer,
+        GiveId => IdQuestion,
+        IdGiven => IdAnswer,
+        _ => throw new ArgumentException($"{o.GetType()} is no message between nodes."),
+    };
+
+    public override byte[] ToBinary(object obj)
+    {
+        using var buffer = new MessageBuffer();
+        var writer = new ProtocolWriter(buffer);
+        switch (obj)
+        {
+            case WhoAreYou question:
+                writer.WriteString(compact: false, nullable: false, question.Asker);
+                break;
+            case IAm answer:
+                Write(ref writer, answer);
+                break;
+            case GiveId question:
+                writer.WriteUuid(question.DirectoryId);
+                break;
+            case IdGiven answer:
+                writer.WriteInt32(answer.NodeId);
+                break;
+            default:
+                throw new ArgumentException($"{obj.GetType()} is no message between nodes.");
+        }
+
+        return buffer.Written.ToArray();
+    }
+
+    public override object FromBinary(byte[] bytes, string manifest)
+    {
+        var reader = new ProtocolReader(bytes);
+        object? message = manifest switch
+        {
+            Question => new WhoAreYou(reader.ReadString(compact: false)),
+            Answer => Read(ref reader),
+            IdQuestion => new GiveId(reader.ReadUuid()),
+            IdAnswer => new IdGiven(reader.ReadInt32()),
+            _ => throw new System.Runtime.Serialization.SerializationException($"Unknown manifest '{manifest}'."),
+        };
+        return reader.Failed || message is null
+            ? throw new System.Runtime.Serialization.SerializationException($"A message '{manifest}' of {bytes.Length} bytes cannot be read.")
+            : message;
+    }
+
+    private static void Write(ref ProtocolWriter writer, IAm answer)
+    {
+        writer.WriteInt32(answer.NodeId);
+        // An earlier version would make -1 the id of a voter. It ignores a node without a directory id, which therefore comes last in that case.
+        writer.WriteUuid(answer.NodeId == NodeIdDecision.NoId ? Guid.Empty : answer.DirectoryId);
+        writer.WriteString(compact: false, nullable: false, answer.ClusterId);
+        writer.WriteString(compact: false, nullable: false, answer.Quorum.Host);
+        writer.WriteInt32(answer.Quorum.Port);
+        writer.WriteInt8((sbyte)((answer.IsMember ? 1 : 0) | (answer.KnowsAsker ? 2 : 0) | (answer.WouldVote ? 4 : 0) | (answer.GivesIds ? 8 : 0)));
+        writer.WriteInt32(answer.LeaderId);
+        writer.WriteBytes(compact: false, nullable: false, VoterList.Encode(answer.FirstVoters));
+        writer.WriteString(compact: false, nullable: false, answer.Join);
+        if (answer.NodeId == NodeIdDecision.NoId)
+        {
+            writer.WriteUuid(answer.DirectoryId);
+        }
+    }
+
+    private static IAm? Read(ref ProtocolReader reader)
+    {
+        var (nodeId, directoryId, clusterId) = (reader.ReadInt32(), reader.ReadUuid(), reader.ReadString(compact: false));
+        var quorum = new QuorumEndpoint(VoterList.EndpointName, reader.ReadString(compact: false), (ushort)reader.ReadInt32());
+        var flags = reader.ReadInt8();
+        var leaderId = reader.ReadInt32();
+        var voters = VoterList.TryDecode(reader.ReadBytes(compact: false));
+        var join = !reader.Failed && !reader.IsAtEnd ? reader.ReadString(compact: false) : "";
+        directoryId = nodeId == NodeIdDecision.NoId ? reader.ReadUuid() : directoryId;
+        return voters is null
+            ? null
+            : new IAm(
+                nodeId, directoryId, clusterId, quorum, (flags & 1) != 0, (flags & 2) != 0, leaderId, voters, join, (flags & 4) != 0,
+                (flags & 8) != 0);
+    }
+}
+
+/// <summary>A set of voters as bytes: a VotersRecord, as the metadata log holds it.</summary>
+internal static class VoterList
+{
+    /// <summary>The name of the quorum's endpoints. Only tools read it.</summary>
+    public const string EndpointName = "CONTROLLER";
+
+    public static byte[] Encode(VoterSet voters)
+    {
+        using var buffer = new MessageBuffer();
+        var writer = new ProtocolWriter(buffer);
+        voters.ToRecord().Write(ref writer, VotersRecord.HighestVersion);
+        return buffer.Written.ToArray();
+    }
+
+    public static VoterSet? TryDecode(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new ProtocolReader(bytes);
+        return VotersRecord.TryRead(ref reader, VotersRecord.HighestVersion, out var record) ? VoterSet.FromRecord(record) : null;
+    }
+}

@@ -1,0 +1,81 @@
+using System.Net;
+using System.Net.Sockets;
+using Akka.Actor;
+using Akka.Cluster;
+using Milena.Metadata.Image;
+using Milena.Metadata.Quorum;
+using Milena.Host.Configuration;
+
+namespace Milena.Host.Membership;
+
+/// <summary>Akka addresses of nodes.</summary>
+internal static class NodeAddress
+{
+    public const string SystemName = "milena";
+
+    /// <summary>Kafka's number for the SSL protocol, which brokers register for their cluster listener.</summary>
+    private const short Tls = 1;
+
+    /// <summary>The address of a node that the configuration names.</summary>
+    public static Address Of(HostPort address, NodeConfiguration configuration) => Of(address.Host, address.Port, configuration.ClusterTls);
+
+    /// <param name="host">A host name or address. IPv6 addresses get brackets, because Akka writes them so and compares addresses as strings.</param>
+    public static Address Of(string host, int port, bool tls = false) => new(
+        tls ? "akka.ssl.tcp" : "akka.tcp",
+        SystemName,
+        IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{address}]" : host,
+        port);
+
+    /// <summary>Null for a broker that registered none.</summary>
+    public static Address? Of(BrokerRegistration broker) =>
+        broker.EndPoint(BrokerEndPoint.ClusterListener) is { } endPoint ? Of(endPoint.Host, endPoint.Port, endPoint.SecurityProtocol == Tls) : null;
+}
+
+/// <summary>A snapshot of the Akka members that this node reaches, and of the nodes whose quorum traffic it receives as the leader.</summary>
+/// <remarks>
+/// Gossip about unreachable members counts only for members that this node does not monitor itself. When the link between two nodes is cut, each
+/// reports the other as unreachable, and a leader that reaches both must keep both. Heartbeats alone prove that a node is present. Its absence must
+/// be confirmed by the quorum's channel, or the fault may lie in the heartbeat channel.
+/// </remarks>
+internal sealed class Presence
+{
+    private readonly HashSet<Address> _reached = [];
+    private readonly HashSet<Address> _unreachable = [];
+    private readonly QuorumStatus _quorum;
+
+    private Presence(Cluster cluster, QuorumStatus quorum)
+    {
+        _quorum = quorum;
+        var state = cluster.State;
+        foreach (var member in state.Members.Where(
+            member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed)))
+        {
+            var detector = cluster.FailureDetector;
+            var isReached = detector.IsMonitoring(member.Address)
+                ? detector.IsAvailable(member.Address)
+                : state.Unreachable.All(other => other.Address != member.Address);
+            (isReached ? _reached : _unreachable).Add(member.Address);
+        }
+
+        // This node always reaches itself, also before it is in a cluster.
+        _reached.Add(cluster.SelfAddress);
+        _unreachable.Remove(cluster.SelfAddress);
+    }
+
+    /// <summary>Members that heartbeats do not reach, regardless of quorum traffic.</summary>
+    public IReadOnlySet<Address> Unreachable => _unreachable;
+
+    public static Presence SeenFrom(ActorSystem system, QuorumStatus quorum) => new(Cluster.Get(system), quorum);
+
+    /// <summary>Whether the process of that registration is reached.</summary>
+    public bool Has(BrokerRegistration broker) => NodeAddress.Of(broker) is { } address && _reached.Contains(address);
+
+    /// <summary>
+    /// Whether the broker is missing from both heartbeats and quorum traffic. Quorum traffic is matched by id alone, so this does not identify a
+    /// particular registration.
+    /// </summary>
+    /// <param name="quorumSilence">How long the broker may have sent no quorum request.</param>
+    /// <param name="isReplaced">Whether another broker has registered its address since. Heartbeats from there then prove nothing.</param>
+    public bool Misses(BrokerRegistration broker, TimeSpan quorumSilence, bool isReplaced = false) =>
+        (isReplaced || !Has(broker)) && !_quorum.Hears(broker.Id, quorumSilence);
+}

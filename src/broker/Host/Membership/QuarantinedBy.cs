@@ -1,0 +1,22 @@
+using Akka.Actor;
+
+namespace Milena.Host.Membership;
+
+/// <summary>Nodes that have refused this one's actor system because they have downed it. Each refuses every new attempt to reach it.</summary>
+internal sealed class QuarantinedBy(TimeProvider time)
+{
+    /// <summary>How long a refusal counts. A node that has restarted since no longer refuses.</summary>
+    private static readonly TimeSpan BelieveFor = TimeSpan.FromSeconds(10);
+
+    private readonly Dictionary<Address, long> _refused = [];
+
+    public void Add(Address by) => _refused[by] = time.GetTimestamp();
+
+    /// <summary>Whether more than half of them have refused it lately.</summary>
+    public bool AreMost(IReadOnlyCollection<Address> others) => 2 * others.Count(Refused) > others.Count;
+
+    /// <summary>Whether one of them has refused it lately.</summary>
+    public bool IsAny(IEnumerable<Address> others) => others.Any(Refused);
+
+    private bool Refused(Address other) => _refused.TryGetValue(other, out var at) && time.GetElapsedTime(at) < BelieveFor;
+}

@@ -1,0 +1,247 @@
+using Akka.Actor;
+using Akka.Event;
+using Milena.Metadata.Image;
+using Milena.Metadata.Log;
+using Milena.Metadata.Quorum;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Host.Membership;
+
+/// <summary>Chooses the nodes that the quorum's leader makes voters automatically: up to three, and only if three can be reached.</summary>
+/// <remarks>
+/// Two voters are worse than one, because both must be up. A sole voter therefore waits for two other nodes and adds them one after the other, so
+/// there are two voters only briefly.
+/// </remarks>
+internal static class QuorumGrowth
+{
+    public const int Voters = 3;
+
+    /// <summary>An observer that has not caught up with the leader's log within this time is not added: it is away, or far behind.</summary>
+    private const long CaughtUpMs = 1000;
+
+    /// <summary>
+    /// The observers that have caught up, if they are enough to make three voters. Empty if this node does not lead or has enough voters.
+    /// </summary>
+    public static IReadOnlyList<ReplicaKey> Observers(QuorumStatus status)
+    {
+        if (status.Role != QuorumRole.Leader || status.Voters.Count >= Voters)
+        {
+            return [];
+        }
+
+        var ready = status.Replicas.Where(one => !one.IsVoter && IsCaughtUp(status, one)).Select(one => one.Key).OrderBy(key => key.Id).ToList();
+        return IsEnough(status, ready.Count) ? ready : [];
+    }
+
+    /// <summary>
+    /// The caught-up observers whose node is a voter with a directory that it no longer has. Empty unless a majority of the voters is present without
+    /// them.
+    /// </summary>
+    public static IReadOnlyList<ReplicaKey> Replacements(QuorumStatus status)
+    {
+        if (status.Role != QuorumRole.Leader || status.Replaced.Count == 0)
+        {
+            return [];
+        }
+
+        var there = status.Replicas.Count(one => one.IsVoter && IsCaughtUp(status, one) && !status.Replaced.Contains(one.Key));
+        return there < status.Voters.Majority
+            ? []
+            : [.. status.Replicas.Where(one => !one.IsVoter && IsCaughtUp(status, one) && status.Replaced.Any(voter => voter.Id == one.Key.Id))
+                .Select(one => one.Key)];
+    }
+
+    /// <param name="observers">As <see cref="Observers"/> says.</param>
+    /// <param name="answers">The nodes' answers about themselves.</param>
+    /// <returns>The next voter; null where those that would vote are not enough to make three.</returns>
+    public static IAm? Next(QuorumStatus status, IReadOnlyCollection<ReplicaKey> observers, string clusterId, IEnumerable<IAm> answers)
+    {
+        var willing = Willing(observers, clusterId, answers);
+        return willing.Count > 0 && IsEnough(status, willing.Count) ? willing[0] : null;
+    }
+
+    /// <returns>The next node whose old directory should be removed as a voter, so that the node can vote again; null if there is none.</returns>
+    public static IAm? NextReplacement(QuorumStatus status, string clusterId, IEnumerable<IAm> answers) =>
+        Willing(Replacements(status), clusterId, answers).FirstOrDefault();
+
+    private static List<IAm> Willing(IReadOnlyCollection<ReplicaKey> observers, string clusterId, IEnumerable<IAm> answers) =>
+    [
+        .. answers.Where(one => one.WouldVote && one.ClusterId == clusterId && observers.Contains(new ReplicaKey(one.NodeId, one.DirectoryId)))
+            .DistinctBy(one => one.NodeId).OrderBy(one => one.NodeId),
+    ];
+
+    private static bool IsCaughtUp(QuorumStatus status, ReplicaStatus replica) => replica.LastCaughtUpTimestampMs >= status.AtMs - CaughtUpMs;
+
+    private static bool IsEnough(QuorumStatus status, int others) => status.Voters.Count + others >= Voters;
+}
+
+/// <summary>
+/// Adds voters while this node leads the quorum. Otherwise asks the leader which voters have a new directory. Also records whether this node votes.
+/// </summary>
+internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
+{
+    private sealed record Look : INoSerializationVerificationNeeded
+    {
+        public static Look Instance { get; } = new();
+    }
+
+    private sealed record Answered(IReadOnlyList<ReplicaKey> Observers, IAm?[] Answers) : INoSerializationVerificationNeeded;
+
+    private sealed record Removed(ReplicaKey Old, IAm Newcomer, ErrorCode Error, string? Message) : INoSerializationVerificationNeeded;
+
+    private sealed record Added(IAm Newcomer, ErrorCode Error, string? Message) : INoSerializationVerificationNeeded;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly ReplicatedMetadataLog _quorum;
+    private readonly MetadataStore _metadata;
+    private readonly string _clusterId;
+    private readonly TimeSpan _requestTimeout;
+    private readonly ILoggingAdapter _logger = Context.GetLogger();
+    private bool _isBusy;
+    private Task _asking = Task.CompletedTask;
+
+    public QuorumGrowthActor(ReplicatedMetadataLog quorum, MetadataStore metadata, string clusterId, OwnVote own, TimeSpan requestTimeout)
+    {
+        (_quorum, _metadata, _clusterId) = (quorum, metadata, clusterId);
+        _requestTimeout = requestTimeout;
+        Receive<Look>(_ =>
+        {
+            var status = _quorum.Status;
+            own.Saw(status);
+            if (status.Role != QuorumRole.Leader && _asking.IsCompleted)
+            {
+                _asking = _quorum.AskForReplacedAsync(_requestTimeout);
+            }
+
+            AskObservers();
+        });
+        Receive<Answered>(OnAnswered);
+        Receive<Removed>(OnRemoved);
+        Receive<Added>(OnAdded);
+    }
+
+    public ITimerScheduler? Timers { get; set; }
+
+    public static Props Props(ReplicatedMetadataLog quorum, MetadataStore metadata, string clusterId, OwnVote own, TimeSpan requestTimeout) =>
+        Akka.Actor.Props.Create(() => new QuorumGrowthActor(quorum, metadata, clusterId, own, requestTimeout));
+
+    protected override void PreStart()
+    {
+        Timers!.StartPeriodicTimer(Look.Instance, Look.Instance, Interval);
+        base.PreStart();
+    }
+
+    private void AskObservers()
+    {
+        if (_isBusy)
+        {
+            return;
+        }
+
+        var status = _quorum.Status;
+        var (observers, replacements) = (QuorumGrowth.Observers(status), QuorumGrowth.Replacements(status));
+        if (observers.Count + replacements.Count > 0)
+        {
+            _isBusy = true;
+            AskAsync(Context.System, observers, replacements).PipeOrLog(Self, _logger, otherwise: new Answered(observers, []));
+        }
+    }
+
+    private async Task<Answered> AskAsync(ActorSystem system, IReadOnlyList<ReplicaKey> observers, IReadOnlyList<ReplicaKey> replacements)
+    {
+        var brokers = _metadata.Current.Brokers;
+        var addresses = observers.Union(replacements)
+            .Select(key => brokers.TryGetValue(key.Id, out var broker) && !broker.Fenced ? NodeAddress.Of(broker) : null)
+            .OfType<Address>();
+        return new Answered(observers, await Task.WhenAll(addresses.Select(address => Greeter.AskAsync(system, address, _requestTimeout))));
+    }
+
+    private void OnAnswered(Answered answered)
+    {
+        _isBusy = false;
+        var status = _quorum.Status;
+        if (QuorumGrowth.NextReplacement(status, _clusterId, answered.Answers.OfType<IAm>()) is { } replacement)
+        {
+            _isBusy = true;
+            var old = status.Voters.Find(replacement.NodeId)!.Key;
+            RemoveAsync(old, replacement).PipeOrLog(Self, _logger, otherwise: new Removed(old, replacement, ErrorCode.UnknownServerError, null));
+        }
+        else if (QuorumGrowth.Next(status, answered.Observers, _clusterId, answered.Answers.OfType<IAm>()) is { } newcomer)
+        {
+            _isBusy = true;
+            Add(newcomer);
+        }
+    }
+
+    private async Task<Removed> RemoveAsync(ReplicaKey old, IAm newcomer)
+    {
+        var request = new RemoveRaftVoterRequest { ClusterId = _clusterId, VoterId = old.Id, VoterDirectoryId = old.DirectoryId };
+        try
+        {
+            var response = await _quorum.AskLeaderAsync<RemoveRaftVoterResponse>(request, ChangeTimeout);
+            return new Removed(old, newcomer, response.ErrorCode, response.ErrorMessage);
+        }
+        catch (Exception e) when (e is NotControllerException or TimeoutException)
+        {
+            return new Removed(old, newcomer, ErrorCode.RequestTimedOut, e.Message);
+        }
+    }
+
+    private void OnRemoved(Removed removed)
+    {
+        if (removed.Error == ErrorCode.None)
+        {
+            _logger.Warning(
+                "Node {0} has a new directory: its old one, {1}, no longer votes on the metadata",
+                removed.Old.Id,
+                Uuid.ToText(removed.Old.DirectoryId));
+            // Add it at once, whatever the number of voters: the node replaces its own old directory.
+            Add(removed.Newcomer);
+        }
+        else
+        {
+            _isBusy = false;
+            _logger.Info("The vote of node {0}'s old directory cannot be removed yet: {1} {2}", removed.Old.Id, removed.Error, removed.Message);
+        }
+    }
+
+    private void Add(IAm newcomer) => AddAsync(newcomer).PipeOrLog(Self, _logger, otherwise: new Added(newcomer, ErrorCode.UnknownServerError, null));
+
+    private async Task<Added> AddAsync(IAm newcomer)
+    {
+        var request = new AddRaftVoterRequest
+        {
+            ClusterId = _clusterId,
+            TimeoutMs = (int)ChangeTimeout.TotalMilliseconds,
+            VoterId = newcomer.NodeId,
+            VoterDirectoryId = newcomer.DirectoryId,
+            Listeners = [new() { Name = newcomer.Quorum.Name, Host = newcomer.Quorum.Host, Port = newcomer.Quorum.Port }],
+        };
+        try
+        {
+            var response = await _quorum.AskLeaderAsync<AddRaftVoterResponse>(request, ChangeTimeout * 2);
+            return new Added(newcomer, response.ErrorCode, response.ErrorMessage);
+        }
+        catch (Exception e) when (e is NotControllerException or TimeoutException)
+        {
+            return new Added(newcomer, ErrorCode.RequestTimedOut, e.Message);
+        }
+    }
+
+    private void OnAdded(Added added)
+    {
+        _isBusy = false;
+        if (added.Error == ErrorCode.None)
+        {
+            _logger.Info("Node {0} votes on the metadata from now on", added.Newcomer.NodeId);
+            AskObservers();
+        }
+        else
+        {
+            _logger.Info("Node {0} cannot vote on the metadata yet: {1} {2}", added.Newcomer.NodeId, added.Error, added.Message);
+        }
+    }
+}

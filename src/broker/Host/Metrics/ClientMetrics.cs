@@ -1,0 +1,165 @@
+using Google.Protobuf;
+using Milena.Broker.Telemetry;
+using Milena.Metadata.Configs;
+using Milena.Metrics;
+
+namespace Milena.Host.Metrics;
+
+/// <summary>The latest values that each client has pushed to this node (KIP-714), as metrics of the node. Thread-safe.</summary>
+/// <remarks>Clients choose the names and labels, so all of them are bounded. Values beyond a bound are dropped and counted.</remarks>
+internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver, IMetricsSource
+{
+    public const int MaxSeries = 20_000;
+    public const int MaxSeriesOfClient = 2_000;
+
+    /// <summary>For the node's whole run, because OpenTelemetry keeps an instrument for each name, and takes a thousand in all.</summary>
+    public const int MaxNames = 500;
+
+    public const int MaxNameLength = 200;
+    public const int MaxAttributes = 16;
+
+    /// <summary>The characters in the names and values of all labels of a series.</summary>
+    public const int MaxLabelsLength = 1024;
+
+    private const string KafkasPrefix = "org.apache.kafka.";
+
+    /// <summary>Values stay for three intervals, and at least this long, so that the last push of a client that ends is read.</summary>
+    private static readonly TimeSpan MinLifetime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, Push> _pushes = [];
+
+    /// <summary>Whether each metric only grows. Its first push decides.</summary>
+    private readonly Dictionary<string, bool> _rises = [];
+    private int _series;
+    private long _dropped;
+    private long _sweptAt = time.GetTimestamp();
+
+    private sealed record Series(string Name, bool Rises, double Value, (string Name, string Value)[] Labels);
+
+    private sealed record Push(List<Series> Series, long At, TimeSpan Lifetime);
+
+    public bool TryReceive(MetricsClient client, AskedMetrics asked, ReadOnlyMemory<byte> metrics)
+    {
+        var series = new Dictionary<string, Series>();
+        var count = 0;
+        try
+        {
+            foreach (var point in PushedPoints.Of(metrics))
+            {
+                if (++count <= MaxSeriesOfClient && point is { Value: { } value, Name.Length: > 0 and <= MaxNameLength } && asked.Has(point.Name)
+                    && LabelsOf(client, point) is { } labels)
+                {
+                    var name = point.Name.StartsWith(KafkasPrefix, StringComparison.Ordinal) ? point.Name[KafkasPrefix.Length..] : point.Name;
+                    name = "kafka_client_" + Sanitized(name);
+                    var key = name + string.Concat(labels.Select(label => $",{label.Name}={label.Value.Length}:{label.Value}"));
+                    series[key] = new Series(name, point.Rises, value, labels);
+                }
+            }
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return false;
+        }
+
+        var lifetime = TimeSpan.FromMilliseconds(asked.IntervalMs * 3L);
+        Keep(client.InstanceId, series.Values, count, lifetime > MinLifetime ? lifetime : MinLifetime);
+        return true;
+    }
+
+    public void Write(MetricsText text)
+    {
+        List<Push> pushes;
+        long dropped;
+        lock (_gate)
+        {
+            if (_rises.Count == 0 && _dropped == 0)
+            {
+                return;
+            }
+
+            Sweep();
+            (pushes, dropped) = ([.. _pushes.Values], _dropped);
+        }
+
+        text.Gauge("milena_client_metrics_clients", "Clients whose pushed metrics this node shows.").Add(pushes.Count);
+        text.Counter("milena_client_metrics_dropped_total", "Pushed values that were beyond a limit, not asked for, or no numbers.").Add(dropped);
+        foreach (var metric in pushes.SelectMany(push => push.Series).GroupBy(one => one.Name).OrderBy(one => one.Key, StringComparer.Ordinal))
+        {
+            const string Help = "Pushed by clients.";
+            _ = metric.First().Rises ? text.Counter(metric.Key, Help) : text.Gauge(metric.Key, Help);
+            foreach (var one in metric)
+            {
+                text.Add(one.Value, one.Labels);
+            }
+        }
+    }
+
+    private void Keep(string instanceId, IEnumerable<Series> pushed, int count, TimeSpan lifetime)
+    {
+        lock (_gate)
+        {
+            if (time.GetElapsedTime(_sweptAt) >= SweepInterval)
+            {
+                Sweep();
+            }
+
+            Forget(instanceId);
+            var kept = new List<Series>();
+            foreach (var one in pushed.Take(MaxSeries - _series))
+            {
+                if (_rises.Count < MaxNames)
+                {
+                    _rises.TryAdd(one.Name, one.Rises);
+                }
+
+                if (_rises.TryGetValue(one.Name, out var rises))
+                {
+                    kept.Add(one with { Rises = rises });
+                }
+            }
+
+            (_series, _dropped) = (_series + kept.Count, _dropped + count - kept.Count);
+            if (kept.Count > 0)
+            {
+                _pushes[instanceId] = new Push(kept, time.GetTimestamp(), lifetime);
+            }
+        }
+    }
+
+    private void Sweep()
+    {
+        _sweptAt = time.GetTimestamp();
+        foreach (var (instanceId, _) in _pushes.Where(one => time.GetElapsedTime(one.Value.At) > one.Value.Lifetime).ToList())
+        {
+            Forget(instanceId);
+        }
+    }
+
+    private void Forget(string instanceId) => _series -= _pushes.Remove(instanceId, out var push) ? push.Series.Count : 0;
+
+    /// <returns>Null if they are beyond a bound. What the broker knows of the client wins over attributes of the same name.</returns>
+    private static (string Name, string Value)[]? LabelsOf(MetricsClient client, PushedPoint point)
+    {
+        (string Name, string Value)[] own =
+        [
+            ("client_id", client.ClientId ?? ""), ("client_instance_id", client.InstanceId),
+            ("client_software_name", client.SoftwareName), ("client_software_version", client.SoftwareVersion),
+        ];
+        var attributes = point.Attributes.Take(MaxAttributes + 1).ToList();
+        if (attributes.Count > MaxAttributes || own.Concat(attributes).Sum(label => label.Name.Length + label.Value.Length) > MaxLabelsLength)
+        {
+            return null;
+        }
+
+        // Prometheus refuses a whole page for one label that starts with a digit, and reserves those that start with two underscores.
+        var named = attributes.Where(one => one.Name.Length > 0 && one.Value.Length > 0)
+            .Select(one => (Name: (char.IsAsciiLetter(one.Name[0]) ? "" : "key_") + Sanitized(one.Name), one.Value));
+        return [.. own.Concat(named).DistinctBy(label => label.Name).OrderBy(label => label.Name, StringComparer.Ordinal)];
+    }
+
+    /// <summary>In lower case, because the names of OpenTelemetry's instruments ignore case.</summary>
+    private static string Sanitized(string name) =>
+        string.Concat(name.Select(character => char.IsAsciiLetterOrDigit(character) ? char.ToLowerInvariant(character) : '_'));
+}

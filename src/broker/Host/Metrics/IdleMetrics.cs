@@ -1,0 +1,51 @@
+using Milena.Metrics;
+
+namespace Milena.Host.Metrics;
+
+/// <summary>What boards for Kafka show as the idle time of network threads and of request threads.</summary>
+/// <remarks>
+/// A node has one pool of threads for sockets and requests, which grows while cores are free. Its limit is therefore the cores, and both metrics
+/// are the share of the cores' time that this process has left unused.
+/// </remarks>
+internal sealed class IdleMetrics : IMetricsSource
+{
+    private const string Help = "From 0 to 1: the share of its cores' time that this process has not used in about the last minute.";
+
+    /// <summary>The share covers one to two such windows, provided that it is read at least once per window.</summary>
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(30);
+
+    private readonly TimeProvider _time;
+    private readonly Lock _gate = new();
+    private (long At, TimeSpan Used) _atWindow;
+    private (long At, TimeSpan Used) _atWindowBefore;
+
+    public IdleMetrics(TimeProvider time)
+    {
+        _time = time;
+        _atWindowBefore = _atWindow = Now;
+    }
+
+    private (long At, TimeSpan Used) Now => (_time.GetTimestamp(), Environment.CpuUsage.TotalTime);
+
+    public void Write(MetricsText text)
+    {
+        var idle = Read();
+        text.Gauge("kafka_network_socketserver_networkprocessoravgidle_percent", Help).Add(idle);
+        text.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", Help).Add(idle);
+    }
+
+    private double Read()
+    {
+        lock (_gate)
+        {
+            var now = Now;
+            if (_time.GetElapsedTime(_atWindow.At, now.At) >= Window)
+            {
+                (_atWindowBefore, _atWindow) = (_atWindow, now);
+            }
+
+            var available = _time.GetElapsedTime(_atWindowBefore.At, now.At) * Environment.ProcessorCount;
+            return available > TimeSpan.Zero ? Math.Clamp(1 - ((now.Used - _atWindowBefore.Used) / available), 0, 1) : 1;
+        }
+    }
+}

@@ -1,0 +1,40 @@
+using Milena.Metrics;
+
+namespace Milena.Host.Metrics;
+
+/// <summary>All metrics of a node, each time that they are asked for.</summary>
+internal sealed class MetricsPage(IReadOnlyList<IMetricsSource> sources)
+{
+    /// <summary>The most partitions with their own metrics on one page. Otherwise a metrics server could have to store millions of series.</summary>
+    public const int MostPartitions = 20_000;
+
+    /// <summary>Shorter than the ten seconds after which Prometheus gives up.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    /// <returns>Prometheus' text format. What could not be found out in time is left out.</returns>
+    public async Task<ReadOnlyMemory<byte>> WriteAsync(CancellationToken cancellation)
+    {
+        var text = new MetricsText();
+        await WriteAsync(sources, text, cancellation);
+        return text.Written;
+    }
+
+    /// <returns>The same metrics as a list of values, without the meters that OpenTelemetry reads directly.</returns>
+    public async Task<MetricsList> ListAsync(CancellationToken cancellation)
+    {
+        var list = new MetricsList();
+        await WriteAsync([.. sources.Where(source => source is not MeterMetrics)], list, cancellation);
+        return list;
+    }
+
+    private static async Task WriteAsync(IReadOnlyList<IMetricsSource> sources, MetricsText text, CancellationToken cancellation)
+    {
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        patience.CancelAfter(Patience);
+        await Task.WhenAll(sources.Select(source => source.RefreshAsync(patience.Token)));
+        foreach (var source in sources)
+        {
+            source.Write(text);
+        }
+    }
+}

@@ -1,0 +1,62 @@
+using Milena.Metadata.Image;
+
+namespace Milena.Host.Metrics;
+
+/// <summary>Counts what happens to partitions, as the committed metadata tells it.</summary>
+internal sealed class PartitionChanges
+{
+    private readonly int _brokerId;
+    private MetadataImage _before;
+    private long _shrinks;
+    private long _expands;
+    private long _uncleanElections;
+
+    public PartitionChanges(int brokerId, MetadataStore metadata)
+    {
+        (_brokerId, _before) = (brokerId, metadata.Current);
+        metadata.Observe(Count);
+    }
+
+    /// <summary>How often a partition that this broker leads has lost in-sync replicas.</summary>
+    public long Shrinks => Interlocked.Read(ref _shrinks);
+
+    /// <summary>How often a partition that this broker leads has gained in-sync replicas.</summary>
+    public long Expands => Interlocked.Read(ref _expands);
+
+    /// <summary>How often a replica that lacked records has become a leader, anywhere in the cluster.</summary>
+    public long UncleanElections => Interlocked.Read(ref _uncleanElections);
+
+    private void Count(ImageChange change)
+    {
+        foreach (var id in change.ChangedTopics)
+        {
+            if (_before.FindTopic(id) is { } old && change.Image.FindTopic(id) is { } topic)
+            {
+                for (var i = 0; i < Math.Min(old.Partitions.Length, topic.Partitions.Length); i++)
+                {
+                    Count(old.Partitions[i], topic.Partitions[i]);
+                }
+            }
+        }
+
+        _before = change.Image;
+    }
+
+    private void Count(PartitionRegistration before, PartitionRegistration now)
+    {
+        if (ReferenceEquals(before, now))
+        {
+            return;
+        }
+
+        if (now.LeaderRecoveryState > before.LeaderRecoveryState)
+        {
+            Interlocked.Increment(ref _uncleanElections);
+        }
+
+        if (now.Leader == _brokerId && now.Isr.Length != before.Isr.Length)
+        {
+            Interlocked.Increment(ref now.Isr.Length < before.Isr.Length ? ref _shrinks : ref _expands);
+        }
+    }
+}

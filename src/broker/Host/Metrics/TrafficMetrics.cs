@@ -1,0 +1,36 @@
+using Milena.Metadata.Image;
+using Milena.Metrics;
+using Milena.Replication;
+
+namespace Milena.Host.Metrics;
+
+/// <summary>What clients write and read, by topic and in sum, by the names that Kafka's metrics have in Prometheus.</summary>
+internal sealed class TrafficMetrics(BrokerTraffic traffic, MetadataStore metadata) : IMetricsSource
+{
+    private static readonly (string Name, string Help, Func<TopicTraffic, Count> Of)[] Counts =
+    [
+        ("messagesin", "Records that clients have written.", topic => topic.RecordsIn),
+        ("bytesin", "Bytes that clients have written.", topic => topic.BytesIn),
+        ("bytesout", "Bytes that consumers have read.", topic => topic.BytesOut),
+        ("replicationbytesin", "Bytes that this broker has read from the leaders of partitions.", topic => topic.BytesFromLeaders),
+        ("replicationbytesout", "Bytes that followers have read from this broker.", topic => topic.BytesToFollowers),
+        ("totalproducerequests", "Attempts to write to a partition.", topic => topic.Produces),
+        ("failedproducerequests", "Attempts to write to a partition that failed.", topic => topic.FailedProduces),
+        ("totalfetchrequests", "Attempts to read from a partition.", topic => topic.Fetches),
+        ("failedfetchrequests", "Attempts to read from a partition that failed.", topic => topic.FailedFetches),
+    ];
+
+    public void Write(MetricsText text)
+    {
+        traffic.Keep(metadata.Current.TopicsByName.ContainsKey);
+        var topics = traffic.Topics.OrderBy(topic => topic.Key, StringComparer.Ordinal).ToList();
+        foreach (var (name, help, of) in Counts)
+        {
+            text.Counter($"kafka_server_brokertopicmetrics_{name}_total", help + " Without a topic: of all.").Add(of(traffic.All).Value);
+            foreach (var (topic, one) in topics)
+            {
+                text.Add(of(one).Value, ("topic", topic));
+            }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using Akka.Remote.Transport.DotNetty;
+using Microsoft.Extensions.Logging;
+using Milena.Host.Configuration;
+using Milena.Settings;
+using Milena.Wire;
+
+namespace Milena.Host;
+
+/// <summary>
+/// TLS between the nodes of a cluster, for the metadata quorum and for Akka. Each side shows a certificate, and takes only one that it trusts.
+/// </summary>
+internal sealed class ClusterTls
+{
+    private readonly CertificateStores _stores;
+    private readonly ILogger _log;
+
+    private ClusterTls(CertificateStores stores, ILogger log) => (_stores, _log) = (stores, log);
+
+    /// <returns>Null where nodes talk to each other in clear text.</returns>
+    /// <exception cref="StartupException">The certificates are missing, or cannot be used.</exception>
+    public static ClusterTls? Of(NodeConfiguration configuration, TimeProvider time, ILogger log)
+    {
+        if (!configuration.ClusterTls)
+        {
+            return null;
+        }
+
+        // Use the settings of the inter-broker listener first: the trust store for all listeners may also cover client certificates.
+        var listener = BrokerSecurity.ListenerOf(configuration)?.Name;
+        string? Find(string name) => (listener is null ? null : configuration.Kafka.FindSet(ListenerSettings.NameOf(listener, name)))
+            ?? configuration.Kafka.FindSet(name);
+        try
+        {
+            var stores = new CertificateStores(TlsOptions.From(Find), time, change => NodeLog.ClusterTls(log, change));
+            return stores.Current is { Identity: not null, Trusted: not null }
+                ? new ClusterTls(stores, log)
+                : throw new FormatException(
+                    "ssl.keystore.location must name this node's key and certificate, "
+                        + "and ssl.truststore.location the certificates that the others' come from.");
+        }
+        catch (FormatException e)
+        {
+            throw new StartupException($"{NodeKeys.ClusterTls} is true, and the nodes cannot talk to each other: {e.Message}");
+        }
+    }
+
+    /// <summary>When the certificate expires that this node shows to others.</summary>
+    public DateTimeOffset CertificateEnd => _stores.Current.Identity!.TargetCertificate.NotAfter;
+
+    /// <summary>For Akka, which reads its certificate once.</summary>
+    public DotNettySslSetup Akka => new(
+        _stores.Current.Identity!.TargetCertificate,
+        suppressValidation: false,
+        requireMutualAuthentication: true,
+        (certificate, sent, peer, _, _) =>
+        {
+            // Validate the chain here, because Akka's own validation uses only the system's trust store.
+            using var chain = new X509Chain { ChainPolicy = PeerCertificate.PolicyFor(_stores.Current.Trusted) };
+            chain.ChainPolicy.ExtraStore.AddRange(sent?.ChainPolicy.ExtraStore ?? []);
+            var refusal = PeerCertificate.WhyRefused(
+                certificate,
+                chain,
+                certificate is not null && chain.Build(certificate) ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateChainErrors,
+                _stores.Current.Trusted,
+                host: null);
+            if (refusal is not null)
+            {
+                NodeLog.ClusterTls(_log, $"the node at {peer} is refused: {refusal}");
+            }
+
+            return refusal is null;
+        });
+
+    /// <summary>For the quorum's connections, as <see cref="Metadata.Quorum.StreamFactory"/>.</summary>
+    public async ValueTask<Stream> SecureAsync(Stream plain, bool isServer, string host, CancellationToken cancellation)
+    {
+        try
+        {
+            return isServer ? await AcceptAsync(plain, cancellation) : await ClientTls.OpenAsync(plain, host, _stores, cancellation);
+        }
+        catch (IOException e) when (!cancellation.IsCancellationRequested)
+        {
+            NodeLog.ClusterTls(_log, isServer ? e.Message : $"{host}: {e.Message}");
+            throw;
+        }
+    }
+
+    private async Task<Stream> AcceptAsync(Stream plain, CancellationToken cancellation)
+    {
+        string? refusal = null;
+        var certificates = _stores.Current;
+        var tls = new SslStream(plain);
+        try
+        {
+            await tls.AuthenticateAsServerAsync(
+                new SslServerAuthenticationOptions
+                {
+                    ServerCertificateContext = certificates.Identity,
+                    EnabledSslProtocols = _stores.Options.Protocols,
+                    ClientCertificateRequired = true,
+                    AllowTlsResume = false,
+                    AllowRenegotiation = false,
+                    CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
+                    RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+                        (refusal = PeerCertificate.WhyRefused(
+                            certificate as X509Certificate2, chain, errors, certificates.Trusted, host: null)) is null,
+                },
+                cancellation);
+            return tls;
+        }
+        catch (AuthenticationException e)
+        {
+            await tls.DisposeAsync();
+            throw new IOException($"A node is refused: {refusal ?? e.Message}", e);
+        }
+    }
+}

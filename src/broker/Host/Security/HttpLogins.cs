@@ -1,0 +1,177 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Microsoft.Extensions.Logging;
+using Milena.Http;
+using Milena.Security;
+using Milena.Security.Auditing;
+using Milena.Security.Authentication;
+using Milena.Security.Tokens;
+
+namespace Milena.Host;
+
+/// <summary>Logins at the node's HTTP services: users as at its Kafka listeners, and the services of this node themselves.</summary>
+/// <param name="passwords">Null where clients may not log in by Basic.</param>
+/// <param name="tokens">Null where clients may not log in by Bearer.</param>
+/// <param name="failureDelay">The delay before a failed login is answered (<c>connection.failed.authentication.delay.ms</c>).</param>
+internal sealed class HttpLogins(
+    IPasswords? passwords, ITokens? tokens, IAuthorizer authorizer, TimeSpan failureDelay, TimeProvider time, ILogger log) : IHttpLogins
+{
+    private const string Basic = "Basic";
+    private const string Bearer = "Bearer";
+
+    /// <summary>How an audit names a login by a certificate.</summary>
+    public const string ByCertificate = "SSL";
+
+    /// <summary>The authentication scheme of in-process clients. Their tokens are known only inside this process.</summary>
+    private const string OwnScheme = "Milena";
+
+    private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
+    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+
+    private readonly ConcurrentDictionary<string, Requester> _own = new(StringComparer.Ordinal);
+    private readonly Lock _gate = new();
+    private long? _toldAt;
+    private int _failures;
+
+    /// <summary>Gives the user that a certificate stands for, or null. Null where clients may not log in by one.</summary>
+    public Func<X509Certificate2, Principal?>? Certificates { get; init; }
+
+    /// <summary>Records failed logins; null if nothing is audited.</summary>
+    public AuditTrail? Audit { get; init; }
+
+    /// <summary>How the log and the audit name the protocol of failed logins.</summary>
+    public (string Name, string AuditName) Protocol { get; init; } = ("HTTP", "http");
+
+    public IReadOnlyList<string> Challenges { get; } =
+        [
+            .. passwords is null ? [] : new[] { $"{Basic} realm=\"Milena\", charset=\"UTF-8\"" },
+            .. tokens is null ? [] : new[] { $"{Bearer} realm=\"Milena\"" }
+        ];
+
+    /// <summary>Issues a token with which an in-process client acts as a user or a service. It is valid until it is forgotten.</summary>
+    /// <returns>The value of its header <c>Authorization</c>.</returns>
+    public string Issue(Requester requester)
+    {
+        var token = Convert.ToHexString(RandomNumberGenerator.GetBytes(32));
+        _own[token] = requester;
+        return $"{OwnScheme} {token}";
+    }
+
+    /// <param name="authorization">As <see cref="Issue"/> has returned it.</param>
+    public void Forget(string authorization) => _own.TryRemove(authorization[(OwnScheme.Length + 1)..], out _);
+
+    public async ValueTask<HttpCaller?> LogInAsync(string? authorization, X509Certificate2? certificate, string host, CancellationToken cancellation)
+    {
+        var (scheme, value) = authorization?.Split(' ', 2, StringSplitOptions.TrimEntries) is [var first, var rest] ? (first, rest) : ("", "");
+        if (scheme == OwnScheme && _own.TryGetValue(value, out var own))
+        {
+            // Services are not authorized again: they send only requests that their own clients are allowed to make.
+            return new HttpCaller(own.Principal, own.Host, own.Principal.Type == Principal.ServiceType ? AllowEverything.Instance : authorizer);
+        }
+
+        if (authorization is null && certificate is null && Certificates is not null && passwords is null && tokens is null)
+        {
+            // As at a Kafka listener: clients may show a certificate and need not.
+            return new HttpCaller(Principal.Anonymous, host, authorizer);
+        }
+
+        if (authorization is null && (certificate is null || Certificates is null))
+        {
+            // No credentials: the client gets a challenge. Browsers send their first request this way.
+            return null;
+        }
+
+        var (principal, wrong) = authorization is null ? Judge(certificate!)
+            : passwords is not null && scheme.Equals(Basic, StringComparison.OrdinalIgnoreCase) ? await JudgeAsync(passwords, value, cancellation)
+            : tokens is not null && scheme.Equals(Bearer, StringComparison.OrdinalIgnoreCase) ? await JudgeAsync(tokens, value, cancellation)
+            : (null, "it does not log in by a scheme of milena.http.authentication");
+        if (principal is not null)
+        {
+            return new HttpCaller(principal, host, authorizer);
+        }
+
+        await RefuseAsync(
+            host,
+            authorization is null
+                ? ByCertificate
+                : Array.Find([Basic, Bearer], known => known.Equals(scheme, StringComparison.OrdinalIgnoreCase)) ?? "unknown",
+            wrong!,
+            cancellation);
+        return null;
+    }
+
+    /// <summary>Like <see cref="Refuse"/>, and waits so that passwords cannot be guessed quickly.</summary>
+    public async Task RefuseAsync(string host, string mechanism, string reason, CancellationToken cancellation)
+    {
+        Refuse(host, mechanism, reason);
+        await Task.Delay(failureDelay, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Audits and logs a failed login, from a request or from the TLS handshake.</summary>
+    public void Refuse(string host, string mechanism, string reason)
+    {
+        Audit?.Add(new AuditEvent.FailedLogin(Audit.Now, $"{Protocol.AuditName}.Authentication", host, mechanism, reason));
+        Tell(host, reason);
+    }
+
+    private (Principal? Principal, string? Wrong) Judge(X509Certificate2 certificate) => Certificates!(certificate) is { } user
+        ? (user, null)
+        : (null, $"no rule in ssl.principal.mapping.rules makes a user's name of its certificate ({certificate.Subject})");
+
+    private static async ValueTask<(Principal? Principal, string? Wrong)> JudgeAsync(
+        IPasswords passwords, string value, CancellationToken cancellation) =>
+        !TryRead(value, out var user, out var password)
+            ? (null, "its login by Basic cannot be read: it is a name, a colon and a password in UTF-8 and Base64")
+        : await passwords.IsRightAsync(user, password, cancellation) ? (Principal.User(user), null)
+        : (null, "wrong password or unknown user");
+
+    private static async ValueTask<(Principal? Principal, string? Wrong)> JudgeAsync(ITokens tokens, string value, CancellationToken cancellation)
+    {
+        var verdict = value.Length > LoginLimits.MessageBytes
+            ? TokenVerdict.Refuse("the token is too long")
+            : await tokens.JudgeAsync(value, cancellation);
+        return (verdict.Principal, verdict.Wrong);
+    }
+
+    private static bool TryRead(string value, [NotNullWhen(true)] out string? user, [NotNullWhen(true)] out string? password)
+    {
+        (user, password) = (null, null);
+        var bytes = new byte[value.Length];
+        if (!Convert.TryFromBase64String(value, bytes, out var length))
+        {
+            return false;
+        }
+
+        try
+        {
+            // A password may have colons.
+            (user, password) = Strict.GetString(bytes, 0, length).Split(':', 2) is [{ Length: > 0 } name, { Length: > 0 } secret]
+                ? (name, secret)
+                : (null, null);
+            return user is not null && password is not null;
+        }
+        catch (DecoderFallbackException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Logs failed logins, at most once a minute.</summary>
+    private void Tell(string host, string reason)
+    {
+        lock (_gate)
+        {
+            _failures++;
+            if (_toldAt is { } told && time.GetElapsedTime(told) < LogInterval)
+            {
+                return;
+            }
+
+            NodeLog.HttpLoginFailed(log, Protocol.Name, host, reason, _failures);
+            (_toldAt, _failures) = (time.GetTimestamp(), 0);
+        }
+    }
+}

@@ -1,0 +1,154 @@
+using System.Globalization;
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Milena.Metadata.Image;
+using Milena.Network;
+using Milena.Host.Configuration;
+using Milena.Host.Ldap;
+using Milena.Security;
+using Milena.Security.Authentication;
+using Milena.Security.Tokens;
+using Milena.Settings;
+using Milena.Wire;
+
+namespace Milena.Host;
+
+/// <summary>The ways in which clients of the node's listeners can log in.</summary>
+/// <param name="metadata">Has the users of the cluster, which <c>kafka-configs --entity-type users</c> manages.</param>
+/// <param name="isBroker">
+/// Whether brokers log in as this user. Without an authorizer, only such users may act for others; null allows no user.
+/// </param>
+internal sealed class LoginMechanisms(
+    MetadataStore metadata, IAuthorizer authorizer, TimeProvider time, ILogger log, Func<string, bool>? isBroker = null)
+{
+    private readonly ScramUsers[] _users = [.. ScramHashes.All.Select(hash => new ScramUsers(hash, new ClusterCredentials(metadata, hash)))];
+    private readonly ServiceLogins _services = new(
+        (user, origin) => authorizer == AllowEverything.Instance
+            ? isBroker?.Invoke(user.Name) == true
+            : authorizer.IsAllowed(user, origin.Host, Operation.ClusterAction, Resource.Cluster),
+        // Acting for a user requires Alter, which already allows setting any user's password.
+        (user, origin) => authorizer == AllowEverything.Instance
+            ? isBroker?.Invoke(user.Name) == true
+            : authorizer.IsAllowed(user, origin.Host, Operation.Alter, Resource.Cluster));
+
+    /// <summary>The setting by which Confluent's brokers have a directory judge the passwords of PLAIN.</summary>
+    public const string Handler = "sasl.server.callback.handler.class";
+
+    private const string Plain = "PLAIN";
+    private const string Bearer = "OAUTHBEARER";
+    private const string Jaas = "sasl.jaas.config";
+
+    /// <summary>The prefix of login module options that define a user. The option's value is the password.</summary>
+    private const string UserPrefix = "user_";
+
+    private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(10), MaxResponseContentBufferSize = 1 << 20 };
+
+    /// <summary>How brokers log in to each other by PLAIN; null where they do so otherwise.</summary>
+    public BrokerLogin? Brokers { get; init; }
+
+    /// <summary>Judges passwords where <see cref="Handler"/> asks for that; null for a node without a directory.</summary>
+    public IPasswords? Directory { get; init; }
+
+    /// <summary>The node's settings. The users that they give any listener are not looked up in <see cref="Directory"/>.</summary>
+    public required StaticSettings Settings { get; init; }
+
+    /// <summary>Null for a node that takes no delegation tokens.</summary>
+    public DelegationTokens? Delegated { get; init; }
+
+    public static bool IsLdap(string? handler) => handler?.Split('.') is [.., "LdapAuthenticateCallbackHandler"];
+
+    /// <param name="chosen">
+    /// The names in <c>sasl.enabled.mechanisms</c>; null if it is not set. SCRAM is then used: it needs no further settings, and Kafka's default,
+    /// GSSAPI, is not implemented.
+    /// </param>
+    /// <param name="findFor">A setting of the listener for one mechanism.</param>
+    /// <exception cref="FormatException">A mechanism does not exist here, or lacks a setting.</exception>
+    public IReadOnlyList<OfferedMechanism> Of(Listener listener, string? chosen, Func<string, string, string?> findFor)
+    {
+        var names = SettingDefinition.SplitList(chosen ?? "");
+        return [.. (names is [] ? ScramHashes.All.Select(hash => hash.MechanismName()) : names).Select(name => new OfferedMechanism(
+            Create(listener, name, setting => findFor(setting, name)),
+            TimeSpan.FromMilliseconds(long.Parse(findFor("connections.max.reauth.ms", name)!, CultureInfo.InvariantCulture))))];
+    }
+
+    /// <summary>For clients that show their password with each request, as those of PLAIN do with each connection.</summary>
+    /// <param name="find">A setting for PLAIN.</param>
+    public IPasswords PasswordsFor(Func<string, string?> find) =>
+        new RememberedPasswords(PasswordsOf(find), user => metadata.Current.Access.Users.GetValueOrDefault(user), time);
+
+    /// <summary>The users of the cluster, if <see cref="PasswordsFor"/> takes these and no others; otherwise null.</summary>
+    /// <param name="find">A setting for PLAIN.</param>
+    public ScramUsers? SoleUsers(ScramHash hash, Func<string, string?> find) =>
+        UsersIn(find(Jaas)).Any() || IsLdap(find(Handler)) ? null : _users.Single(users => users.Hash == hash);
+
+    private IMechanism Create(Listener listener, string name, Func<string, string?> find) => name switch
+    {
+        Plain => new PlainMechanism(PasswordsOf(find, Brokers?.Listener == listener.Name ? Brokers : null), _services),
+        Bearer => new OAuthBearerMechanism(TokensOf(IPAddress.IsLoopback(listener.Bind.ToEndPoint().Address), find)),
+        _ when _users.FirstOrDefault(one => one.Hash.MechanismName() == name) is { } known => new ScramMechanism(known, _services, Delegated),
+        _ => throw new FormatException(
+            $"sasl.enabled.mechanisms has {name}, which does not exist here: {string.Join(", ", SaslClient.Mechanisms)} do."),
+    };
+
+    /// <summary>Users in the configuration, as Kafka has them for PLAIN; without any, those of the cluster. Others may be in a directory.</summary>
+    /// <param name="brokers">
+    /// The brokers' login, accepted besides the users of the cluster. These users can then use the same mechanism, and the cluster needs no user for
+    /// brokers.
+    /// </param>
+    private IPasswords PasswordsOf(Func<string, string?> find, BrokerLogin? brokers = null)
+    {
+        var configured = UsersIn(find(Jaas)).ToList();
+        var names = Settings.SetNames.Where(name => name.EndsWith(Jaas, StringComparison.Ordinal)).Select(Settings.FindSet).SelectMany(UsersIn)
+            .Concat(configured).Select(user => user.Key).ToHashSet();
+        IPasswords own = configured.Count > 0 ? new ConfiguredPasswords(configured)
+            : brokers is null ? new ScramPasswords(_users)
+            : new EitherPasswords(new ConfiguredPasswords([KeyValuePair.Create(brokers.User, brokers.Password)]), new ScramPasswords(_users));
+        return !IsLdap(find(Handler)) ? own : new OwnOrDirectoryPasswords(
+            user => user == Brokers?.User || user == Principal.Anonymous.Name || names.Contains(user)
+                || metadata.Current.Access.Users.ContainsKey(user),
+            own,
+            Directory ?? throw new FormatException($"{Handler} asks for LDAP, and {LdapSettings.Url} is not set."));
+    }
+
+    /// <returns>Names and passwords.</returns>
+    private static IEnumerable<KeyValuePair<string, string>> UsersIn(string? jaas) => SaslOptions.OptionsOf(jaas ?? "")
+        .Where(option => option.Key.StartsWith(UserPrefix, StringComparison.Ordinal))
+        .Select(option => KeyValuePair.Create(option.Key[UserPrefix.Length..], option.Value));
+
+    /// <param name="isLocal">Whether only clients on this machine reach what the tokens are for.</param>
+    /// <param name="find">A setting for OAUTHBEARER.</param>
+    /// <exception cref="FormatException">A setting is missing, or not understood.</exception>
+    public ITokens TokensOf(bool isLocal, Func<string, string?> find)
+    {
+        var rules = new TokenRules
+        {
+            Issuer = find("sasl.oauthbearer.expected.issuer"),
+            Audiences = SettingDefinition.SplitList(find("sasl.oauthbearer.expected.audience") ?? ""),
+            SubjectClaim = find("sasl.oauthbearer.sub.claim.name")!,
+            ScopeClaim = find("sasl.oauthbearer.scope.claim.name")!,
+            GroupsClaim = find("confluent.oauth.groups.claim.name") is { Length: > 0 } claim ? claim : null,
+            ClockSkew = TimeSpan.FromSeconds(int.Parse(find("sasl.oauthbearer.clock.skew.seconds")!, CultureInfo.InvariantCulture)),
+        };
+        if (find("sasl.oauthbearer.jwks.endpoint.url") is not { Length: > 0 } address)
+        {
+            return isLocal
+                ? new UnsecuredTokens(rules, time)
+                : throw new FormatException(
+                    $"{Bearer} needs sasl.oauthbearer.jwks.endpoint.url. Without it every client could make its own token, "
+                        + "which only a listener on 127.0.0.1 takes.");
+        }
+
+        TimeSpan Ms(string name) => TimeSpan.FromMilliseconds(long.Parse(find(name)!, CultureInfo.InvariantCulture));
+        var source = Uri.TryCreate(address, UriKind.Absolute, out var parsed) && parsed.Scheme is "http" or "https" or "file"
+            ? parsed
+            : throw new FormatException(
+                $"'{address}' is no value for sasl.oauthbearer.jwks.endpoint.url: it takes an address that begins with https:// or file://.");
+        var keys = new JsonWebKeys(
+            cancellation => source.IsFile ? File.ReadAllTextAsync(source.LocalPath, cancellation) : Http.GetStringAsync(source, cancellation),
+            failure => NodeLog.NoTokenKeys(log, address, failure.Message),
+            Ms("sasl.oauthbearer.jwks.endpoint.refresh.ms"),
+            Ms("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"),
+            time);
+        return new SignedTokens(keys, rules, time);
+    }
+}

@@ -1,0 +1,51 @@
+using Milena.Metadata.Image;
+using Milena.Host.Configuration;
+using Milena.Security;
+using Milena.Security.Rules;
+using Milena.Settings;
+
+namespace Milena.Host;
+
+/// <summary>The authorizer that a node's settings ask for, by Kafka's names.</summary>
+internal static class NodeAuthorizer
+{
+    /// <summary>Kafka's authorizer classes for KRaft and ZooKeeper. They all decide like the built-in authorizer.</summary>
+    private static readonly string[] Known =
+        [
+            "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "kafka.security.authorizer.AclAuthorizer",
+            "kafka.security.auth.SimpleAclAuthorizer"
+        ];
+
+    /// <summary>
+    /// The principal of a service on this node. No user can log in as a service. Services that forward the requests of clients without a login, such
+    /// as the REST proxy, get only what the ACLs allow.
+    /// </summary>
+    public static Principal ServiceOf(string name) => Principal.Service(name);
+
+    /// <exception cref="StartupException">The settings name another authorizer, or a super user without a type.</exception>
+    /// <param name="auditTopic">Null where nothing is audited.</param>
+    /// <param name="directory">Null where only tokens name groups.</param>
+    public static IAuthorizer Of(StaticSettings settings, MetadataStore metadata, string? auditTopic = null, IUserGroups? directory = null)
+    {
+        var name = settings.GetString("authorizer.class.name").Trim();
+        if (name.Length == 0)
+        {
+            return AllowEverything.Instance;
+        }
+
+        if (!Known.Contains(name))
+        {
+            throw new StartupException($"'{name}' is no value for authorizer.class.name: the one that is built in is {Known[0]}.");
+        }
+
+        var superUsers = AccessPolicy.SuperUsersIn(settings.GetString(AccessPolicy.SuperUsersSetting));
+        return superUsers.FirstOrDefault(user => !user.Contains(':')) is { } vague
+            ? throw new StartupException($"'{vague}' in super.users has no type: write User:{vague}, with ; between several.")
+            : new MirrorRights(
+                new AccessPolicy(superUsers, settings.GetBool(AccessPolicy.AllowWithoutRuleSetting), auditTopic) { Directory = directory }
+                    .AuthorizerOf(() => metadata.Current.Access.Rules),
+                metadata,
+                auditTopic);
+    }
+}

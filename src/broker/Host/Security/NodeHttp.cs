@@ -1,0 +1,228 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Security;
+using Microsoft.Extensions.Logging;
+using Milena.Http;
+using Milena.Network;
+using Milena.Host.Configuration;
+using Milena.Security;
+using Milena.Security.Auditing;
+using Milena.Security.Authentication;
+using Milena.Settings;
+using Milena.Sql.Server.Postgres;
+using Milena.Wire;
+
+namespace Milena.Host;
+
+/// <summary>Logins and TLS of the node's HTTP services, and how these services ask each other.</summary>
+/// <remarks>Its settings are those of a Kafka listener with the name <c>HTTP</c>, where it has settings of its own.</remarks>
+internal sealed class NodeHttp
+{
+    private const string Listener = "http";
+
+    private readonly HttpLogins? _logins;
+    private readonly IAuthorizer _authorizer;
+    private readonly AuditTrail? _audit;
+    private readonly ServerTls? _tls;
+
+    /// <param name="audit">Null where nothing is audited.</param>
+    /// <exception cref="StartupException">A setting or a certificate cannot be used.</exception>
+    public NodeHttp(
+        NodeConfiguration configuration, LoginMechanisms mechanisms, IAuthorizer authorizer, AuditTrail? audit, TimeProvider time, ILogger log)
+    {
+        (_authorizer, _audit) = (authorizer, audit);
+        string? Find(string name, string? mechanism = null) =>
+            (mechanism is null ? null : configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, name, mechanism)))
+            ?? configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, name))
+            ?? configuration.Kafka.FindSet(name) ?? SettingTable.Broker.Find(name)?.Default;
+        var clientCertificates = CertificatesOf(configuration);
+        try
+        {
+            if (configuration.HttpTls)
+            {
+                var mapping = Find("ssl.principal.mapping.rules") is { Length: > 0 } rules ? new PrincipalMapping(rules) : PrincipalMapping.Default;
+                _tls = new ServerTls(
+                    TlsOptions.From(name => Find(name)), clientCertificates, mapping, time, change => NodeLog.ListenerChanged(log, "HTTP", change));
+            }
+
+            if (configuration.HttpAuthentication.Count > 0 || clientCertificates != ClientCertificates.None)
+            {
+                // Unsigned tokens are never accepted (isLocal: false): a service on 127.0.0.1 is often reached from elsewhere through a proxy.
+                var passwords = configuration.HttpAuthentication.Contains("basic") ? mechanisms.PasswordsFor(name => Find(name, "PLAIN")) : null;
+                var tokens = configuration.HttpAuthentication.Contains("bearer")
+                    ? mechanisms.TokensOf(isLocal: false, name => Find(name, "OAUTHBEARER"))
+                    : null;
+                var delay = TimeSpan.FromMilliseconds(long.Parse(Find("connection.failed.authentication.delay.ms")!, CultureInfo.InvariantCulture));
+                HttpLogins LoginsOf(string protocol, string auditName) => new(passwords, tokens, authorizer, delay, time, log)
+                {
+                    Certificates = clientCertificates == ClientCertificates.None ? null : _tls!.PrincipalOf,
+                    Audit = audit,
+                    Protocol = (protocol, auditName),
+                };
+
+                _logins = LoginsOf("HTTP", "http");
+                var postgres = LoginsOf("PostgreSQL's protocol", "postgres");
+                PostgresLogins = new PostgresLogins(postgres, authorizer, postgres.RefuseAsync)
+                {
+                    TakesPasswords = passwords is not null,
+                    TakesTokens = tokens is not null,
+                    Scram = passwords is null || configuration.PostgresPlainPasswords
+                        ? null
+                        : mechanisms.SoleUsers(ScramHash.Sha256, name => Find(name, "PLAIN")),
+                };
+            }
+        }
+        catch (FormatException e)
+        {
+            throw new StartupException($"The HTTP services cannot be opened ({NodeKeys.HttpAuthentication}, {NodeKeys.HttpTls}): {e.Message}");
+        }
+
+        var sessionMs = long.Parse(Find("connections.max.reauth.ms")!, CultureInfo.InvariantCulture);
+        Security = _logins is null && _tls is null && audit is null ? null : new HttpSecurity
+        {
+            Logins = _logins,
+            MaxSession = TimeSpan.FromMilliseconds(Math.Clamp(sessionMs, 0, int.MaxValue)),
+            Tls = _tls is null ? null : OptionsFor,
+            Audit = audit,
+        };
+    }
+
+    /// <summary>
+    /// Whether clients present a certificate. As with Kafka's listeners, clients that log in otherwise do so only if the setting is made for the HTTP
+    /// listener itself.
+    /// </summary>
+    public static ClientCertificates CertificatesOf(NodeConfiguration configuration) =>
+        !configuration.HttpTls ? ClientCertificates.None
+        : (configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, "ssl.client.auth"))
+            ?? (configuration.HttpAuthentication.Count > 0 ? null : configuration.Kafka.FindSet("ssl.client.auth"))) switch
+        {
+            "required" => ClientCertificates.Required,
+            "requested" => ClientCertificates.Requested,
+            _ => ClientCertificates.None,
+        };
+
+    /// <summary>For every service; null where they let in every client, without TLS.</summary>
+    public HttpSecurity? Security { get; }
+
+    /// <summary>The same logins for SQL's clients that speak PostgreSQL's protocol; null where every client is let in.</summary>
+    public PostgresLogins? PostgresLogins { get; }
+
+    public bool HasLogins => _logins is not null;
+
+    /// <summary>Lets a client in this process ask the services of this node, and no others, for a user that has logged in.</summary>
+    /// <returns>To be disposed when the client ends. Null where a client needs nothing special.</returns>
+    public HttpMessageHandler? HandlerFor(Requester user) => _logins is null && _tls is null ? null : new OwnHandler(_logins, user, _tls);
+
+    /// <summary>Like the other overload, for a service of this node.</summary>
+    public HttpMessageHandler? HandlerFor(Principal service) => HandlerFor(new Requester(service, IPAddress.Loopback.ToString()));
+
+    /// <summary>What a user that has logged in may do with schemas, for requests that this node makes for it.</summary>
+    public HttpCaller CallerOf(Requester user) => new(user.Principal, user.Host, _authorizer) { Audit = _audit, Request = ("schema registry", null) };
+
+    /// <summary>
+    /// Creates the handler for requests to other nodes' HTTP services. Their certificates must be trusted by <c>ssl.truststore.location</c>.
+    /// </summary>
+    public HttpMessageHandler PeerHandler() => _tls is null ? new SocketsHttpHandler { AllowAutoRedirect = false } : new RenewedHandler(_tls);
+
+    private SslServerAuthenticationOptions OptionsFor(string host) => _tls!.OptionsFor(
+        (_, refusal) =>
+        {
+            if (refusal is not null)
+            {
+                _logins!.Refuse(host, HttpLogins.ByCertificate, refusal);
+            }
+        },
+        takesOwn: true);
+
+    /// <summary>Presents this node's certificate chain, and switches to new connections when the certificate is renewed.</summary>
+    private sealed class RenewedHandler(ServerTls tls) : HttpMessageHandler
+    {
+        private volatile Inner _inner = new(tls);
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            if (_inner.Identity != tls.Certificates.Identity)
+            {
+                // Do not dispose the old handler: it may have running requests. Its connections close when they are idle.
+                _inner = new Inner(tls);
+            }
+
+            return _inner.Invoker.SendAsync(request, cancellationToken);
+        }
+
+        protected override void Dispose(bool disposing)
+        {
+            if (disposing)
+            {
+                _inner.Invoker.Dispose();
+            }
+
+            base.Dispose(disposing);
+        }
+
+        private sealed class Inner
+        {
+            public Inner(ServerTls tls)
+            {
+                var certificates = tls.Certificates;
+                Identity = certificates.Identity;
+                var handler = new SocketsHttpHandler { AllowAutoRedirect = false };
+                handler.SslOptions.CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted);
+                handler.SslOptions.ClientCertificateContext = Identity;
+                Invoker = new HttpMessageInvoker(handler);
+            }
+
+            public SslStreamCertificateContext? Identity { get; }
+
+            public HttpMessageInvoker Invoker { get; }
+        }
+    }
+
+    private sealed class OwnHandler : DelegatingHandler
+    {
+        private readonly HttpLogins? _logins;
+        private readonly string? _authorization;
+
+        public OwnHandler(HttpLogins? logins, Requester user, ServerTls? tls)
+        {
+            (_logins, _authorization) = (logins, logins?.Issue(user));
+            // Close the connection instead of draining rows that are no longer wanted, as the SQL client does.
+            var inner = new SocketsHttpHandler
+            {
+                AllowAutoRedirect = false,
+                MaxResponseDrainSize = 0,
+                PooledConnectionLifetime = TimeSpan.FromMinutes(5)
+            };
+            if (tls is not null)
+            {
+                inner.SslOptions.LocalCertificateSelectionCallback = (_, _, _, _, _) => tls.Certificates.Identity!.TargetCertificate;
+                // Accept exactly this node's certificate, whatever names it has: the address belongs to this node.
+                inner.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) =>
+                    shown is not null
+                        && shown.GetRawCertData().AsSpan().SequenceEqual(tls.Certificates.Identity!.TargetCertificate.RawDataMemory.Span);
+            }
+
+            InnerHandler = inner;
+        }
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            if (_authorization is not null)
+            {
+                request.Headers.TryAddWithoutValidation("Authorization", _authorization);
+            }
+
+            return base.SendAsync(request, cancellationToken);
+        }
+
+        protected override void Dispose(bool disposing)
+        {
+            if (disposing && _authorization is not null)
+            {
+                _logins!.Forget(_authorization);
+            }
+
+            base.Dispose(disposing);
+        }
+    }
+}

@@ -1,0 +1,98 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Milena.Network;
+using Milena.Host.Configuration;
+
+namespace Milena.Host;
+
+/// <summary>
+/// Addresses at which other machines get in without a login: each is named in the log at every start, or refused
+/// (<c>milena.allow-open-listeners</c>).
+/// </summary>
+internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log)
+{
+    /// <summary>Checks all addresses except the Kafka listeners, which <see cref="ListenerSecurity"/> checks.</summary>
+    /// <exception cref="StartupException">An address is open although that is forbidden.</exception>
+    public void CheckOthers()
+    {
+        if (!configuration.ClusterTls && IsReachable(configuration.ClusterListen))
+        {
+            Tell(
+                $"the address for other nodes, {configuration.ClusterListen}, lets in every node, and every client over Akka remoting",
+                $"set {NodeKeys.ClusterTls}=true, or let it listen on 127.0.0.1");
+        }
+
+        // By default the quorum is at the host of the address above.
+        if (!configuration.ClusterTls && configuration.QuorumListen is { } quorum && IsReachable(quorum))
+        {
+            Tell(
+                $"the metadata quorum at {quorum} gives every client the cluster's metadata, with the credentials of its users",
+                $"set {NodeKeys.ClusterTls}=true, or let it listen on 127.0.0.1");
+        }
+
+        if (configuration.MetricsListen is { } metrics && IsReachable(metrics))
+        {
+            Tell(
+                $"every client at {metrics} (metrics) can drain this node, and reads the names of all topics and groups",
+                "let it listen on 127.0.0.1, behind a proxy that lets in GET /metrics and GET /health alone");
+        }
+
+        var certificates = NodeHttp.CertificatesOf(configuration);
+        var hasLogins = configuration.HttpAuthentication.Count > 0 || certificates != ClientCertificates.None;
+        var handOn = configuration.HttpServices.Select(one => one.Name)
+            .Where(name => hasLogins ? name is "REST proxy" or "console" : name != "schema registry")
+            .ToList();
+        // A service can identify itself to other brokers only over a password login (ClientSecurity.As).
+        if (handOn.Count > 0 && configuration.Join.Count > 0 && configuration.Kafka.GetString("authorizer.class.name").Trim().Length > 0
+            && (BrokerSecurity.ListenerOf(configuration) is not { HasSasl: true }
+                || configuration.Kafka.GetString("sasl.mechanism.inter.broker.protocol") == "OAUTHBEARER"))
+        {
+            if (hasLogins)
+            {
+                throw new StartupException(
+                    $"Users that log in over HTTP ({string.Join(", ", handOn)}) would have the rights of this node at the other brokers. "
+                        + "Let brokers log in to each other by SCRAM or PLAIN, or switch these services off with --roles.");
+            }
+
+            Tell(
+                $"clients over HTTP ({string.Join(", ", handOn)}) have the rights of this node at the other brokers, whatever the access rules say",
+                "let brokers log in to each other by SCRAM, or switch these services off with --roles");
+        }
+
+        var http = configuration.HttpServices.Where(one => IsReachable(one.At)).Select(one => $"{one.At} ({one.Name})").ToList();
+        var isOpen = configuration.HttpAuthentication.Count == 0 && certificates != ClientCertificates.Required;
+        var remedy = $"set {NodeKeys.HttpAuthentication}=basic, or let it listen on 127.0.0.1";
+        if (http.Count > 0 && isOpen)
+        {
+            Tell($"HTTP lets in every client at {string.Join(", ", http)}", remedy);
+        }
+
+        if (configuration.PostgresListen is { Address: var postgres } && IsReachable(postgres) && isOpen)
+        {
+            Tell($"SQL lets in every client of PostgreSQL's protocol at {postgres}", remedy);
+        }
+    }
+
+    /// <exception cref="StartupException">The listener is open although that is forbidden.</exception>
+    public void Check(Listener listener)
+    {
+        if (IsReachable(listener.Bind))
+        {
+            Tell(
+                $"the listener {listener.Name} at {listener.Bind} lets in every client",
+                "give it the protocol SASL_SSL in listener.security.protocol.map, or let it listen on 127.0.0.1");
+        }
+    }
+
+    private static bool IsReachable(HostPort address) => !IPAddress.IsLoopback(address.ToEndPoint().Address);
+
+    private void Tell(string what, string remedy)
+    {
+        if (!configuration.AllowOpenListeners)
+        {
+            throw new StartupException($"Without a login, {what}, and {NodeKeys.AllowOpenListeners} is false. To close it, {remedy}.");
+        }
+
+        NodeLog.OpenToEverybody(log, what, remedy);
+    }
+}

@@ -1,0 +1,65 @@
+using Akka.Actor;
+
+namespace Milena.Host.Services;
+
+/// <summary>
+/// The node's actor system, which has run since the bootstrap. Restarts the node when other nodes have downed it, and ends the system with the node.
+/// </summary>
+internal sealed class ActorSystemService(ActorSystem system, NodeEnding ending) : INodeService
+{
+    public const string ServiceName = "actor-system";
+
+    private volatile bool _isStopping;
+
+    public string Name => ServiceName;
+
+    /// <summary>Actors write to the logs until the system has ended.</summary>
+    public IReadOnlyList<string> After => [LogDirectoriesService.ServiceName];
+
+    public TimeSpan StopTimeout => NodeBootstrap.SystemTimeout;
+
+    public Task StartAsync(CancellationToken stopping)
+    {
+        _ = WatchAsync();
+        return Task.CompletedTask;
+    }
+
+    public async Task StopAsync()
+    {
+        // The system is already shutting down, so this node was downed. That also explains a service that failed to start: no actor starts then.
+        if (CoordinatedShutdown.Get(system).ShutdownReason is not null)
+        {
+            HasBeenDowned();
+        }
+
+        _isStopping = true;
+        if (ending.Ended is { IsCompletedSuccessfully: true, Result.StartAgain: true })
+        {
+            // Skip the phases that leave the cluster: it has continued without this node, so each phase would wait for its timeout.
+            await CoordinatedShutdown.Get(system)
+                .Run(CoordinatedShutdown.ClusterDowningReason.Instance, CoordinatedShutdown.PhaseBeforeActorSystemTerminate);
+        }
+
+        await system.Terminate();
+    }
+
+    /// <summary>Aborts the actor system without leaving the Akka cluster.</summary>
+    public async Task KillAsync()
+    {
+        _isStopping = true;
+        ((ExtendedActorSystem)system).Abort();
+        await system.WhenTerminated;
+    }
+
+    /// <summary>Akka ends the actor system when a node learns that it was downed, for example after losing its connection to the others.</summary>
+    private async Task WatchAsync()
+    {
+        await system.WhenTerminated;
+        if (!_isStopping)
+        {
+            HasBeenDowned();
+        }
+    }
+
+    private void HasBeenDowned() => ending.StartAgain("the others have downed this node");
+}

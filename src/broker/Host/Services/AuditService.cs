@@ -1,0 +1,219 @@
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Model;
+using Milena.Security.Auditing;
+
+namespace Milena.Host.Services;
+
+/// <summary>Writes audit events to a topic, and creates the topic with the first event.</summary>
+/// <remarks>Failed writes are retried until they succeed. Meanwhile the trail fills up, and drops the events that do not fit.</remarks>
+/// <param name="connect">Makes a client of this node.</param>
+/// <param name="hangUp">Ends the connections of clients, whose last events are to be written too.</param>
+internal sealed class AuditService(AuditTrail trail, string clusterId, Func<MilenaClient> connect, Func<Task> hangUp, TimeProvider time, ILogger log)
+    : INodeService
+{
+    private const int MostAtOnce = 500;
+    private const int MostReplicas = 3;
+
+    private static readonly TimeSpan Retention = TimeSpan.FromDays(90);
+    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
+
+    /// <summary>How long a stopping node tries to write what waits, and how soon it tries again.</summary>
+    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PauseAtStop = TimeSpan.FromMilliseconds(200);
+
+    private static readonly KeyValuePair<string, byte[]?>[] Headers =
+        [new(CloudEvents.ContentTypeHeader, System.Text.Encoding.UTF8.GetBytes(CloudEvents.ContentType))];
+
+    private readonly CloudEvents _events = new(clusterId);
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenSource _killed = new(Timeout.InfiniteTimeSpan, time);
+
+    /// <summary>Taken from the trail, and not acknowledged yet.</summary>
+    private List<Unwritten> _unwritten = [];
+    private Task _writing = Task.CompletedTask;
+    private long _droppedInEvents;
+    private long _droppedInLog;
+    private long? _toldOfDropped;
+    private long? _toldOfWaiting;
+
+    /// <summary>Why the last attempt failed; null where it did not.</summary>
+    private string? _trouble;
+
+    /// <summary>A serialized event. Every attempt sends the same id, because an attempt whose response was lost may have written it.</summary>
+    /// <param name="Dropped">The number of lost events that this event reports.</param>
+    private readonly record struct Unwritten(byte[] Value, long Dropped);
+
+    public string Name => AuditTrail.Writer.Name;
+
+    public IReadOnlyList<string> After => [KafkaListenersService.ServiceName];
+
+    public Task StartAsync(CancellationToken stopping)
+    {
+        _writing = SupervisedLoop.GoesOn((error, _) => NodeLog.AuditWaits(log, trail.Topic, error.Message))
+            .Pausing(FirstPause, LongestPause, time).Start(WriteAllAsync, _killed.Token);
+        return Task.CompletedTask;
+    }
+
+    public async Task StopAsync()
+    {
+        await hangUp();
+        await EndAsync();
+    }
+
+    public async Task KillAsync()
+    {
+        await _killed.CancelAsync();
+        await EndAsync();
+    }
+
+    private async Task EndAsync()
+    {
+        trail.End();
+        _killed.CancelAfter(StopPatience);
+        await _stopping.CancelAsync();
+        await _writing;
+        _stopping.Dispose();
+        _killed.Dispose();
+    }
+
+    private async Task WriteAllAsync()
+    {
+        await using var client = connect();
+        // One request at a time keeps the order. The timeout is short enough to log the reason soon, and to create a deleted topic again.
+        var producer = client.CreateProducer(new ProducerOptions { Idempotent = false, MaxInFlight = 1, DeliveryTimeout = TimeSpan.FromSeconds(30) });
+        var (isThere, pause) = (false, FirstPause);
+        try
+        {
+            while (_unwritten.Count > 0 || await trail.Waiting.WaitToReadAsync(_killed.Token))
+            {
+                try
+                {
+                    if (!isThere)
+                    {
+                        await CreateTopicAsync(client);
+                        isThere = true;
+                    }
+
+                    await WriteWaitingAsync(producer);
+                    pause = FirstPause;
+                    TellOfDropped(_trouble ?? "They come faster than they can be written.", isUrgent: _trouble is not null);
+                    _trouble = null;
+                }
+                catch (ClientException e)
+                {
+                    // The topic may have been deleted.
+                    isThere = false;
+                    if (_trouble is null && IsDue(_toldOfWaiting))
+                    {
+                        _toldOfWaiting = time.GetTimestamp();
+                        NodeLog.AuditWaits(log, trail.Topic, e.Message);
+                    }
+
+                    _trouble = $"The topic {trail.Topic} could not be written: {e.Message}";
+                    TellOfDropped(_trouble, isUrgent: false);
+                    await PauseAsync(pause);
+                    pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
+                }
+            }
+        }
+        catch (OperationCanceledException) when (_killed.IsCancellationRequested)
+        {
+            trail.Drop(_unwritten.Count + trail.Waiting.Count);
+            TellOfDropped(_trouble ?? "The node has stopped before they were written.", isUrgent: true);
+        }
+        finally
+        {
+            // Limit the wait: the producer would wait for a leader that may have stopped before this node.
+            await producer.DisposeAsync().AsTask().WaitAsync(_killed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <exception cref="ClientException">Some events were not written. Those that may be written later are kept, in their order.</exception>
+    private async Task WriteWaitingAsync(Producer producer)
+    {
+        while (_unwritten.Count < MostAtOnce && trail.Waiting.TryRead(out var happened))
+        {
+            var dropped = trail.Dropped;
+            _unwritten.Add(new Unwritten(_events.Write(happened, dropped - _droppedInEvents), dropped - _droppedInEvents));
+            _droppedInEvents = dropped;
+        }
+
+        var sent = _unwritten.ConvertAll(one => producer.SendAsync(trail.Topic, null, one.Value, Headers, cancellation: _killed.Token).AsTask());
+        try
+        {
+            await Task.WhenAll(sent);
+        }
+        finally
+        {
+            var refused = _unwritten.Where((_, index) => IsRefused(sent[index])).ToList();
+            trail.Drop(refused.Count);
+            // The next event reports the refused events, and the losses that those were meant to report.
+            _droppedInEvents -= refused.Sum(one => one.Dropped);
+            _unwritten = [.. _unwritten.Where((_, index) => !sent[index].IsCompletedSuccessfully && !IsRefused(sent[index]))];
+        }
+    }
+
+    /// <summary>
+    /// Whether the event itself is refused, so that retries are useless. Other errors, such as a lost leader or a missing right, may be temporary.
+    /// </summary>
+    private static bool IsRefused(Task sent) =>
+        sent.Exception?.InnerException is ClientException
+        {
+            Code: ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp
+        };
+
+    private async Task CreateTopicAsync(MilenaClient client)
+    {
+        var there = await client.Admin.DescribeTopicsAsync([trail.Topic], cancellation: _killed.Token);
+        if (there.Errors.Count == 0)
+        {
+            return;
+        }
+
+        var brokers = await client.Admin.DescribeClusterAsync(cancellation: _killed.Token);
+        try
+        {
+            var settings = new Dictionary<string, string>
+            {
+                ["cleanup.policy"] = "delete",
+                ["retention.ms"] = $"{(long)Retention.TotalMilliseconds}"
+            };
+            await client.Admin.CreateTopicAsync(trail.Topic, 1, Math.Min(MostReplicas, brokers.Brokers.Count), settings, _killed.Token);
+        }
+        catch (ClientException e) when (e.Code == ErrorCode.TopicAlreadyExists)
+        {
+            // Another node was faster.
+        }
+    }
+
+    /// <summary>A node that begins to stop does not wait for the end of a long pause.</summary>
+    private async Task PauseAsync(TimeSpan pause)
+    {
+        if (_stopping.IsCancellationRequested)
+        {
+            await Task.Delay(PauseAtStop, time, _killed.Token);
+        }
+        else
+        {
+            await Task.Delay(pause, time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Whether a log line is due. Each kind of line is written at most once a minute.</summary>
+    private bool IsDue(long? toldAt) => toldAt is not { } told || time.GetElapsedTime(told) >= LongestPause;
+
+    /// <param name="isUrgent">
+    /// True to log at once, because this is the last chance to give the reason: the problem is over, or the node is ending.
+    /// </param>
+    private void TellOfDropped(string reason, bool isUrgent)
+    {
+        var dropped = trail.Dropped;
+        if (dropped > _droppedInLog && (isUrgent || IsDue(_toldOfDropped)))
+        {
+            NodeLog.AuditDropped(log, dropped - _droppedInLog, reason);
+            (_toldOfDropped, _droppedInLog) = (time.GetTimestamp(), dropped);
+        }
+    }
+}

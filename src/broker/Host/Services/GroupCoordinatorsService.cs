@@ -1,0 +1,58 @@
+using Akka.Actor;
+using Milena.Coordinators.Groups;
+using Milena.Coordinators.Groups.Offsets;
+using Milena.Coordinators.Groups.Sharing;
+using Milena.Coordinators.Runtime;
+using Milena.Coordinators.Share;
+using Milena.Metadata.Image;
+using Milena.Model;
+using Milena.Replication;
+using Milena.Settings;
+
+namespace Milena.Host.Services;
+
+/// <summary>The coordinators of consumer groups, one for each partition of the offsets topic that this broker leads.</summary>
+internal sealed class GroupCoordinatorsService(
+    ActorSystem system, StaticSettings settings, ReplicaHost replicas, MetadataStore metadata, CoordinatorDirectory coordinators, ShareStates shares)
+    : INodeService
+{
+    public const string ServiceName = "group-coordinators";
+
+    public string Name => ServiceName;
+
+    /// <summary>A coordinator reads its partition's log.</summary>
+    public IReadOnlyList<string> After => [PartitionLogsService.ServiceName];
+
+    /// <summary>The actors end with their system.</summary>
+    public Task StartAsync(CancellationToken stopping)
+    {
+        var groups = system.ActorOf(CoordinatorManager.Props(Kind(), replicas.Directory, coordinators), "group-coordinators");
+        metadata.Observe(change => ForgetOffsets(groups, change.DeletedTopics));
+        return Task.CompletedTask;
+    }
+
+    private CoordinatorActor.Kind Kind()
+    {
+        var groupSettings = GroupSettings.From(settings);
+        var codec = (CompressionCodec)settings.GetInt("offsets.topic.compression.codec");
+        return new CoordinatorActor.Kind(
+            TopicNames.ConsumerOffsets,
+            () => new GroupCoordinator(groupSettings, Guid.NewGuid, () => metadata.Current),
+            codec,
+            replicas.Contact,
+            replicas.RecordTime)
+        {
+            Calls = new ShareStateCalls(shares, replicas.Time),
+        };
+    }
+
+    private static void ForgetOffsets(IActorRef groups, IReadOnlyCollection<TopicImage> deleted)
+    {
+        if (deleted.Count > 0)
+        {
+            var topics = deleted.Select(topic => new DeletedTopic(topic.Name, topic.Id)).ToList();
+            groups.Tell(new CoordinatorManager.TopicsDeleted((coordinator, now, effects) =>
+                ((GroupCoordinator)coordinator).TopicsDeleted(topics, now, effects)), ActorRefs.NoSender);
+        }
+    }
+}

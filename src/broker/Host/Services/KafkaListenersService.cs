@@ -1,0 +1,28 @@
+using Milena.Broker;
+
+namespace Milena.Host.Services;
+
+/// <summary>Accepts Kafka clients once this broker serves its partitions.</summary>
+internal sealed class KafkaListenersService(KafkaPortsService ports, BrokerContext broker, BrokerLifecycle lifecycle, NodeEnding ending)
+    : INodeService
+{
+    public const string ServiceName = "kafka-listeners";
+
+    public string Name => ServiceName;
+
+    public IReadOnlyList<string> After => [ReplicasService.ServiceName, KafkaPortsService.ServiceName];
+
+    public string? Problem => ports.Listeners is { IsOpen: true } && !ending.HasEnded ? null : "It does not accept clients yet";
+
+    public async Task StartAsync(CancellationToken stopping)
+    {
+        await lifecycle.WhenUnfencedAsync(stopping);
+        await broker.WhenLeadingAsync(broker.Image.TopicsByName.Keys);
+        await ports.Listeners!.OpenAsync(lifecycle.Advertise);
+    }
+
+    /// <summary>See <see cref="MilenaNode.KillAsync"/>.</summary>
+    public Task KillAsync() => Task.CompletedTask;
+
+    public async Task StopAsync() => await ports.StopAsync();
+}

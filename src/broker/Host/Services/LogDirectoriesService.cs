@@ -1,0 +1,78 @@
+using Milena.Replication;
+
+namespace Milena.Host.Services;
+
+/// <summary>The node's directories: acts on a disk that fails while the node runs, and closes all logs when it stops.</summary>
+/// <remarks>It is the first service, and so the last to stop: every other one may write to a log.</remarks>
+internal sealed class LogDirectoriesService(DataDirectories directories, ReplicaHost replicas, BrokerLifecycle lifecycle, NodeEnding ending)
+    : INodeService
+{
+    public const string ServiceName = "log-directories";
+
+    private volatile bool _areLogsLoaded;
+
+    public string Name => ServiceName;
+
+    public IReadOnlyList<string> After => [];
+
+    /// <summary>No limit: logs that are not closed completely must be checked at the next start, which takes longer than waiting here.</summary>
+    public TimeSpan StopTimeout => Timeout.InfiniteTimeSpan;
+
+    public Task StartAsync(CancellationToken stopping)
+    {
+        directories.Logs.Failed += OnFailed;
+        return Task.CompletedTask;
+    }
+
+    /// <summary>The logs of all partitions are open. Only then may the directories be marked as cleanly closed.</summary>
+    public void LogsAreLoaded() => _areLogsLoaded = true;
+
+    public Task StopAsync()
+    {
+        if (_areLogsLoaded)
+        {
+            replicas.Close(lifecycle.Epoch);
+            directories.CloseMetadata();
+        }
+        else
+        {
+            replicas.Dispose();
+            directories.Dispose();
+        }
+
+        return Task.CompletedTask;
+    }
+
+    public Task KillAsync()
+    {
+        replicas.Dispose();
+        directories.Dispose();
+        return Task.CompletedTask;
+    }
+
+    private void OnFailed(string path, Exception error)
+    {
+        if (path == directories.Metadata.FullPath)
+        {
+            ending.Fail($"The disk under {path}, which holds the metadata log, failed: {Advice(error)}");
+        }
+        else if (directories.Logs.AllOffline)
+        {
+            _ = EndWithoutDirectoriesAsync(path, error);
+        }
+        else
+        {
+            lifecycle.DirectoryFailed();
+        }
+    }
+
+    /// <summary>The node has nothing left to serve. Other brokers take over its partitions first, if the controller can be told.</summary>
+    private async Task EndWithoutDirectoriesAsync(string path, Exception error)
+    {
+        await lifecycle.LeaveAsync(lifecycle.HandOverTimeout);
+        ending.Fail($"The disk under {path}, the last log directory that worked, failed: {Advice(error)}");
+    }
+
+    private static string Advice(Exception error) =>
+        $"{error.Message.TrimEnd('.')}. Repair the disk or free space on it, and start the node again.";
+}

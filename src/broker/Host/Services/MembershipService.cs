@@ -1,0 +1,47 @@
+using Akka.Actor;
+using Milena.Metadata.Controller.Remote;
+using Milena.Host.Membership;
+using Milena.Replication;
+
+namespace Milena.Host.Services;
+
+/// <summary>The actors that keep this node in its cluster, and that find the controller.</summary>
+internal sealed class MembershipService(NodeBootstrap node, MetadataService metadata, ControllerContact contact, TimeProvider time, NodeEnding ending)
+    : INodeService
+{
+    public const string ServiceName = "membership";
+
+    private IActorRef _membership = ActorRefs.Nobody;
+
+    public string Name => ServiceName;
+
+    /// <summary>The client ports are bound first: if that fails, other nodes never learn of this node.</summary>
+    public IReadOnlyList<string> After => [MetadataService.ServiceName, KafkaPortsService.ServiceName];
+
+    /// <summary>The actors end with their system.</summary>
+    public Task StartAsync(CancellationToken stopping)
+    {
+        node.System.ActorOf(ControllerGateway.Props(metadata.Controller, metadata.Store), ControllerGateway.Name);
+        var link = node.System.ActorOf(ControllerLink.Props(metadata.Store, time), "controller-link");
+        metadata.Controller.Link = link;
+        var surroundings = new MembershipActor.Surroundings(
+            node.Configuration,
+            node.Identity.ClusterId,
+            () => metadata.Status,
+            metadata.Store,
+            metadata.Controller,
+            link,
+            contact,
+            time,
+            ending.StartAgain,
+            ending.Refuse);
+        _membership = node.System.ActorOf(MembershipActor.Props(surroundings), "membership");
+        var growth = QuorumGrowthActor.Props(
+            metadata.Quorum, metadata.Store, node.Identity.ClusterId, metadata.Vote, node.Configuration.Timeouts.QuorumRequest);
+        node.System.ActorOf(growth, "quorum-growth");
+        return Task.CompletedTask;
+    }
+
+    /// <summary>This node leads the quorum now: the quorum's leader forms the Akka cluster.</summary>
+    public void BecameLeader() => _membership.Tell(MembershipActor.Look.Instance, ActorRefs.NoSender);
+}

@@ -1,0 +1,207 @@
+using System.Collections.Immutable;
+using System.Net.Sockets;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
+using Milena.Metadata.Log;
+using Milena.Metadata.Quorum;
+using Milena.Metadata.Snapshots;
+using Milena.Model;
+using Milena.Host.Configuration;
+using Milena.Host.Membership;
+using Milena.Protocol;
+using Milena.Storage;
+
+namespace Milena.Host.Services;
+
+/// <summary>
+/// This node's part in the cluster's metadata: a replica of its log, the image, snapshots, and the controller while this node leads the quorum.
+/// </summary>
+/// <remarks>The log is opened before any service starts; the node joins the quorum later, with <see cref="QuorumService"/>.</remarks>
+internal sealed class MetadataService : INodeService, IMetadataLogListener
+{
+    public const string ServiceName = "metadata";
+    public const string QuorumIsSilent = "It hears from no leader of the metadata quorum";
+
+    private readonly NodeBootstrap _node;
+    private readonly ReplicatedMetadataLog _log;
+    private readonly SnapshotGenerator _snapshots;
+    private readonly ILogger _logger;
+    private readonly NodeEnding _ending;
+    private Action _becameLeader = () => { };
+
+    private MetadataService(NodeBootstrap node, ReplicatedMetadataLog log, LogEnvironment environment, ILogger logger, NodeEnding ending)
+    {
+        (_node, _log, _logger, _ending) = (node, log, logger, ending);
+        Controller = new ControllerClient { Timeouts = node.Configuration.Timeouts };
+        Vote = new OwnVote(PhysicalDisk.Instance, node.Directories.Metadata.FullPath, node.Configuration.Kafka);
+        IdleSettings.Watch(Store, node.Configuration.NodeId, logger);
+        _snapshots = new SnapshotGenerator(log, () => Store.Current, MetadataLogSettings.From(node.Configuration.Kafka), environment.Clock, logger);
+    }
+
+    public string Name => ServiceName;
+
+    /// <summary>The controller is an actor.</summary>
+    public IReadOnlyList<string> After => [ActorSystemService.ServiceName];
+
+    public string? Problem => Status.HearsLeader ? null : QuorumIsSilent;
+
+    public MetadataStore Store { get; } = new();
+
+    public ControllerClient Controller { get; }
+
+    public ReplicatedMetadataLog Quorum => _log;
+
+    public QuorumStatus Status => _log.Status;
+
+    public OwnVote Vote { get; }
+
+    /// <summary>Binds the quorum's port. A configured one must be free; where the default one is taken, a sole node takes any other.</summary>
+    /// <param name="tls">Null for connections in clear text.</param>
+    /// <exception cref="StartupException">The port is taken.</exception>
+    public static TcpQuorumTransport Bind(NodeConfiguration configuration, ClusterTls? tls, TimeProvider time, ILogger logger)
+    {
+        var cluster = configuration.ClusterListen with { IsDefaultHost = configuration.ClusterListen is ("127.0.0.1", 4053) };
+        StreamFactory? secure = tls is null ? null : tls.SecureAsync;
+        var address = configuration.QuorumListen ?? cluster with { Port = cluster.Port == 0 ? 0 : cluster.Port + 1 };
+        try
+        {
+            return TcpQuorumTransport.Bind(address.ToEndPoint(), time, secure, logger);
+        }
+        catch (SocketException e)
+        {
+            if (configuration.QuorumListen is not null || configuration.Join.Count > 0 || e.SocketErrorCode == SocketError.AddressNotAvailable)
+            {
+                throw new StartupException(
+                    $"The metadata quorum cannot listen on {address}: {e.Message.TrimEnd('.')}. Choose another address with --quorum-listen, "
+                        + "or with --cluster-listen, whose host it takes.");
+            }
+
+            var transport = TcpQuorumTransport.Bind((address with { Port = 0 }).ToEndPoint(), time, secure, logger);
+            MembershipLog.QuorumPortTaken(logger, address.Port, transport.Port);
+            return transport;
+        }
+    }
+
+    /// <param name="ending">Notified when the metadata replica fails.</param>
+    /// <exception cref="StartupException">The log cannot be read.</exception>
+    public static MetadataService Open(NodeBootstrap node, NodeLinks links, TimeProvider time, ILogger logger, NodeEnding ending)
+    {
+        // The quorum's deadlines use the clock between nodes, also when a test moves the clock of records.
+        var environment = node.Directories.Environment with { Clock = time };
+        var (configuration, identity, directories) = (node.Configuration, node.Identity, node.Directories);
+        try
+        {
+            // The clean-shutdown marker covers the partitions' logs, and stays until those are written. The metadata log is written as soon as the
+            // node joins the quorum, so it is always checked. It is read completely anyway.
+            var log = QuorumLog.Open(
+                directories.Metadata.FullPath, wasCleanShutdown: false, environment, MetadataLogSettings.From(configuration.Kafka));
+            try
+            {
+                log.CheckRecords();
+            }
+            catch
+            {
+                log.Dispose();
+                throw;
+            }
+
+            var self = new QuorumIdentity(identity.ClusterId, new ReplicaKey(configuration.NodeId, identity.DirectoryId), [node.Self.Quorum]);
+            var quorum = new QuorumConfiguration(self, identity.FirstVoters, identity.Bootstrap, QuorumSettings.From(configuration.Timeouts));
+            return new MetadataService(
+                node, ReplicatedMetadataLog.Open(quorum, log, links.Quorum(node.Transport), environment, new Random()), environment, logger, ending);
+        }
+        catch (Exception e) when (e is InvalidDataException or MetadataDamagedException)
+        {
+            throw new StartupException(e.Message);
+        }
+    }
+
+    /// <summary>From now on the node can tell others which quorum leader it knows and whether it would vote, and get ids for them.</summary>
+    public Task StartAsync(CancellationToken stopping)
+    {
+        _node.Self.Knows(() => Status, () => Vote.MayBeGiven(Status), Controller);
+        return Task.CompletedTask;
+    }
+
+    /// <param name="becameLeader">Called whenever this node becomes the quorum's leader.</param>
+    public void JoinQuorum(Action becameLeader)
+    {
+        _becameLeader = becameLeader;
+        _log.Start(this);
+    }
+
+    public void Committed(IReadOnlyList<IMessage> records, long lastOffset, int epoch, bool isSnapshot)
+    {
+        Store.Apply(records, lastOffset, epoch, isSnapshot);
+        Controller.Controller?.Tell(new ControllerActor.Applied(Store.Current), ActorRefs.NoSender);
+        _snapshots.Check();
+    }
+
+    public void BecameLeader(int epoch)
+    {
+        var context = new ControllerContext(_node.Configuration.Kafka, Random.Shared, () => Uuid.New(Random.Shared))
+        {
+            IsReachable = broker => Presence.SeenFrom(_node.System, Status).Has(broker),
+            IsVoter = id => Status.Voters.Find(id) is not null,
+            FirstFeatures = _node.Configuration.FirstFeatures,
+            FirstUser = _node.Configuration.FirstUser,
+            ServiceTopics = ServiceTopics.Of(_node.Configuration),
+            Logger = _logger,
+        };
+        var props = ControllerActor.Props(_log, Store.Current, context, _node.Identity.ClusterId, epoch);
+        Controller.Controller = _node.System.ActorOf(props, $"controller-{epoch}");
+        MembershipLog.Controller(_logger, epoch);
+        _becameLeader();
+    }
+
+    public void LostLeadership(Exception? cause)
+    {
+        if (Controller.Controller is { } controller)
+        {
+            Controller.Controller = null;
+            _node.System.Stop(controller);
+        }
+
+        if (MetadataDamagedException.IsCauseOf(cause))
+        {
+            // The files are repaired when they are opened.
+            _ending.StartAgain($"Its metadata files are damaged: {cause!.Message}");
+        }
+        else if (cause is not null)
+        {
+            _ending.Fail($"The metadata log failed: {cause.Message}");
+        }
+    }
+
+    public async Task KillAsync()
+    {
+        await _snapshots.DisposeAsync();
+        await _log.AbandonAsync();
+    }
+
+    public async Task StopAsync()
+    {
+        await _snapshots.DisposeAsync();
+        if (_log.Failure is MetadataDamagedException)
+        {
+            SaveImage();
+        }
+
+        await _log.DisposeAsync();
+    }
+
+    /// <summary>The image in memory is intact. As a snapshot it replaces the damaged records, also where no other voter has them.</summary>
+    private void SaveImage()
+    {
+        try
+        {
+            _log.WriteSnapshot(Store.Current);
+        }
+        catch (Exception e) when (e.IsDiskError())
+        {
+            MembershipLog.ImageNotSaved(_logger, e.Message);
+        }
+    }
+}

@@ -1,0 +1,19 @@
+namespace Milena.Host.Services;
+
+/// <summary>Takes part in the metadata quorum.</summary>
+/// <remarks><see cref="MetadataService"/> leaves the quorum when it closes the log.</remarks>
+internal sealed class QuorumService(MetadataService metadata, MembershipService membership) : INodeService
+{
+    public const string ServiceName = "quorum";
+
+    public string Name => ServiceName;
+
+    /// <summary>A node that is elected leader tells its membership actor at once.</summary>
+    public IReadOnlyList<string> After => [MembershipService.ServiceName];
+
+    public Task StartAsync(CancellationToken stopping)
+    {
+        metadata.JoinQuorum(membership.BecameLeader);
+        return Task.CompletedTask;
+    }
+}

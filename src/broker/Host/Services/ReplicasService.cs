@@ -1,0 +1,38 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Milena.Metadata.Image;
+using Milena.Host.Membership;
+using Milena.Replication;
+
+namespace Milena.Host.Services;
+
+/// <summary>The actors of this broker's replicas, which lead and follow partitions as the metadata says.</summary>
+internal sealed class ReplicasService(NodeBootstrap node, ReplicaHost replicas, MetadataStore metadata) : INodeService
+{
+    public const string ServiceName = "replicas";
+
+    public string Name => ServiceName;
+
+    /// <summary>Group coordinators start when a replica of the offsets topic becomes a leader.</summary>
+    public IReadOnlyList<string> After =>
+    [
+        PartitionLogsService.ServiceName,
+        GroupCoordinatorsService.ServiceName,
+        TransactionCoordinatorsService.ServiceName,
+        ShareCoordinatorsService.ServiceName
+    ];
+
+    /// <summary>The actors end with their system.</summary>
+    public async Task StartAsync(CancellationToken stopping)
+    {
+        var region = await ReplicaSharding.StartAsync(node.System, replicas, AddressOf);
+        var manager = node.System.ActorOf(ReplicaManager.Props(replicas, region, node.Configuration.Kafka), "replica-manager");
+        metadata.ObserveAll(change => manager.Tell(new ReplicaManager.Changed(change), ActorRefs.NoSender));
+    }
+
+    private Address? AddressOf(int brokerId) => brokerId == node.Configuration.NodeId
+        ? Cluster.Get(node.System).SelfAddress
+        : metadata.Current.Brokers.TryGetValue(brokerId, out var broker)
+            ? NodeAddress.Of(broker)
+            : null;
+}

@@ -1,0 +1,175 @@
+using Microsoft.Extensions.Logging;
+using Milena.Host.Configuration;
+
+namespace Milena.Host.Services;
+
+/// <summary>The services of a node, ordered by what each needs: starts them in that order, and drains and stops them in reverse.</summary>
+/// <remarks>
+/// Services that do not need each other keep the order in which they are given. Used by one caller at a time, but for <see cref="Problems"/>.
+/// </remarks>
+public sealed partial class ServiceList
+{
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly List<INodeService> _services;
+    private readonly Stack<INodeService> _started = new();
+
+    /// <exception cref="ArgumentException">
+    /// Two services have the same name, one needs a service that is not there, or some need each other.
+    /// </exception>
+    public ServiceList(IEnumerable<INodeService> services, TimeProvider time, ILogger logger)
+    {
+        (_time, _logger) = (time, logger);
+        _services = Order([.. services]);
+    }
+
+    /// <summary>In the order of their start.</summary>
+    public IEnumerable<string> Names => _services.Select(service => service.Name);
+
+    /// <summary>What is wrong with each service that has a problem, from the last one to the first: what clients notice comes first.</summary>
+    public IEnumerable<string> Problems => _services.AsEnumerable().Reverse().Select(service => service.Problem).OfType<string>();
+
+    /// <summary>Starts all services. When one fails, it is stopped with those that started before it, and its exception is thrown.</summary>
+    /// <remarks>There is no bound on the time that this takes: a node may have to wait for others, and an operator ends that wait.</remarks>
+    /// <exception cref="StartupException">A service cannot start, for a reason that the operator can change.</exception>
+    /// <exception cref="OperationCanceledException">The start was ended by <paramref name="stopping"/>.</exception>
+    /// <exception cref="ServiceFailedException">A service failed in any other way.</exception>
+    public async Task StartAsync(CancellationToken stopping)
+    {
+        foreach (var service in _services)
+        {
+            _started.Push(service);
+            try
+            {
+                await service.StartAsync(stopping);
+            }
+            catch (Exception e)
+            {
+                foreach (var failure in await StopAllAsync(failed: service))
+                {
+                    // The exception that ended the start is the one that is thrown.
+                    StopFailed(_logger, failure);
+                }
+
+                if (e is StartupException or OperationCanceledException)
+                {
+                    throw;
+                }
+
+                throw new ServiceFailedException(service.Name, "start", e);
+            }
+        }
+    }
+
+    /// <summary>Drains all started services, and then stops them. A service that fails or takes too long does not block the others.</summary>
+    /// <exception cref="AggregateException">A <see cref="ServiceFailedException"/> for each service that failed.</exception>
+    public async Task StopAsync()
+    {
+        if (await StopAllAsync() is { Count: > 0 } failures)
+        {
+            throw new AggregateException(failures);
+        }
+    }
+
+    /// <summary>Ends every service without an orderly stop, as if the process were killed.</summary>
+    public async Task KillAsync()
+    {
+        var failures = new List<ServiceFailedException>();
+        while (_started.TryPop(out var service))
+        {
+            await RunAsync(service, "end", service.KillAsync, service.StopTimeout, failures);
+        }
+
+        failures.ForEach(failure => StopFailed(_logger, failure));
+    }
+
+    /// <param name="failed">The service that failed to start and is not drained; null if all started.</param>
+    private async Task<List<ServiceFailedException>> StopAllAsync(INodeService? failed = null)
+    {
+        var failures = new List<ServiceFailedException>();
+        foreach (var service in _started.Where(service => service != failed))
+        {
+            await RunAsync(service, "drain", service.DrainAsync, service.DrainTimeout, failures);
+        }
+
+        while (_started.TryPop(out var service))
+        {
+            await RunAsync(service, "stop", service.StopAsync, service.StopTimeout, failures);
+        }
+
+        return failures;
+    }
+
+    private async Task RunAsync(INodeService service, string phase, Func<Task> run, TimeSpan timeout, List<ServiceFailedException> failures)
+    {
+        var running = Task.CompletedTask;
+        try
+        {
+            running = run();
+            await running.WaitAsync(timeout, _time);
+        }
+        catch (TimeoutException) when (!running.IsCompleted)
+        {
+            TookTooLong(_logger, service.Name, phase, timeout);
+            _ = running.ContinueWith(
+                late => StopFailed(_logger, new ServiceFailedException(service.Name, phase, late.Exception!.InnerException!)),
+                CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+        }
+        catch (Exception e)
+        {
+            failures.Add(new ServiceFailedException(service.Name, phase, e));
+        }
+    }
+
+    private static List<INodeService> Order(List<INodeService> services)
+    {
+        if (services.GroupBy(service => service.Name).FirstOrDefault(group => group.Count() > 1) is { } twice)
+        {
+            throw new ArgumentException($"Two services are named '{twice.Key}'.", nameof(services));
+        }
+
+        foreach (var service in services)
+        {
+            if (service.After.FirstOrDefault(needed => services.TrueForAll(other => other.Name != needed)) is { } missing)
+            {
+                throw new ArgumentException($"The service '{service.Name}' needs '{missing}', which is not there.", nameof(services));
+            }
+        }
+
+        var ordered = new List<INodeService>();
+        while (services.Count > 0)
+        {
+            var next = services.Find(service => service.After.All(needed => ordered.Exists(other => other.Name == needed)))
+                ?? throw new ArgumentException($"These services need each other: {string.Join(" -> ", FindCycle(services))}.", nameof(services));
+            ordered.Add(next);
+            services.Remove(next);
+        }
+
+        return ordered;
+    }
+
+    /// <param name="services">Services that each need another service of this list.</param>
+    private static List<string> FindCycle(List<INodeService> services)
+    {
+        var path = new List<string>();
+        var name = services[0].Name;
+        while (!path.Contains(name))
+        {
+            path.Add(name);
+            name = services.Find(service => service.Name == name)!.After.First(needed => services.Exists(other => other.Name == needed));
+        }
+
+        return [.. path[path.IndexOf(name)..], name];
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The service {Service} did not {Phase} within {Timeout}: the node goes on without it")]
+    private static partial void TookTooLong(ILogger log, string service, string phase, TimeSpan timeout);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "The node did not stop in order")]
+    private static partial void StopFailed(ILogger log, ServiceFailedException cause);
+}
+
+/// <summary>A service failed in a way that it does not expect: a bug, or a broken machine.</summary>
+/// <param name="phase">What it was to do: start, drain or stop.</param>
+public sealed class ServiceFailedException(string service, string phase, Exception cause)
+    : Exception($"The service '{service}' failed to {phase}: {cause.Message}", cause);

@@ -1,0 +1,39 @@
+using Akka.Actor;
+using Milena.Coordinators.Runtime;
+using Milena.Coordinators.Transactions;
+using Milena.Metadata.Image;
+using Milena.Model;
+using Milena.Replication;
+using Milena.Settings;
+
+namespace Milena.Host.Services;
+
+/// <summary>The coordinators of transactions, one for each partition of the transactions topic that this broker leads.</summary>
+internal sealed class TransactionCoordinatorsService(
+    ActorSystem system, StaticSettings settings, ReplicaHost replicas, MetadataStore metadata, CoordinatorDirectory coordinators,
+    ILeaderConnector connector) : INodeService
+{
+    public const string ServiceName = "transaction-coordinators";
+
+    private readonly BrokerRequests _requests = new(replicas, connector);
+
+    public string Name => ServiceName;
+
+    /// <summary>A coordinator reads its partition's log.</summary>
+    public IReadOnlyList<string> After => [PartitionLogsService.ServiceName];
+
+    public Task StartAsync(CancellationToken stopping)
+    {
+        var transactionSettings = TransactionSettings.From(settings);
+        var markers = new MarkerDelivery(replicas.BrokerId, metadata, new MarkerWriter(replicas, coordinators), _requests, replicas.Time);
+        var kind = new CoordinatorActor.Kind(
+            TopicNames.TransactionState, () => new TransactionCoordinator(transactionSettings), CompressionCodec.None, replicas.Contact,
+            replicas.RecordTime)
+        { Calls = markers };
+        system.ActorOf(CoordinatorManager.Props(kind, replicas.Directory, coordinators), ServiceName);
+        return Task.CompletedTask;
+    }
+
+    /// <summary>The actors end with their system.</summary>
+    public async Task StopAsync() => await _requests.DisposeAsync();
+}

@@ -1,0 +1,44 @@
+using System.Diagnostics.Tracing;
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+
+namespace Milena.Host.Telemetry;
+
+/// <summary>Logs that a collector cannot be reached. OpenTelemetry reports this only to event listeners.</summary>
+internal sealed class ExportTrouble : EventListener
+{
+    /// <summary>The shortest time between two log lines. Every batch fails while a collector is down.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMinutes(10);
+
+    private readonly ILogger _log;
+    private readonly Lock _gate = new();
+    private DateTime _toldAt;
+
+    public ExportTrouble(ILogger log)
+    {
+        _log = log;
+        EventSourceCreated += (_, created) =>
+        {
+            if (created.EventSource?.Name == "OpenTelemetry-Exporter-OpenTelemetryProtocol")
+            {
+                EnableEvents(created.EventSource, EventLevel.Error);
+            }
+        };
+    }
+
+    protected override void OnEventWritten(EventWrittenEventArgs eventData)
+    {
+        lock (_gate)
+        {
+            if (eventData.TimeStamp - _toldAt < Pause)
+            {
+                return;
+            }
+
+            _toldAt = eventData.TimeStamp;
+        }
+
+        NodeLog.NotExported(
+            _log, string.Format(CultureInfo.InvariantCulture, eventData.Message ?? eventData.EventName ?? "", [.. eventData.Payload ?? []]));
+    }
+}

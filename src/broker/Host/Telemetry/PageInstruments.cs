@@ -1,0 +1,78 @@
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
+using Milena.Metrics;
+using Milena.Host.Metrics;
+
+namespace Milena.Host.Telemetry;
+
+/// <summary>
+/// Publishes the metrics of the node's page as instruments with the same names. A read refreshes the page once for all instruments.
+/// </summary>
+internal sealed class PageInstruments : IDisposable
+{
+    public const string MeterName = "Milena.Node";
+
+    /// <summary>How long a page is reused. Reading all instruments one after the other takes less than this.</summary>
+    private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(1);
+
+    private readonly Meter _meter = new(MeterName);
+    private readonly Lock _gate = new();
+    private readonly HashSet<string> _known = [];
+    private MetricsPage? _page;
+    private Dictionary<string, List<Measurement<double>>> _values = [];
+    private long _madeAt;
+
+    /// <summary>Measures a node until what is returned is disposed, which has to happen before the node ends.</summary>
+    public async Task<IDisposable> MeasureAsync(MetricsPage page)
+    {
+        // Once now, so that the first reading finds the instruments.
+        var list = await page.ListAsync(CancellationToken.None);
+        lock (_gate)
+        {
+            _page = page;
+            Take(list);
+        }
+
+        return new Measuring(this);
+    }
+
+    public void Dispose() => _meter.Dispose();
+
+    private sealed class Measuring(PageInstruments instruments) : IDisposable
+    {
+        public void Dispose()
+        {
+            lock (instruments._gate)
+            {
+                (instruments._page, instruments._values) = (null, []);
+            }
+        }
+    }
+
+    private IEnumerable<Measurement<double>> Read(string name)
+    {
+        lock (_gate)
+        {
+            if (_page is { } page && Stopwatch.GetElapsedTime(_madeAt) > Lifetime)
+            {
+                // Blocking is safe here: this runs on the thread of OpenTelemetry's reader, which has nothing else to do.
+                Take(page.ListAsync(CancellationToken.None).GetAwaiter().GetResult());
+            }
+
+            return _values.GetValueOrDefault(name) ?? [];
+        }
+    }
+
+    private void Take(MetricsList list)
+    {
+        _values = list.Metrics.ToDictionary(
+            metric => metric.Name, metric => metric.Values.ConvertAll(value => new Measurement<double>(value.Value, value.Labels)));
+        _madeAt = Stopwatch.GetTimestamp();
+        foreach (var metric in list.Metrics.Where(metric => _known.Add(metric.Name)))
+        {
+            _ = metric.Rises
+                ? (Instrument)_meter.CreateObservableCounter(metric.Name, () => Read(metric.Name), description: metric.Help)
+                : _meter.CreateObservableGauge(metric.Name, () => Read(metric.Name), description: metric.Help);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+using Milena.Connect.Runtime;
+using Milena.Http;
+using Milena.Host.Configuration;
+using Milena.Host.Metrics;
+using Milena.Sql.Server.Running;
+using Milena.Streams;
+using OpenTelemetry;
+using OpenTelemetry.Logs;
+using OpenTelemetry.Metrics;
+using OpenTelemetry.Resources;
+using OpenTelemetry.Trace;
+
+namespace Milena.Host.Telemetry;
+
+/// <summary>Sends the node's traces, metrics and logs to a collector, as the standard variables of OpenTelemetry say.</summary>
+/// <remarks>
+/// Its libraries are loaded by the first use of this class, which only these variables cause. The class outlives the nodes of its process.
+/// </remarks>
+internal sealed class TelemetryExport : IDisposable
+{
+    private readonly PageInstruments _instruments = new();
+    private readonly TracerProvider? _traces;
+    private readonly MeterProvider? _metrics;
+
+    private TelemetryExport(NodeConfiguration configuration)
+    {
+        // ASP.NET Core 10 names a request's method, route and status in its span only where it is told to.
+        AppContext.SetSwitch("Microsoft.AspNetCore.Hosting.SuppressActivityOpenTelemetryData", false);
+        var sent = configuration.Telemetry;
+        // The export starts before a node learns an id from its cluster.
+        var instance = configuration.NodeId < 0 ? $"{configuration.ClusterListen}" : configuration.NodeId.ToString(CultureInfo.InvariantCulture);
+        // The variables come last, so that they win: OTEL_SERVICE_NAME, OTEL_RESOURCE_ATTRIBUTES.
+        var resource = ResourceBuilder.CreateEmpty()
+            .AddService("milena", serviceInstanceId: instance)
+            .AddTelemetrySdk()
+            .AddEnvironmentVariableDetector();
+        _traces = sent.Traces
+            ? Sdk.CreateTracerProviderBuilder()
+                .SetResourceBuilder(resource)
+                .AddSource(HttpHost.Traces, TracedRequests.SourceName)
+                .AddOtlpExporter()
+                .Build()
+            : null;
+        _metrics = sent.Metrics
+            ? Sdk.CreateMeterProviderBuilder()
+                .SetResourceBuilder(resource)
+                .AddMeter(PageInstruments.MeterName, HttpHost.Meter, ConnectMetrics.Name, StreamsMetrics.Name, SqlMetrics.Name)
+                .AddOtlpExporter()
+                .Build()
+            : null;
+        Logs = sent.Logs
+            ? LoggerFactory.Create(logging => logging.SetMinimumLevel(LogLevel.Trace).AddOpenTelemetry(options =>
+            {
+                options.IncludeFormattedMessage = true;
+                options.SetResourceBuilder(resource).AddOtlpExporter();
+            }))
+            : null;
+    }
+
+    /// <summary>Takes what the node's own log takes; null where logs are not sent.</summary>
+    public ILoggerFactory? Logs { get; }
+
+    /// <returns>Null where nothing is to be sent.</returns>
+    public static TelemetryExport? Start(NodeConfiguration configuration) =>
+        configuration.Telemetry.AreSet ? new TelemetryExport(configuration) : null;
+
+    /// <inheritdoc cref="PageInstruments.MeasureAsync"/>
+    /// <returns>Null where metrics are not sent.</returns>
+    public async Task<IDisposable?> MeasureAsync(MetricsPage? page) =>
+        _metrics is null || page is null ? null : await _instruments.MeasureAsync(page);
+
+    /// <summary>Sends what is left, for a few seconds at most.</summary>
+    public void Dispose()
+    {
+        _metrics?.Dispose();
+        _traces?.Dispose();
+        Logs?.Dispose();
+        _instruments.Dispose();
+    }
+}

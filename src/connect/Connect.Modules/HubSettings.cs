@@ -1,0 +1,41 @@
+using Milena.Security;
+using Milena.Settings;
+
+namespace Milena.Connect.Modules;
+
+/// <summary>Where plug-ins for the cluster come from, and which users may install them.</summary>
+/// <remarks>Not a record, so that the key is in no <see cref="object.ToString"/>.</remarks>
+internal sealed class HubSettings
+{
+    /// <summary>Readers of the topic see signed records, and could try short keys on them.</summary>
+    private const int ShortestKey = 32;
+
+    /// <summary>Null on a node that takes no plug-ins from its cluster.</summary>
+    public string? Key { get; private init; }
+
+    /// <summary>Addresses of NuGet feeds, and folders.</summary>
+    public IReadOnlyList<string> Feeds { get; private init; } = [];
+
+    public IReadOnlySet<Principal> Installers { get; private init; } = new HashSet<Principal>();
+
+    /// <exception cref="StartupException">A value is invalid.</exception>
+    public static HubSettings Read(Dictionary<string, string> own)
+    {
+        var key = own.GetValueOrDefault(NodeKeys.HubKey) is { Length: > 0 } given ? given : null;
+        var installers = MaskSettings.UsersIn(own, NodeKeys.HubInstallers);
+        if (key?.Length < ShortestKey || (key is null && installers.Count > 0))
+        {
+            throw new StartupException(
+                $"{NodeKeys.HubKey} needs at least {ShortestKey} random characters, the same on all nodes: try openssl rand -hex 32.");
+        }
+
+        var feeds = SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.HubFeeds, ""));
+        return new HubSettings { Key = key, Installers = installers, Feeds = [.. feeds.Select(FeedOf)] };
+    }
+
+    private static string FeedOf(string feed) =>
+        !feed.Contains("://", StringComparison.Ordinal) ? Path.GetFullPath(feed)
+        : Uri.TryCreate(feed, UriKind.Absolute, out var address) && address.Scheme is "http" or "https" ? feed
+        // The value is left out, because it may have a password in it.
+        : throw new StartupException($"{NodeKeys.HubFeeds} takes folders, and addresses that begin with https:// or http://.");
+}

@@ -1,0 +1,86 @@
+using Microsoft.AspNetCore.Http;
+using Milena.Cli.Plugins;
+using Milena.Connect.Hub;
+using Milena.Connect.Runtime;
+using Milena.Http;
+
+namespace Milena.Connect.Modules;
+
+/// <summary>The packages with plug-ins that a node has or could have: gives the worker what the room Connect.Hub can do.</summary>
+/// <param name="pluginPath">Folders with installed plug-ins.</param>
+/// <param name="feeds">The operator's feeds. Without any, those that NuGet is configured with are searched, and nothing is installed.</param>
+internal sealed class NodePackages(IReadOnlyList<string> pluginPath, IReadOnlyList<string> feeds) : IPackageBundles
+{
+    private readonly Lazy<List<ConnectorPackage>> _builtIn =
+        new(() => [.. BuiltInPackages.List(BuiltInConnectors.Load()).Select(one => Of(one.Package, PackageState.BuiltIn))]);
+
+    public bool HasFeeds => feeds.Count > 0;
+
+    /// <param name="withFeeds">Whether the feeds are asked too.</param>
+    public async Task<ConnectorPackages> FindAsync(bool withFeeds, CancellationToken cancellation)
+    {
+        var installed = pluginPath.SelectMany(path => new PluginInstaller(path).List())
+            .Select(one => Of(one.Package, PackageState.Installed) with { Folder = one.Folder });
+        List<ConnectorPackage> here = [.. _builtIn.Value, .. installed];
+        if (!withFeeds)
+        {
+            return new ConnectorPackages(here, []);
+        }
+
+        try
+        {
+            using var hub = HasFeeds ? PluginHub.Only(feeds) : new PluginHub([]);
+            var (packages, problems) = await hub.FindAsync(cancellation);
+            // An installation takes a package from the first feed that has it.
+            var offered = packages.DistinctBy(one => one.Id, StringComparer.OrdinalIgnoreCase).Select(one => Of(one, PackageState.Available));
+            return new ConnectorPackages([.. here, .. offered], [.. problems.Select(problem => problem.Message)]);
+        }
+        catch (HubException e)
+        {
+            return new ConnectorPackages(here, [e.Message]);
+        }
+    }
+
+    public async Task DownloadAsync(string id, string? version, string bundle, CancellationToken cancellation)
+    {
+        if (!HasFeeds)
+        {
+            throw new RefusedException(
+                StatusCodes.Status409Conflict, $"This node has no {Configuration.NodeKeys.HubFeeds}. Install through a node that has.");
+        }
+
+        try
+        {
+            using var hub = PluginHub.Only(feeds);
+            await hub.DownloadAsync(id, version, BuiltInPackages.Provided, bundle, cancellation);
+        }
+        catch (HubException e)
+        {
+            throw Refusal(e);
+        }
+    }
+
+    public async Task<ConnectorPackage> UnpackAsync(string bundle, string folder, CancellationToken cancellation)
+    {
+        try
+        {
+            return Of((await PackageBundle.UnpackAsync(bundle, folder, PluginFolder.FindProblem, cancellation)).Package, PackageState.Installed);
+        }
+        catch (HubException e)
+        {
+            throw Refusal(e);
+        }
+    }
+
+    private static RefusedException Refusal(HubException error) =>
+        new(error is FeedException ? StatusCodes.Status502BadGateway : StatusCodes.Status400BadRequest, error.Message, error);
+
+    private static ConnectorPackage Of(PluginPackage package, PackageState state) =>
+        new(package.Id, package.Version, package.Description, package.Kinds, state)
+        {
+            IsOfMilena = package.Support == SupportLevel.BuiltIn,
+            Authors = package.Authors,
+            License = package.License,
+            ProjectUrl = package.ProjectUrl,
+        };
+}

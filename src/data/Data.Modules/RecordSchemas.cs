@@ -1,0 +1,74 @@
+using Milena.Broker.Producing;
+using Milena.SchemaRegistry;
+using Milena.Schemas;
+
+namespace Milena.Data.Modules;
+
+/// <summary>Validates records for the broker against this node's copy of the schema registry.</summary>
+/// <param name="open">Gives the registry, and throws a <see cref="RegistryException"/> when the node stops.</param>
+internal sealed class RecordSchemas(Func<LocalRegistry> open) : IRecordSchemas
+{
+    public string? FindProblem(SchemaDemand demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater)
+    {
+        mayPassLater = false;
+        var part = demand.OfKeys ? "key" : "value";
+        // The bytes that follow an id depend on the schema's format, which is not known yet.
+        var isInHeader = SchemaFrame.TryRead(header, SchemaFormat.Avro, out var frame, out _);
+        if (!isInHeader && !SchemaFrame.TryRead(data, SchemaFormat.Avro, out frame, out _))
+        {
+            return $"The {part} names no schema: the topic takes those of serializers that use a schema registry.";
+        }
+
+        try
+        {
+            var registry = open();
+            var subject = SubjectOf(demand, registry, frame!);
+            if (subject is null || !registry.Has(subject, frame!))
+            {
+                mayPassLater = true;
+                return $"The {part} names schema {NameOf(frame!)}, "
+                    + $"which is not registered{(subject is null ? "" : $" under the subject {subject}")}.";
+            }
+
+            return !demand.ChecksData || IsData(registry.Peek(frame!)!.Schema, header, data, isInHeader)
+                ? null
+                : $"The {part} is no data of schema {NameOf(frame!)}, which it names.";
+        }
+        catch (RegistryException e)
+        {
+            mayPassLater = e.ErrorCode == 0;
+            return $"The schema of the {part} cannot be used: {e.Message}";
+        }
+    }
+
+    public async Task<string?> RefreshAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await open().CatchUpAsync(cancellation);
+            return null;
+        }
+        catch (RegistryException e)
+        {
+            return e.Message;
+        }
+        catch (OperationCanceledException)
+        {
+            return "the connection is closed";
+        }
+    }
+
+    /// <summary>Null where it depends on the schema's name, and the schema is not known.</summary>
+    private static string? SubjectOf(SchemaDemand demand, LocalRegistry registry, SchemaFrame frame) => demand.Strategy switch
+    {
+        SubjectStrategy.TopicNameStrategy => demand.OfKeys ? $"{demand.Topic}-key" : $"{demand.Topic}-value",
+        SubjectStrategy.RecordNameStrategy => registry.Peek(frame)?.Schema.Name,
+        _ => registry.Peek(frame)?.Schema.Name is { } name ? $"{demand.Topic}-{name}" : null,
+    };
+
+    private static bool IsData(ParsedSchema schema, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, bool isInHeader) =>
+        SchemaFrame.TryRead(isInHeader ? header : data, schema.Format, out var frame, out var length)
+            && schema.IsData(isInHeader ? data : data[length..], frame!.MessageIndexes);
+
+    private static string NameOf(SchemaFrame frame) => frame.Id is { } id ? $"{id}" : $"{frame.Guid}";
+}

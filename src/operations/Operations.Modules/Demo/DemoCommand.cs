@@ -1,0 +1,98 @@
+using Milena.Client;
+using Milena.Client.Sql;
+using Milena.Host.Configuration;
+
+namespace Milena.Operations.Modules.Demo;
+
+/// <summary>Runs a node with sample data that flows through all of its services.</summary>
+public sealed class DemoCommand : ICommand
+{
+    public string Name => "demo";
+
+    public string Summary => "run a node that is full of sample data, to look around";
+
+    public string Help => """
+        [options]
+
+        Starts a node and fills it: widgets, orders and sensors come in through connectors, SQL filters, counts and joins them, a connector writes results into a file,
+        and one group of consumers is too slow. Ctrl+C ends it.
+
+        It takes the options of milena start. Without --data, its folder is a temporary one, which is deleted at the end.
+        """;
+
+    public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        var typed = CommandLine.Parse(arguments);
+        // Log only warnings in a demo. The user's settings come later in the list, so they override this.
+        typed = typed with { Settings = [KeyValuePair.Create(NodeKeys.LogLevel, "warning"), .. typed.Settings] };
+        var folder = typed.Settings.Any(setting => setting.Key is NodeKeys.Data or "log.dirs" or "log.dir")
+            ? null
+            : Directory.CreateTempSubdirectory("milena-demo-");
+        try
+        {
+            var configuration = StartCommand.Configure(
+                folder is null ? typed : typed with { Settings = [.. typed.Settings, KeyValuePair.Create(NodeKeys.Data, folder.FullName)] });
+            RequireServices(configuration);
+            return await NodeRun.RunAsync(configuration, terminal, (served, cancellation) => FillAsync(served, terminal, cancellation));
+        }
+        catch (Exception e) when (e is HttpRequestException or SqlClientException or ClientException or TimeoutException or DemoException)
+        {
+            await terminal.Errors.WriteLineAsync($"milena: the demo has failed: {e.Message}");
+            return ExitCodes.Failure;
+        }
+        finally
+        {
+            folder?.Delete(recursive: true);
+        }
+    }
+
+    private static async Task<IAsyncDisposable?> FillAsync(NodeRun.Served served, Terminal terminal, CancellationToken cancellation)
+    {
+        var node = served.Node;
+        if (served.IsFirst)
+        {
+            await terminal.Output.WriteLineAsync($"Milena's console: {node.ConsoleAddress}{Environment.NewLine}Sample data is on its way.");
+        }
+
+        var (listener, port) = node.Bound[0];
+        var world = await DemoWorld.OpenAsync(
+            new DemoPlaces(
+                listener.AdvertisedWith(port).ToString(),
+                node.RegistryAddress!,
+                node.ConnectAddress!,
+                node.SqlAddress!,
+                Path.GetFullPath(served.Configuration.DataDirectory.Split(',')[0])),
+            cancellation);
+        if (served.IsFirst)
+        {
+            await terminal.Output.WriteLineAsync(TourOf(world));
+        }
+
+        return world;
+    }
+
+    private static void RequireServices(NodeConfiguration configuration)
+    {
+        if (configuration is not { RegistryListen: not null, ConnectListen: not null, SqlListen: not null, ConsoleListen: not null })
+        {
+            throw new StartupException("The demo shows the schema registry, connectors, SQL and the console: none of them can be off.");
+        }
+
+        if (configuration.HttpAuthentication.Count > 0 || configuration.HttpTls)
+        {
+            throw new StartupException($"The demo has no login for these services: leave out {NodeKeys.HttpAuthentication} and {NodeKeys.HttpTls}.");
+        }
+    }
+
+    private static string TourOf(DemoWorld world) => $"""
+
+        What there is to see:
+          flow            how everything is connected
+          topics/widgets  widgets in JSON; orders are in Avro, sensors in Protobuf
+          sql             streams and tables, and a place to ask: SELECT * FROM WIDGETS WHERE WEIGHT_G > 120;
+          groups          the group {DemoWorld.SlowGroup}, which does not keep up with the orders
+          connectors      where the data comes from, and the one that writes red widgets to {world.SinkFile}
+
+        Kafka clients connect to {world.Address}. Ctrl+C ends the demo.
+        """;
+}

@@ -1,0 +1,150 @@
+using System.Net;
+using System.Net.Http.Json;
+using Milena.Client;
+using Milena.Client.Sql;
+
+namespace Milena.Operations.Modules.Demo;
+
+/// <summary>Where the demo finds the node that it fills.</summary>
+/// <param name="Kafka">The bootstrap address for Kafka clients.</param>
+/// <param name="Folder">The folder for the file that a connector writes.</param>
+internal sealed record DemoPlaces(string Kafka, Uri Registry, Uri Connect, Uri Sql, string Folder);
+
+/// <summary>The demo could not be filled. The message says why.</summary>
+internal sealed class DemoException(string message) : Exception(message);
+
+/// <summary>
+/// The demo's sample data, set up as users would do it: through the client and the HTTP APIs. It can be opened again on the same folder.
+/// </summary>
+internal sealed class DemoWorld : IAsyncDisposable
+{
+    public const string SlowGroup = "billing";
+
+    private const int Partitions = 4;
+
+    private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    /// <summary>The billing time per order. It is longer than the shop needs to produce one, so the lag grows.</summary>
+    private static readonly TimeSpan PerOrder = TimeSpan.FromMilliseconds(120);
+
+    private readonly DemoPlaces _places;
+    private readonly MilenaClient _client;
+    private readonly CancellationTokenSource _ending = new();
+    private Task _billing = Task.CompletedTask;
+
+    private DemoWorld(DemoPlaces places) =>
+        (_places, _client) = (places, MilenaClient.Connect(places.Kafka, new ClientOptions { ClientId = "demo" }));
+
+    public string Address => _places.Kafka;
+
+    public string SinkFile => Path.Combine(_places.Folder, "red-widgets.txt");
+
+    /// <summary>Returns when everything flows.</summary>
+    /// <exception cref="DemoException">A service refuses what it is asked for.</exception>
+    public static async Task<DemoWorld> OpenAsync(DemoPlaces places, CancellationToken cancellation)
+    {
+        var world = new DemoWorld(places);
+        try
+        {
+            await world.FillAsync(cancellation);
+            world._billing = world.BillAsync(world._ending.Token);
+            return world;
+        }
+        catch
+        {
+            await world.DisposeAsync();
+            throw;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _ending.CancelAsync();
+        await _billing;
+        await _client.DisposeAsync();
+        _ending.Dispose();
+    }
+
+    private async Task FillAsync(CancellationToken cancellation)
+    {
+        using var http = new HttpClient { Timeout = Patience };
+        foreach (var topic in DemoData.Sources.Values.Select(config => config["kafka.topic"]))
+        {
+            await CreateTopicAsync(topic, cancellation);
+        }
+
+        foreach (var (name, config) in DemoData.Sources)
+        {
+            using var answer = await http.PutAsJsonAsync(new Uri(_places.Connect, $"connectors/{name}/config"), config, cancellation);
+            if (!answer.IsSuccessStatusCode)
+            {
+                throw new DemoException($"{name}: {await answer.Content.ReadAsStringAsync(cancellation)}");
+            }
+        }
+
+        foreach (var subject in DemoData.Subjects)
+        {
+            await WaitForSchemaAsync(http, subject, cancellation);
+        }
+
+        using var sql = new SqlClient(_places.Sql.ToString()).With("auto.offset.reset", "earliest");
+        foreach (var statement in DemoData.Statements)
+        {
+            await sql.ExecuteAsync(statement, cancellation);
+        }
+
+        await sql.ExecuteAsync(
+            $"""
+            CREATE SINK CONNECTOR IF NOT EXISTS `red-widgets-to-file` WITH (
+              'connector.class'='FileStreamSink', 'topics'='WIDGETS_RED', 'file'={SinkFile},
+              'key.converter'='org.apache.kafka.connect.storage.StringConverter', 'value.converter'='org.apache.kafka.connect.storage.StringConverter');
+            """,
+            cancellation);
+    }
+
+    private async Task CreateTopicAsync(string topic, CancellationToken cancellation)
+    {
+        try
+        {
+            await _client.Admin.CreateTopicAsync(topic, Partitions, cancellation: cancellation);
+        }
+        catch (ClientException e) when (e.Code == Model.ErrorCode.TopicAlreadyExists)
+        {
+            // The folder is that of an earlier demo.
+        }
+    }
+
+    /// <summary>Connectors register schemas with their first records.</summary>
+    private async Task WaitForSchemaAsync(HttpClient http, string subject, CancellationToken cancellation)
+    {
+        var address = new Uri(_places.Registry, $"subjects/{subject}/versions/latest");
+        for (var end = DateTime.UtcNow + Patience; DateTime.UtcNow < end; await Task.Delay(BetweenLooks, cancellation))
+        {
+            using var answer = await http.GetAsync(address, cancellation);
+            if (answer.StatusCode != HttpStatusCode.NotFound)
+            {
+                answer.EnsureSuccessStatusCode();
+                return;
+            }
+        }
+
+        throw new DemoException($"No connector has registered {subject}. See {new Uri(_places.Connect, "connectors?expand=status")}");
+    }
+
+    /// <summary>A service that is slower than its shop, so that its lag grows.</summary>
+    private async Task BillAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await foreach (var _ in _client.ConsumeAsync<byte[], byte[]>("orders", SlowGroup, cancellation))
+            {
+                await Task.Delay(PerOrder, cancellation);
+            }
+        }
+        catch (Exception) when (cancellation.IsCancellationRequested)
+        {
+            // The demo ends.
+        }
+    }
+}

@@ -1,0 +1,64 @@
+using System.Collections.Concurrent;
+using Milena.Client;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
+using Milena.Model;
+using Milena.Operations.Mirrors;
+using Milena.Protocol;
+
+namespace Milena.Operations.Modules.Mirrors;
+
+/// <summary>Shows this node's metadata about mirrors to their stewards, and takes the stewards' changes to the controller.</summary>
+internal sealed class MirrorHost(MetadataStore metadata, ControllerClient controller) : IMirrorHost
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+
+    private volatile Shown _shown = new(MetadataImage.Empty, new());
+    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Stewards ask many times a second, and a mirror may have thousands of topics.</summary>
+    private sealed record Shown(MetadataImage Image, ConcurrentDictionary<string, StoredMirror> Mirrors);
+
+    public Task Changed => Volatile.Read(ref _changed).Task;
+
+    /// <summary>Call it after each change of the image's mirrors.</summary>
+    public void NoteChange() => Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+
+    public StoredMirror? Find(string name)
+    {
+        var (image, shown) = (metadata.Current, _shown);
+        if (!ReferenceEquals(image.Mirrors, shown.Image.Mirrors) || image.TopicsById != shown.Image.TopicsById)
+        {
+            _shown = shown = new Shown(image, new());
+        }
+
+        return image.Mirrors.ByName.TryGetValue(name, out var mirror) ? shown.Mirrors.GetOrAdd(name, _ => Show(image, mirror)) : null;
+    }
+
+    public async Task ChangeAsync(AlterMirrorRequest request, CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        AlterMirrorResponse answer;
+        try
+        {
+            answer = await controller.AskAsync<AlterMirrorResponse>(request, Timeout).WaitAsync(cancellation);
+        }
+        catch (Exception e) when (ControllerClient.IsNoAnswer(e))
+        {
+            throw new ClientException(ErrorCode.NotController, $"This cluster's controller does not answer: {e.Message}", e);
+        }
+
+        if (answer.ErrorCode != ErrorCode.None)
+        {
+            throw new ClientException(answer.ErrorCode, answer.ErrorMessage ?? $"{answer.ErrorCode}.");
+        }
+    }
+
+    private static StoredMirror Show(MetadataImage image, MirrorImage mirror)
+    {
+        var topics = image.Mirrors.TopicsOf(mirror.Name).Select(topic => new MirrorTopic(
+            topic.Name, topic.Id, topic.SourceTopicId, image.FindTopic(topic.Id)?.Partitions.Length ?? 0, topic.State, topic.Epoch, topic.Since,
+            topic.IsForced, topic.IsPaused, topic.Note, topic.SwitchOffsets, topic.Marks, []));
+        return new StoredMirror(mirror.Name, mirror.Settings, mirror.SourceClusterId, mirror.IsPaused, [.. topics], mirror.Deleted, mirror.Marks);
+    }
+}

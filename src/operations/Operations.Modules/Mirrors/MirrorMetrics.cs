@@ -1,0 +1,66 @@
+using Milena.Client;
+using Milena.Metadata.Image;
+using Milena.Metadata.Quorum;
+using Milena.Metrics;
+using Milena.Operations.Mirrors;
+
+namespace Milena.Operations.Modules.Mirrors;
+
+/// <summary>How far mirrors are behind their sources. The quorum's leader reports that for the whole cluster.</summary>
+/// <remarks>A value that is not known has no series, so that it never looks like 0.</remarks>
+internal sealed class MirrorMetrics(MetadataStore metadata, Func<QuorumStatus> quorum, Func<MilenaClient?> client) : IMetricsSource
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
+
+    private volatile IReadOnlyList<MirrorStatus> _mirrors = [];
+
+    public async Task RefreshAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            _mirrors = quorum().Role == QuorumRole.Leader && !metadata.Current.Mirrors.IsEmpty && client() is { } asking
+                ? (await asking.Admin.SurveyMirrorsAsync(Patience, cancellation)).Items
+                : [];
+        }
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
+        {
+            // The page has no more time, or the node stops. Drop the old values, so that a stale lag does not look current.
+            _mirrors = [];
+        }
+    }
+
+    public void Write(MetricsText text)
+    {
+        var mirrors = _mirrors;
+        var topics = mirrors.SelectMany(mirror => mirror.Topics.Select(topic => (Mirror: mirror.Name, Topic: topic)))
+            .Take(MetricsPage.MostPartitions)
+            .ToList();
+        text.Gauge("milena_mirror_topic_status", "1 for the state that a mirrored topic is in.");
+        topics.ForEach(one =>
+            text.Add(1, ("mirror", one.Mirror), ("topic", one.Topic.Name), ("status", MirrorStatus.WordsOf(one.Topic.Verdict).Replace(' ', '_'))));
+        Each("lag_records", "Offsets that the source's topic has and this cluster lacks.", topic => topic.RecordsBehind);
+        Each("lag_seconds", "Time since a mirrored topic last had all records of its source.", topic => topic.SinceInStep()?.TotalSeconds);
+        Each("stopped_partitions", "Partitions of a mirrored topic that get no records because of an error.", topic => topic.Stopped().Count);
+
+        text.Gauge("milena_mirror_copy_age_seconds", "Time since a mirror last copied groups, schemas or another kind of thing.");
+        foreach (var mirror in mirrors)
+        {
+            foreach (var round in mirror.Rounds.Where(round => round.Age is not null))
+            {
+                text.Add(round.Age!.Value.TotalSeconds, ("mirror", mirror.Name), ("kind", round.Kind));
+            }
+        }
+
+        void Each(string name, string help, Func<MirrorTopicStatus, double?> of)
+        {
+            text.Gauge($"milena_mirror_{name}", help);
+            foreach (var (mirror, topic) in topics)
+            {
+                if (of(topic) is { } value)
+                {
+                    text.Add(value, ("mirror", mirror), ("topic", topic.Name));
+                }
+            }
+        }
+    }
+}

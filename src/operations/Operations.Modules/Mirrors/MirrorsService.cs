@@ -1,0 +1,160 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Milena.Broker.Groups;
+using Milena.Broker.Mirrors;
+using Milena.Client;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
+using Milena.Model;
+using Milena.Operations.Mirrors;
+using Milena.Operations.Mirrors.Groups;
+using Milena.Protocol;
+using Milena.Wire;
+
+namespace Milena.Operations.Modules.Mirrors;
+
+/// <summary>Runs a steward for each mirror while this node leads the metadata quorum. Nothing runs until the cluster has a mirror.</summary>
+/// <param name="connect">Makes a client of this node.</param>
+/// <param name="more">Makes the copiers that need other services of this node, anew for each steward.</param>
+internal sealed class MirrorsService(
+    MetadataStore metadata, ControllerClient controller, Func<bool> leads, Func<MilenaClient> connect, Func<IEnumerable<IMirrorCopier>> more,
+    TimeProvider time, ILogger log)
+    : INodeService, IMirrorStewards, ISourceOffsets
+{
+    /// <summary>An answer stays small, however much a source has that does not come along.</summary>
+    private const int MostNotes = 1000;
+
+    private const int LongestText = 2000;
+
+    /// <summary>How soon a change of the quorum's leader is noticed.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly MirrorHost _host = new(metadata, controller);
+    private readonly OffsetRefresh _offsets = new(time, log);
+    private readonly Lock _gate = new();
+    private readonly ConcurrentDictionary<string, MirrorLink> _links = new();
+    private readonly ConcurrentDictionary<string, MirrorSteward> _stewards = new();
+    private MirrorsImage _known = MirrorsImage.Empty;
+    private Task? _running;
+
+    public string Name => "mirrors";
+
+    public IReadOnlyList<string> After => [KafkaListenersService.ServiceName];
+
+    /// <summary>A mirror as it is now, with clients of both clusters, on any node.</summary>
+    /// <returns>Null if there is no such mirror, and for a moment after its settings have changed.</returns>
+    public MirrorContext? FindContext(string mirror) => _links.GetValueOrDefault(mirror)?.FindContext();
+
+    public async Task<bool> TryRefreshAsync(string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions) =>
+        FindContext(mirror) is { } context && await _offsets.TryAsync(context, group, isShare, partitions);
+
+    public async Task<MirrorSource> LookAsync(MirrorSettings settings)
+    {
+        try
+        {
+            var (clusterId, topics) = await MirrorLink.LookAsync(settings);
+            return new MirrorSource(clusterId, topics);
+        }
+        catch (MirrorRefusedException e)
+        {
+            return new MirrorSource("", [], Short(e.Message));
+        }
+    }
+
+    public List<DescribeMirrorsResponse.Round> RoundsOf(string mirror) =>
+    [
+        .. (_stewards.GetValueOrDefault(mirror)?.Rounds ?? []).Select(round => new DescribeMirrorsResponse.Round
+        {
+            Kind = round.Kind,
+            AgeMs = (long?)round.Age?.TotalMilliseconds ?? -1,
+            Error = round.Error is null ? null : Short(round.Error),
+            Notes =
+            [
+                .. round.Notes.OrderBy(note => !note.IsWarning).Take(MostNotes)
+                    .Concat(round.Notes.Count > MostNotes ? [new MirrorNote("", $"{round.Notes.Count - MostNotes} more notes are left out.")] : [])
+                    .Select(note =>
+                        new DescribeMirrorsResponse.Remark { Subject = Short(note.Subject), Text = Short(note.Text), IsWarning = note.IsWarning }),
+            ],
+        }),
+    ];
+
+    public Task StartAsync(CancellationToken stopping)
+    {
+        metadata.Observe(_ => OnChange());
+        OnChange();
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Stewards end before the node's other services: that these leave is no failure of a mirror.</summary>
+    public async Task DrainAsync()
+    {
+        await _stopping.CancelAsync();
+        Task running;
+        lock (_gate)
+        {
+            running = _running ??= Task.CompletedTask;
+        }
+
+        await running;
+        await EndAsync(_ => true, allStewards: true);
+    }
+
+    public async Task StopAsync()
+    {
+        await DrainAsync();
+        _stopping.Dispose();
+    }
+
+    private static string Short(string text) => text.Length > LongestText ? text[..LongestText] : text;
+
+    private void OnChange()
+    {
+        lock (_gate)
+        {
+            if (metadata.Current.Mirrors is var mirrors && !ReferenceEquals(mirrors, _known))
+            {
+                _known = mirrors;
+                _running ??= SupervisedLoop.GoesOn((error, pause) => NodeLog.MirrorsFailed(log, pause, error)).Start(RunAsync, _stopping.Token);
+                _host.NoteChange();
+            }
+        }
+    }
+
+    private async Task RunAsync()
+    {
+        while (true)
+        {
+            var (changed, isLeader) = (_host.Changed, leads());
+            await EndAsync(link => link.FindContext() is null, allStewards: !isLeader);
+            foreach (var mirror in metadata.Current.Mirrors.ByName.Keys.Select(_host.Find).OfType<StoredMirror>())
+            {
+                var link = _links.GetOrAdd(mirror.Name, _ => new MirrorLink(mirror, _host, connect(), time, log));
+                if (isLeader && !_stewards.ContainsKey(mirror.Name))
+                {
+                    _stewards[mirror.Name] = new MirrorSteward(link, more());
+                }
+            }
+
+            await Task.WhenAny(changed, Task.Delay(_links.IsEmpty ? TimeSpan.FromMinutes(1) : Interval, time, _stopping.Token));
+            _stopping.Token.ThrowIfCancellationRequested();
+        }
+    }
+
+    private async Task EndAsync(Func<MirrorLink, bool> endsLink, bool allStewards)
+    {
+        foreach (var (name, link) in _links)
+        {
+            var ends = endsLink(link);
+            if ((ends || allStewards) && _stewards.TryRemove(name, out var steward))
+            {
+                await steward.DisposeAsync();
+            }
+
+            if (ends && _links.TryRemove(name, out _))
+            {
+                await link.DisposeAsync();
+            }
+        }
+    }
+}

@@ -1,0 +1,75 @@
+using Milena.Client;
+using Milena.Operations.Mirrors;
+using Milena.Wire;
+
+namespace Milena.Operations.Modules.Mirrors;
+
+/// <summary>Tells the registry's mirror which subjects follow the source and which go back, by the states of their topics.</summary>
+internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
+{
+    /// <summary>A round reads the whole registry, so it rests this many times as long as it took.</summary>
+    private const int RestFactor = 10;
+
+    private static readonly TimeSpan ShortestRest = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LongestRest = TimeSpan.FromMinutes(1);
+
+    /// <summary>The topics that were this cluster's in the last round. If one follows again, its last schemas still go back.</summary>
+    private HashSet<string> _switched = [];
+
+    public string Kind => "schemas";
+
+    public TimeSpan Interval { get; private set; } = ShortestRest;
+
+    public bool IsWanted(MirrorSettings settings) => settings.SchemasUrl is not null;
+
+    public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
+    {
+        var began = context.Time.GetTimestamp();
+        var returning = context.Topics
+            .Where(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack || (Follows(topic) && _switched.Contains(topic.Name)))
+            .Select(topic => topic.Name).ToHashSet();
+        var names = context.Topics.Select(topic => topic.Name).ToHashSet();
+        var notes = await registries.Of(context.Name).CopyAsync(
+            FollowedIn(context),
+            returning.Count == 0 ? null : subject => TopicOf(subject, names) is not { } topic || returning.Contains(topic),
+            cancellation);
+        _switched = [.. context.Topics.Where(topic => !Follows(topic)).Select(topic => topic.Name)];
+        Interval = TimeSpan.FromTicks(Math.Clamp(RestFactor * context.Time.GetElapsedTime(began).Ticks, ShortestRest.Ticks, LongestRest.Ticks));
+        return
+        [
+            .. notes.Select(note => new MirrorNote(note.Subject, note.Text, note.IsConflict)),
+            .. returning.Count == 0 ? [] : new[] { new MirrorNote("way back", "New schemas go back. Deletions, settings and keys do not.") },
+        ];
+    }
+
+    public async Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    {
+        var names = context.Topics.Select(topic => topic.Name).ToHashSet();
+        var notes = await registries.Of(context.Name).CopyAsync(FollowedIn(context), null, cancellation);
+        if (notes.FirstOrDefault(note => note.IsConflict && (TopicOf(note.Subject, names) is not { } topic || topics.Any(one => one.Name == topic)))
+            is { } conflict)
+        {
+            throw new MirrorRefusedException($"The subject {conflict.Subject} is in conflict with the source's. {conflict.Text}");
+        }
+    }
+
+    private static bool Follows(MirrorTopic topic) => topic.State is MirrorState.Following or MirrorState.CatchingUp or MirrorState.Sealing;
+
+    /// <summary>A subject follows as long as its topic does. Any other follows until the last topic is switched.</summary>
+    private static Func<string, bool> FollowedIn(MirrorContext context)
+    {
+        var (names, following) =
+            (context.Topics.Select(topic => topic.Name).ToHashSet(), context.Topics.Where(Follows).Select(topic => topic.Name).ToHashSet());
+        return subject =>
+            TopicOf(subject, names) is { } topic && names.Contains(topic) ? following.Contains(topic) : following.Count > 0 || names.Count == 0;
+    }
+
+    /// <summary>The topic in <c>TOPIC-key</c>, <c>TOPIC-value</c> and <c>TOPIC-RECORD</c>; null for a subject that any topic may use.</summary>
+    private static string? TopicOf(string subject, HashSet<string> mirrored)
+    {
+        var name = subject.StartsWith(":.", StringComparison.Ordinal) ? subject[(subject.IndexOf(':', 1) + 1)..] : subject;
+        return name.LastIndexOf('-') is > 0 and var dash && (name[(dash + 1)..] is "key" or "value" || mirrored.Contains(name[..dash]))
+            ? name[..dash]
+            : null;
+    }
+}

@@ -1,0 +1,66 @@
+using Milena.Metadata.Image;
+using Milena.Operations.Mirrors.Services;
+using Milena.SchemaRegistry;
+using Milena.SchemaRegistry.Mirroring;
+using Milena.Wire;
+
+namespace Milena.Operations.Modules.Mirrors;
+
+/// <summary>The schema registries of the mirrors' sources, as the metadata names them now. Every node's registry asks them. Thread-safe.</summary>
+internal sealed class SourceRegistries(MetadataStore metadata, Func<LocalRegistry> registry) : IDisposable
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, (MirrorSettings Settings, HttpClient Http, RegistryMirror Mirror)> _open = [];
+    private MirrorsImage _known = MirrorsImage.Empty;
+    private IReadOnlyList<RegistryMirror> _all = [];
+
+    public IReadOnlyList<RegistryMirror> All()
+    {
+        lock (_gate)
+        {
+            Follow();
+            return _all;
+        }
+    }
+
+    /// <exception cref="InvalidOperationException">The mirror has just been changed or stopped.</exception>
+    public RegistryMirror Of(string mirror)
+    {
+        lock (_gate)
+        {
+            Follow();
+            return _open.TryGetValue(mirror, out var open) ? open.Mirror : throw new InvalidOperationException("The mirror copies no schemas.");
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _open.Values.ToList().ForEach(open => open.Http.Dispose());
+        }
+    }
+
+    private void Follow()
+    {
+        if (metadata.Current.Mirrors is var mirrors && ReferenceEquals(mirrors, _known))
+        {
+            return;
+        }
+
+        foreach (var (name, open) in _open.Where(one => !one.Value.Settings.Equals(mirrors.ByName.GetValueOrDefault(one.Key)?.Settings)).ToList())
+        {
+            _open.Remove(name);
+            open.Http.Dispose();
+        }
+
+        foreach (var mirror in mirrors.ByName.Values.Where(one => one.Settings.SchemasUrl is not null && !_open.ContainsKey(one.Name)))
+        {
+            var local = registry();
+            var http = SourceService.Open(mirror.Settings, mirror.Settings.SchemasUrl!);
+            _open[mirror.Name] = (mirror.Settings, http, new RegistryMirror(local, http));
+        }
+
+        (_known, _all) = (mirrors, [.. _open.Values.Select(one => one.Mirror)]);
+    }
+}

@@ -1,0 +1,45 @@
+using Milena.Client;
+using Milena.Operations.Mirrors;
+using Milena.Schemas;
+using Milena.Sql.Server;
+using Milena.Sql.Server.Mirroring;
+using Milena.Wire;
+
+namespace Milena.Operations.Modules.Mirrors;
+
+/// <summary>Tells the mirror of SQL statements which topics are switched. It needs no SQL server on this node.</summary>
+/// <param name="settings">This node's settings for SQL, by ksqlDB's names.</param>
+internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settings, Func<ISchemaRegistry> schemas) : IMirrorCopier
+{
+    private StatementMirror? _mirror;
+
+    public string Kind => "statements";
+
+    public bool IsWanted(MirrorSettings settings) => settings.SqlServiceId is not null;
+
+    public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
+    {
+        var topics = context.Topics.ToDictionary(topic => topic.Name, topic => new MirroredSqlTopic(
+            topic.State is MirrorState.Switched or MirrorState.Returning, topic.CommonEnds()));
+        var notes = (await Open(context).CopyAsync(topics, cancellation)).Select(note => new MirrorNote(note.Subject, note.Text, note.NeedsUser));
+        return context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack)
+            ? [.. notes, new("way back", "Statements and positions of queries do not go back. Pause a query here before it runs there again.")]
+            : [.. notes];
+    }
+
+    /// <summary>A query that is idle now would write its next results to the source, after the switch.</summary>
+    public async Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    {
+        if (await Open(context).FindWritersAsync([.. topics.Select(topic => topic.Name)], cancellation) is { Count: > 0 } queries)
+        {
+            throw new MirrorRefusedException(
+                $"Queries of the source write to these topics. Pause them there first: {string.Join(' ', queries.Select(id => $"PAUSE {id};"))}");
+        }
+
+        // A statement that changes a stream is not copied once its topic is switched.
+        await CopyAsync(context, cancellation);
+    }
+
+    private StatementMirror Open(MirrorContext context) =>
+        _mirror ??= new StatementMirror(context.Source, context.Own, schemas(), SqlOptions.Of(settings), context.Settings.SqlServiceId!);
+}

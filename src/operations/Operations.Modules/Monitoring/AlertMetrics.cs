@@ -1,0 +1,28 @@
+using Milena.Metadata.Quorum;
+using Milena.Metrics;
+using Milena.Host.Services;
+using Milena.Operations.Diagnostics;
+
+namespace Milena.Operations.Modules.Monitoring;
+
+/// <summary>The cluster's alerts. The quorum's leader reports them; other nodes report only that there is no leader.</summary>
+internal sealed class AlertMetrics(Func<QuorumStatus> quorum, AlertsService alerts) : IMetricsSource
+{
+    /// <summary>Thousands of groups can be late at once. The greatest dangers come first.</summary>
+    private const int Most = 500;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
+
+    public Task RefreshAsync(CancellationToken cancellation) =>
+        quorum().Role == QuorumRole.Leader ? alerts.JudgeAsync(Patience, CancellationToken.None) : Task.CompletedTask;
+
+    public void Write(MetricsText text)
+    {
+        var present = (quorum().Role == QuorumRole.Leader ? alerts.Present : alerts.OfNode).Take(Most).ToList();
+        text.Gauge("milena_alert", "1 for each thing that is wrong with the cluster.");
+        present.ForEach(alert => text.Add(1, ("id", alert.Id), ("danger", alert.Finding.DangerName)));
+        // A family of its own, because the words may change while an alert lasts, and Prometheus would take that for a new alert.
+        text.Gauge("milena_alert_info", "What is wrong and what to do, for each alert.");
+        present.ForEach(alert => text.Add(1, ("id", alert.Id), ("problem", alert.Finding.Problem), ("remedy", alert.Finding.Remedy)));
+    }
+}

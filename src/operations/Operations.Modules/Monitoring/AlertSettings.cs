@@ -1,0 +1,30 @@
+using Milena.Operations.Diagnostics;
+
+namespace Milena.Operations.Modules.Monitoring;
+
+/// <param name="Webhook">Where alerts are sent; null for nowhere. It may hold a secret.</param>
+/// <param name="Interval">The longest time between two checks of the cluster, while there is a webhook or a client asks.</param>
+/// <param name="Hold">How long a problem must last before it is reported.</param>
+public sealed record AlertSettings(Uri? Webhook, TimeSpan Interval, TimeSpan Hold, LagLimits Limits)
+{
+    private const int DayMs = 24 * 60 * 60 * 1000;
+
+    public static AlertSettings Default { get; } = Read(new Dictionary<string, string>());
+
+    /// <exception cref="StartupException">A value is invalid. The message omits the webhook's address, which is usually a secret.</exception>
+    internal static AlertSettings Read(IReadOnlyDictionary<string, string> own) => new(
+        own.GetValueOrDefault(NodeKeys.AlertsWebhook) is { Length: > 0 } url ? UrlOf(url) : null,
+        TimeSpan.FromMilliseconds(NodeConfiguration.Number(own, NodeKeys.AlertsIntervalMs, 30_000, 100, DayMs)),
+        TimeSpan.FromMilliseconds(NodeConfiguration.Number(own, NodeKeys.AlertsHoldMs, 60_000, 0, DayMs)),
+        new LagLimits(
+            own.ContainsKey(NodeKeys.AlertsLag) ? NodeConfiguration.Number(own, NodeKeys.AlertsLag, 0, 0, long.MaxValue) : null,
+            NodeConfiguration.Number(own, NodeKeys.AlertsLagMs, (long)LagLimits.Default.Age!.Value.TotalMilliseconds, 0, 3650L * DayMs)
+                is > 0 and var age
+                ? TimeSpan.FromMilliseconds(age)
+                : null));
+
+    private static Uri UrlOf(string text) => Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "" }
+        ? url
+        : throw new StartupException(
+            $"{NodeKeys.AlertsWebhook} must be a URL with http or https and without a user, such as https://hooks.example.com/milena.");
+}

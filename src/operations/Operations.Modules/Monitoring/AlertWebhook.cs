@@ -1,0 +1,48 @@
+using System.Net.Http.Json;
+using Milena.Operations.Diagnostics;
+
+namespace Milena.Operations.Modules.Monitoring;
+
+/// <summary>Sends alerts to a receiver over HTTP, as JSON that chats show and programs read.</summary>
+/// <param name="patience">The timeout for a response; null for ten seconds.</param>
+internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, TimeSpan? patience = null) : IDisposable
+{
+    /// <summary>Redirects are not followed, because they would turn the request into one without a body.</summary>
+    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.FromMinutes(5) })
+    {
+        Timeout = patience ?? TimeSpan.FromSeconds(10)
+    };
+
+    /// <exception cref="HttpRequestException">The receiver is not reached, or, where there is a status, refuses.</exception>
+    /// <exception cref="TaskCanceledException">It does not answer in time.</exception>
+    public async Task SendAsync(Alert alert, CancellationToken cancellation)
+    {
+        var (danger, problem, remedy) = (alert.Finding.DangerName, alert.Finding.Problem, alert.Finding.Remedy);
+        using var content = JsonContent.Create(new
+        {
+            text = Escape(SafeText.Line(alert.Until is null ? $"{alert.Finding}" : $"passed: {problem}")),
+            status = alert.Until is null ? "firing" : "resolved",
+            id = alert.Id,
+            danger,
+            problem,
+            remedy,
+            since = alert.Since.UtcDateTime,
+            until = alert.Until?.UtcDateTime,
+            cluster = clusterId,
+            node = nodeId,
+        });
+        // Sent with its length: not every receiver takes a body in chunks.
+        await content.LoadIntoBufferAsync(cancellation);
+        using var request = new HttpRequestMessage(HttpMethod.Post, address) { Content = content };
+        // Do not read the response body: it could be large enough to fill the node's memory.
+        using var answer = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
+        answer.EnsureSuccessStatusCode();
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    /// <summary>
+    /// Escapes angle brackets, which chats read as links or as mentions of all users. Names of groups and connectors may contain them.
+    /// </summary>
+    private static string Escape(string text) => text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;");
+}

@@ -1,0 +1,165 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Metadata.Quorum;
+using Milena.Model;
+using Milena.Host.Configuration;
+using Milena.Operations.Diagnostics;
+
+namespace Milena.Operations.Modules.Monitoring;
+
+/// <summary>Judges the cluster's health for the console, the metrics and the probes, and reports problems and their end to a webhook.</summary>
+/// <remarks>
+/// Every node judges, so that all consoles show the same alerts and another node can take over. Only the quorum's leader sends the cluster's alerts.
+/// That the quorum has no leader, each node sends by itself.
+/// </remarks>
+/// <param name="connect">Makes a client of this node.</param>
+internal sealed class AlertsService(
+    AlertSettings settings, int nodeId, string clusterId, Func<QuorumStatus> quorum, Func<MilenaClient> connect, TimeProvider time, ILogger log)
+    : INodeService
+{
+    /// <summary>The time limit for sending the alerts after one check of the cluster.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly AlertBook _cluster = new(settings.Hold);
+    private readonly AlertBook _own = new(settings.Hold);
+    private readonly AlertWebhook? _webhook = settings.Webhook is { } address ? new AlertWebhook(address, clusterId, nodeId) : null;
+    private Task _watching = Task.CompletedTask;
+    private MilenaClient? _client;
+    private ClusterWatch? _watch;
+
+    /// <summary>True if the log already explains why the receiver did not accept the last alert.</summary>
+    private bool _isWaiting;
+
+    public string Name => "alerts";
+
+    public IReadOnlyList<string> After => [KafkaListenersService.ServiceName];
+
+    /// <summary>What this node knows to be wrong without asking the cluster.</summary>
+    public IReadOnlyList<Alert> OfNode
+    {
+        get
+        {
+            _own.Enter(new Facts { QuorumLeader = quorum().HearsLeader ? null : -1 }, time.GetUtcNow());
+            return _own.Present;
+        }
+    }
+
+    /// <summary>What was wrong at the last look, the greatest danger first.</summary>
+    public IReadOnlyList<Alert> Present => [.. OfNode, .. _cluster.Present];
+
+    /// <inheritdoc cref="ClusterWatch.JudgeAsync"/>
+    public async Task<Verdict> JudgeAsync(TimeSpan patience, CancellationToken cancellation)
+    {
+        var isCurrent = _watch is { } watch && (await watch.JudgeAsync(patience, cancellation)).IsCurrent;
+        return new Verdict(Present, isCurrent);
+    }
+
+    public Task StartAsync(CancellationToken stopping)
+    {
+        _watch = new ClusterWatch(ReadAsync, _cluster, settings.Interval, time);
+        if (_webhook is not null)
+        {
+            _watching = SupervisedLoop.GoesOn(NoteFailure).Start(WatchAsync, _stopping.Token);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Stops judging before the node's other services leave: that they do is no news.</summary>
+    public async Task DrainAsync()
+    {
+        await _stopping.CancelAsync();
+        var watch = Interlocked.Exchange(ref _watch, null);
+        await (watch?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await _watching;
+    }
+
+    public async Task StopAsync()
+    {
+        await DrainAsync();
+        await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _webhook?.Dispose();
+        _stopping.Dispose();
+    }
+
+    private void NoteFailure(Exception error, TimeSpan pause)
+    {
+        // Do not log the errors of requests that were cut off by the node's stop.
+        if (!_stopping.IsCancellationRequested)
+        {
+            NodeLog.AlertsBlind(log, error.Message);
+        }
+    }
+
+    /// <remarks>The client is made with the first look, so that a node that none asks loads none of this.</remarks>
+    private async Task<Facts> ReadAsync(CancellationToken cancellation) =>
+        await new FactsReader(_client ??= connect(), security: null).ReadAsync(machine: null, cancellation) with { QuorumLeader = null };
+
+    private async Task WatchAsync()
+    {
+        using var timer = new PeriodicTimer(settings.Interval, time);
+        for (var round = 0; _watch is { } watch; round++)
+        {
+            _ = OfNode;
+            await TellAsync(_own, isTeller: true, watch.Slowdown);
+            var leads = quorum().Role == QuorumRole.Leader;
+            if (leads || round % watch.Slowdown == 0)
+            {
+                var wasBlind = watch.Problem is not null;
+                await watch.LookAsync();
+                if (!wasBlind && watch.Problem is { } problem)
+                {
+                    NodeLog.AlertsBlind(log, problem);
+                }
+            }
+
+            await TellAsync(_cluster, leads && quorum().Role == QuorumRole.Leader, watch.Slowdown);
+            await timer.WaitForNextTickAsync(_stopping.Token);
+        }
+
+        _stopping.Token.ThrowIfCancellationRequested();
+    }
+
+    /// <summary>Sends the pending alerts. An alert that the receiver does not accept is retried after the next check, if it still applies.</summary>
+    private async Task TellAsync(AlertBook book, bool isTeller, int slowdown)
+    {
+        if (!isTeller)
+        {
+            // Keep recent alerts pending: the sending node may have ended just before sending them, and this node may have to take over.
+            foreach (var alert in book.Untold(time.GetUtcNow(), grace: settings.Interval * (1 + slowdown)))
+            {
+                book.MarkTold(alert);
+            }
+
+            return;
+        }
+
+        // Limit the time, so that a slow receiver does not delay the checks. The remaining alerts follow after the next check.
+        var start = time.GetTimestamp();
+        foreach (var alert in book.Untold(time.GetUtcNow()).TakeWhile(_ => time.GetElapsedTime(start) < Patience))
+        {
+            try
+            {
+                await _webhook!.SendAsync(alert, _stopping.Token);
+                book.MarkTold(alert);
+                _isWaiting = false;
+            }
+            catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !_stopping.IsCancellationRequested)
+            {
+                if (!_isWaiting)
+                {
+                    NodeLog.AlertsWait(log, e.Message);
+                }
+
+                _isWaiting = true;
+                if (e is not HttpRequestException { StatusCode: not null and not HttpStatusCode.TooManyRequests })
+                {
+                    // Stop for this round: the next alert would also time out or be rate-limited.
+                    return;
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,174 @@
+using Milena.Client;
+using Milena.Metadata.Image;
+using Milena.Metadata.Quorum;
+using Milena.Metrics;
+using Milena.Model;
+using Milena.Operations.Groups;
+
+namespace Milena.Operations.Modules.Monitoring;
+
+/// <summary>
+/// Topics and groups of the whole cluster, with the names of kafka_exporter. Only the quorum's leader reports them, so that they are collected once.
+/// </summary>
+internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> quorum, Func<MilenaClient?> client, TimeProvider time)
+    : IMetricsSource
+{
+    /// <summary>The lag in seconds is computed only for this many groups with the greatest lag, because it requires reading records.</summary>
+    private const int MostWithTimes = 100;
+
+    private volatile Found? _found;
+
+    private sealed record Found(
+        IReadOnlyDictionary<TopicPartition, long> Oldest,
+        IReadOnlyDictionary<TopicPartition, long> Newest,
+        IReadOnlyList<GroupLag> Groups,
+        IReadOnlyDictionary<string, int> Members);
+
+    private bool IsTold => quorum().Role == QuorumRole.Leader;
+
+    public async Task RefreshAsync(CancellationToken cancellation)
+    {
+        if (!IsTold || client() is not { } asking)
+        {
+            _found = null;
+            return;
+        }
+
+        try
+        {
+            _found = await FindAsync(asking, cancellation);
+        }
+        catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException)
+        {
+            // A silent broker must not block other metrics. Drop the old values, so that a stale lag does not look current.
+            _found = null;
+        }
+    }
+
+    public void Write(MetricsText text)
+    {
+        if (!IsTold)
+        {
+            return;
+        }
+
+        var image = metadata.Current;
+        text.Gauge("kafka_brokers", "Brokers that serve clients.").Add(image.Brokers.Values.Count(broker => !broker.Fenced));
+        var topics = image.TopicsByName.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal).ToList();
+        text.Gauge("kafka_topic_partitions", "Partitions of a topic.");
+        topics.ForEach(topic => text.Add(topic.Partitions.Length, ("topic", topic.Name)));
+        var partitions = topics
+            .SelectMany(topic => topic.Partitions.Select((partition, number) => (Id: new TopicPartition(topic.Name, number), Partition: partition)))
+            .Take(MetricsPage.MostPartitions)
+            .ToList();
+        Each("leader", "The broker that leads a partition; -1 while none does.", partition => partition.Leader);
+        Each("leader_is_preferred", "1 where a partition's first replica leads it.", partition => partition.Leader == partition.Replicas[0] ? 1 : 0);
+        Each("replicas", "Replicas of a partition.", partition => partition.Replicas.Length);
+        Each("in_sync_replica", "In-sync replicas of a partition.", partition => partition.Isr.Length);
+        Each(
+            "under_replicated_partition",
+            "1 where a partition lacks an in-sync replica.",
+            partition => partition.Isr.Length < partition.Replicas.Length ? 1 : 0);
+        if (_found is { } found)
+        {
+            Offsets("oldest_offset", "The first offset of a partition.", found.Oldest);
+            Offsets("current_offset", "The offset after the last of a partition.", found.Newest);
+            WriteGroups(text, found);
+        }
+
+        void Each(string name, string help, Func<PartitionRegistration, int> of)
+        {
+            text.Gauge($"kafka_topic_partition_{name}", help);
+            partitions.ForEach(one => text.Add(of(one.Partition), ("topic", one.Id.Topic), ("partition", $"{one.Id.Partition}")));
+        }
+
+        void Offsets(string name, string help, IReadOnlyDictionary<TopicPartition, long> offsets)
+        {
+            text.Gauge($"kafka_topic_partition_{name}", help);
+            foreach (var (id, _) in partitions)
+            {
+                if (offsets.TryGetValue(id, out var offset))
+                {
+                    text.Add(offset, ("topic", id.Topic), ("partition", $"{id.Partition}"));
+                }
+            }
+        }
+    }
+
+    private void WriteGroups(MetricsText text, Found found)
+    {
+        var places = found.Groups.SelectMany(group => group.Partitions.Select(partition => (group.Group, Partition: partition)))
+            .Take(MetricsPage.MostPartitions)
+            .ToList();
+        Each("current_offset", "Up to where a group has read a partition.", partition => partition.Committed);
+        Each(
+            "lag",
+            "Records of a partition that a group has not read yet; -1 where nothing tells the partition's end.",
+            partition => partition.Records ?? -1);
+        var sums = found.Groups.SelectMany(group => group.Partitions.GroupBy(partition => partition.Partition.Topic)
+            .Select(topic => (group.Group, Topic: topic.Key, Partitions: topic))).ToList();
+        text.Gauge("kafka_consumergroup_current_offset_sum", "Up to where a group has read a topic, summed over its partitions.");
+        sums.ForEach(one => text.Add(one.Partitions.Sum(partition => partition.Committed), ("consumergroup", one.Group), ("topic", one.Topic)));
+        text.Gauge("kafka_consumergroup_lag_sum", "Records of a topic that a group has not read yet.");
+        sums.ForEach(one => text.Add(one.Partitions.Sum(partition => partition.Records ?? 0), ("consumergroup", one.Group), ("topic", one.Topic)));
+        text.Gauge("kafka_consumergroup_members", "Members of a group.");
+        foreach (var (group, members) in found.Members)
+        {
+            text.Add(members, ("consumergroup", group));
+        }
+
+        var now = time.GetUtcNow();
+        text.Gauge(
+            "milena_consumergroup_lag_seconds",
+            $"How long ago the first record was written that a group has not read yet; of the {MostWithTimes} groups with the most unread records.");
+        foreach (var group in found.Groups)
+        {
+            if (group.Age(now) is { } age)
+            {
+                text.Add(age.TotalSeconds, ("consumergroup", group.Group));
+            }
+        }
+
+        void Each(string name, string help, Func<PartitionLag, long> of)
+        {
+            text.Gauge($"kafka_consumergroup_{name}", help);
+            places.ForEach(one => text.Add(
+                of(one.Partition),
+                ("consumergroup", one.Group),
+                ("topic", one.Partition.Partition.Topic),
+                ("partition", $"{one.Partition.Partition.Partition}")));
+        }
+    }
+
+    private async Task<Found> FindAsync(MilenaClient asking, CancellationToken cancellation)
+    {
+        var partitions = metadata.Current.TopicsByName.Values
+            .SelectMany(topic => topic.Partitions.Select((partition, number) => (Id: new TopicPartition(topic.Name, number), partition.Leader)))
+            .Where(one => one.Leader != PartitionRegistration.NoLeader).Take(MetricsPage.MostPartitions).Select(one => one.Id).ToList();
+        var oldest = OffsetsAsync(asking, partitions, OffsetSpec.Earliest, cancellation);
+        var newest = OffsetsAsync(asking, partitions, OffsetSpec.Latest, cancellation);
+        var groups = await asking.Admin.ListGroupsAsync(cancellation: cancellation);
+        var lags = await asking.LagOfGroupsAsync([.. groups.Select(group => group.Id)], cancellation: cancellation);
+        var late = lags.Values.Where(lag => lag.Records > 0)
+            .OrderByDescending(lag => lag.Records)
+            .Take(MostWithTimes)
+            .Select(lag => lag.Group)
+            .ToList();
+        var times = late.Count > 0 ? await asking.LagOfGroupsAsync(late, withTimes: true, cancellation) : new Dictionary<string, GroupLag>();
+        var described = await asking.Admin.DescribeGroupsAsync(
+            groups.Where(group => group.State != "Empty").Select(group => group.Id), cancellation: cancellation);
+        return new Found(
+            await oldest,
+            await newest,
+            [.. lags.Values.Select(lag => times.GetValueOrDefault(lag.Group, lag)).OrderBy(lag => lag.Group, StringComparer.Ordinal)],
+            groups.ToDictionary(
+                group => group.Id, group => described.Values.TryGetValue(group.Id, out var description) ? description.Members.Count : 0));
+    }
+
+    private static async Task<IReadOnlyDictionary<TopicPartition, long>> OffsetsAsync(
+        MilenaClient asking, IReadOnlyCollection<TopicPartition> partitions, OffsetSpec spec, CancellationToken cancellation)
+    {
+        var found = await asking.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => spec), cancellation: cancellation);
+        return found.Values.Where(one => one.Value.Offset is not null).ToDictionary(one => one.Key, one => one.Value.Offset!.Value);
+    }
+}

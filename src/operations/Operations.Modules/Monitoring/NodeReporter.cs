@@ -1,0 +1,32 @@
+using Milena.Model;
+using Milena.Operations.Diagnostics;
+using Milena.Replication;
+
+namespace Milena.Operations.Modules.Monitoring;
+
+/// <summary>Writes this node's <see cref="NodeReports"/>.</summary>
+/// <param name="certificates">This node's certificates, with their expiry times.</param>
+/// <param name="work">Asks this node's own services.</param>
+internal sealed class NodeReporter(
+    Func<IEnumerable<(string Listener, DateTimeOffset End)>> certificates, ReplicaHost replicas, WorkReader work, LagLimits limits)
+{
+    /// <summary>A dying disk may have thousands of damaged ranges. The node's log names them all.</summary>
+    private const int MaxDamageReported = 100;
+
+    /// <param name="name">One of <see cref="NodeReports.All"/>.</param>
+    public async Task<string> WriteAsync(string name) => name switch
+    {
+        NodeReports.Connectors => NodeReport.Write((await work.ConnectorsAsync(CancellationToken.None)).Select(ConnectorFacts.Of)),
+        NodeReports.Queries => NodeReport.Write((await work.QueriesAsync(CancellationToken.None)).Select(QueryFacts.Of)),
+        _ => NodeReport.Write(new NodeReport
+        {
+            Certificates = [.. certificates().Select(one => new CertificateFacts(one.Listener, one.End))],
+            FullDirectories = [.. replicas.DiskSpace.Shortages.Select(shortage => shortage.Directory)],
+            Damage = [.. replicas.Repairs.Damage.Take(MaxDamageReported).Select(damage => new DamageFacts(
+                damage.Partition.ToString(), damage.Range.From, damage.Range.To, damage.Range.Reason, damage.IsLost, damage.HasOtherReplicas))],
+            HasConnectors = work.HasConnect,
+            HasQueries = work.HasSql,
+            Limits = limits,
+        }),
+    };
+}

@@ -1,0 +1,51 @@
+using Milena.Metadata.Quorum;
+using Milena.Metrics;
+using Milena.Operations.Connectors;
+using Milena.Operations.Diagnostics;
+using Milena.Operations.Sql;
+
+namespace Milena.Operations.Modules.Monitoring;
+
+/// <summary>The states of connectors and persistent queries. The quorum's leader reports them for the whole cluster.</summary>
+internal sealed class WorkMetrics(Func<QuorumStatus> quorum, WorkReader work) : IMetricsSource
+{
+    private IReadOnlyList<ConnectorStatus> _connectors = [];
+    private IReadOnlyList<CatalogQuery> _queries = [];
+
+    public async Task RefreshAsync(CancellationToken cancellation)
+    {
+        if (quorum().Role != QuorumRole.Leader)
+        {
+            (_connectors, _queries) = ([], []);
+            return;
+        }
+
+        // A service that does not answer gives no items, so that a stale state does not look current.
+        var (connectors, queries) = (work.ConnectorsAsync(cancellation), work.QueriesAsync(cancellation));
+        (_connectors, _queries) = ((await connectors).Items, (await queries).Items);
+    }
+
+    public void Write(MetricsText text)
+    {
+        text.Gauge("kafka_connect_connector_status", "1 for the state that a connector is in.");
+        foreach (var connector in _connectors)
+        {
+            text.Add(1, ("connector", connector.Name), ("status", connector.State.Name.ToLowerInvariant()));
+        }
+
+        text.Gauge("kafka_connect_connector_task_status", "1 for the state that a connector's task is in.");
+        foreach (var connector in _connectors)
+        {
+            foreach (var (task, state) in connector.Tasks.Index())
+            {
+                text.Add(1, ("connector", connector.Name), ("task", $"{task}"), ("status", state.Name.ToLowerInvariant()));
+            }
+        }
+
+        text.Gauge("milena_sql_query_status", "1 for the state that a query of SQL is in.");
+        foreach (var query in _queries)
+        {
+            text.Add(1, ("query", query.Id), ("status", query.State.ToLowerInvariant()));
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using Milena.TextFiles;
+using Milena.Wire;
+
+namespace Milena.Operations.Modules.WebConsole;
+
+/// <param name="IsReadOnly">Whether the console refuses all changes, in all clusters.</param>
+/// <param name="Clusters">The other clusters that it shows.</param>
+public sealed record ConsoleSettings(bool IsReadOnly, IReadOnlyList<ClusterFile> Clusters)
+{
+    /// <summary>Null where nothing is masked.</summary>
+    public MaskSettings? Masks { get; init; }
+
+    /// <exception cref="StartupException">A value is invalid, or the file of a cluster cannot be used.</exception>
+    internal static ConsoleSettings Read(Dictionary<string, string> own)
+    {
+        var clusters = NodeConfiguration.ListOf(own.GetValueOrDefault(NodeKeys.ConsoleClusters) ?? "").Select(ClusterFile.Read).ToList();
+        return clusters.GroupBy(one => one.Name, StringComparer.OrdinalIgnoreCase).FirstOrDefault(named => named.Count() > 1) is { } twice
+            ? throw new StartupException($"{NodeKeys.ConsoleClusters} has two files with the name '{twice.Key}'.")
+            : new ConsoleSettings(NodeConfiguration.Flag(own, NodeKeys.ConsoleReadOnly, false), clusters) { Masks = MaskSettings.Read(own) };
+    }
+}
+
+/// <summary>Another cluster for the console, from the properties of a Kafka client. The file's name is the cluster's.</summary>
+/// <param name="Security">With SASL it has only the mechanism: each user of the console gives its own name and password.</param>
+public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Security, Uri? Registry, Uri? Connect, Uri? Sql, bool IsReadOnly)
+{
+    /// <summary>The beginnings of settings that hold a login, whose rights all users of the console would share.</summary>
+    private static readonly string[] Logins =
+        ["sasl.jaas.config", "sasl.username", "sasl.password", "ssl.keystore.", "basic.auth.", "schema.registry.basic.auth.", "bearer.auth."];
+
+    internal static ClusterFile Read(string path)
+    {
+        try
+        {
+            var settings = new Dictionary<string, string>();
+            foreach (var (key, value) in JavaProperties.Parse(TextFile.DecodeUnicode(File.ReadAllBytes(path), null, out _)))
+            {
+                settings[key] = Logins.Any(login => key.StartsWith(login, StringComparison.Ordinal))
+                    ? throw new FormatException($"All users of the console would share the login in {key}. Remove it: each user logs in by itself.")
+                    : value.Trim();
+            }
+
+            return Of(Path.GetFileNameWithoutExtension(path), settings);
+        }
+        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException or StartupException)
+        {
+            throw new StartupException($"{path} in {NodeKeys.ConsoleClusters} cannot be used: {e.Message}");
+        }
+    }
+
+    private static ClusterFile Of(string name, Dictionary<string, string> settings)
+    {
+        if (!Model.TopicNames.TryValidate(name, out _))
+        {
+            throw new FormatException("Its name may have only letters, digits, dots, dashes and underscores.");
+        }
+
+        if ((settings.GetValueOrDefault("sasl.mechanism") ?? settings.GetValueOrDefault("sasl.mechanisms")) == "OAUTHBEARER")
+        {
+            throw new FormatException("The console asks users for a password, so sasl.mechanism is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.");
+        }
+
+        var brokers = settings.GetValueOrDefault("bootstrap.servers") ?? "";
+        if (Settings.SettingDefinition.SplitList(brokers).Select(broker => HostPort.Parse(broker, "bootstrap.servers")).ToList() is [])
+        {
+            throw new FormatException("It has no bootstrap.servers.");
+        }
+
+        // Reading SASL's settings needs the name of a user.
+        var security = SecurityOptions.From(key => key == "sasl.username" ? name : settings.GetValueOrDefault(key));
+        var isReadOnly = NodeConfiguration.Flag(settings, "read.only", false);
+        return new ClusterFile(name, brokers, security, UrlOf("schema.registry.url"), UrlOf("connect.url"), UrlOf("ksql.url"), isReadOnly);
+
+        Uri? UrlOf(string key) => settings.GetValueOrDefault(key) is not { Length: > 0 } text ? null
+            : Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "" } ? url
+            : throw new FormatException($"{key} must be one URL with http or https and without a user.");
+    }
+}
