@@ -1,6 +1,10 @@
 using System.Globalization;
+using System.Reflection;
 using Microsoft.Extensions.Hosting.WindowsServices;
-using Milena.Node.Commands;
+using Milena.Commands;
+using Milena.Host.Commands;
+using Milena.Node;
+using Milena.Operations.Modules;
 
 // SQL Server's driver needs ICU, which would slow every start. .NET loads it when this variable says so, but the driver asks the switch alone.
 if (Environment.GetEnvironmentVariable("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT")?.ToLowerInvariant() is "false" or "0")
@@ -13,10 +17,12 @@ CultureInfo.DefaultThreadCurrentCulture = CultureInfo.DefaultThreadCurrentUICult
 
 if (OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService())
 {
-    return WindowsService.Run(args);
+    return WindowsService.Run(NodeModules.All, args);
 }
 
-return await CommandList.RunAsync(args, new Terminal(Console.Out, Console.Error)
+// After a plus, it has the commit that the program was built from, where that is known.
+var version = typeof(Program).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
+return await new CommandList(NodeModules.All, version).RunAsync(args, new Terminal(Console.Out, Console.Error)
 {
     ReadLine = Console.IsInputRedirected || Console.IsErrorRedirected ? null : Console.ReadLine,
     ReadSecret = Console.IsInputRedirected || Console.IsErrorRedirected ? null : HiddenLine.Read,

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Milena.Client;
+using Milena.Host.Configuration;
 using Milena.Metadata.Image;
 using Milena.Network;
-using Milena.Node.Configuration;
 
 namespace Milena.Testing;
 

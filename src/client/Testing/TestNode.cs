@@ -1,9 +1,11 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Data.Modules;
+using Milena.Host;
+using Milena.Host.Configuration;
 using Milena.Network;
 using Milena.Node;
-using Milena.Node.Configuration;
 
 namespace Milena.Testing;
 
@@ -87,7 +89,9 @@ internal sealed class TestNode(
             }
             else
             {
-                (Port, RegistryPort, RestPort) = (node.Bound[0].Port, node.RegistryAddress?.Port ?? 0, node.RestAddress?.Port ?? 0);
+                Port = node.Bound[0].Port;
+                RegistryPort = node.AddressOf(RegistryModule.Port)?.Port ?? 0;
+                RestPort = node.AddressOf(RestModule.Port)?.Port ?? 0;
                 _node = node;
                 _ = WatchAsync(node);
                 return;
@@ -146,7 +150,7 @@ internal sealed class TestNode(
             arguments.AddRange(["--set", setting]);
         }
 
-        return NodeConfiguration.Load(CommandLine.Parse(arguments), []);
+        return NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, arguments), []);
     }
 
     /// <param name="port">0 for any that is free.</param>

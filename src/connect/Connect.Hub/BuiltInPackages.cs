@@ -1,11 +1,10 @@
 using System.Reflection;
-using Milena.Connect.Hub;
 using Milena.Connect.Runtime;
 
 namespace Milena.Connect.Hub;
 
 /// <summary>The plug-ins built into the program, grouped as packages.</summary>
-internal static class BuiltInPackages
+public static class BuiltInPackages
 {
     /// <summary>The packages that a worker supplies to its plug-ins. Only the version of the API that plug-ins are written against matters.</summary>
     public static IReadOnlyDictionary<string, string?> Provided { get; } = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase)

@@ -1,3 +1,4 @@
+using Milena.Host.Configuration;
 using Milena.Security;
 using Milena.Settings;
 
@@ -5,8 +6,13 @@ namespace Milena.Connect.Modules;
 
 /// <summary>Where plug-ins for the cluster come from, and which users may install them.</summary>
 /// <remarks>Not a record, so that the key is in no <see cref="object.ToString"/>.</remarks>
-internal sealed class HubSettings
+public sealed class HubSettings
 {
+    internal const string FeedsKey = "milena.connect.hub.feeds";
+
+    private const string SecretKey = "milena.connect.hub.secret.key";
+    private const string InstallersKey = "milena.connect.hub.installers";
+
     /// <summary>Readers of the topic see signed records, and could try short keys on them.</summary>
     private const int ShortestKey = 32;
 
@@ -18,18 +24,20 @@ internal sealed class HubSettings
 
     public IReadOnlySet<Principal> Installers { get; private init; } = new HashSet<Principal>();
 
+    internal static IReadOnlyList<string> Keys => [SecretKey, FeedsKey, InstallersKey];
+
     /// <exception cref="StartupException">A value is invalid.</exception>
-    public static HubSettings Read(Dictionary<string, string> own)
+    internal static HubSettings Read(Dictionary<string, string> own)
     {
-        var key = own.GetValueOrDefault(NodeKeys.HubKey) is { Length: > 0 } given ? given : null;
-        var installers = MaskSettings.UsersIn(own, NodeKeys.HubInstallers);
+        var key = own.GetValueOrDefault(SecretKey) is { Length: > 0 } given ? given : null;
+        var installers = own.Users(InstallersKey);
         if (key?.Length < ShortestKey || (key is null && installers.Count > 0))
         {
             throw new StartupException(
-                $"{NodeKeys.HubKey} needs at least {ShortestKey} random characters, the same on all nodes: try openssl rand -hex 32.");
+                $"{SecretKey} needs at least {ShortestKey} random characters, the same on all nodes: try openssl rand -hex 32.");
         }
 
-        var feeds = SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.HubFeeds, ""));
+        var feeds = SettingDefinition.SplitList(own.GetValueOrDefault(FeedsKey, ""));
         return new HubSettings { Key = key, Installers = installers, Feeds = [.. feeds.Select(FeedOf)] };
     }
 
@@ -37,5 +45,5 @@ internal sealed class HubSettings
         !feed.Contains("://", StringComparison.Ordinal) ? Path.GetFullPath(feed)
         : Uri.TryCreate(feed, UriKind.Absolute, out var address) && address.Scheme is "http" or "https" ? feed
         // The value is left out, because it may have a password in it.
-        : throw new StartupException($"{NodeKeys.HubFeeds} takes folders, and addresses that begin with https:// or http://.");
+        : throw new StartupException($"{FeedsKey} takes folders, and addresses that begin with https:// or http://.");
 }

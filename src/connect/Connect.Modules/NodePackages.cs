@@ -1,18 +1,18 @@
+using System.Reflection;
 using Microsoft.AspNetCore.Http;
-using Milena.Cli.Plugins;
 using Milena.Connect.Hub;
 using Milena.Connect.Runtime;
 using Milena.Http;
 
 namespace Milena.Connect.Modules;
 
-/// <summary>The packages with plug-ins that a node has or could have: gives the worker what the room Connect.Hub can do.</summary>
+/// <summary>The packages with plug-ins that a node has or could have: gives the worker what Connect.Hub can do.</summary>
 /// <param name="pluginPath">Folders with installed plug-ins.</param>
 /// <param name="feeds">The operator's feeds. Without any, those that NuGet is configured with are searched, and nothing is installed.</param>
-internal sealed class NodePackages(IReadOnlyList<string> pluginPath, IReadOnlyList<string> feeds) : IPackageBundles
+internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<string> pluginPath, IReadOnlyList<string> feeds) : IPackageBundles
 {
     private readonly Lazy<List<ConnectorPackage>> _builtIn =
-        new(() => [.. BuiltInPackages.List(BuiltInConnectors.Load()).Select(one => Of(one.Package, PackageState.BuiltIn))]);
+        new(() => [.. BuiltInPackages.List(builtIn).Select(one => Of(one.Package, PackageState.BuiltIn))]);
 
     public bool HasFeeds => feeds.Count > 0;
 
@@ -46,7 +46,7 @@ internal sealed class NodePackages(IReadOnlyList<string> pluginPath, IReadOnlyLi
         if (!HasFeeds)
         {
             throw new RefusedException(
-                StatusCodes.Status409Conflict, $"This node has no {Configuration.NodeKeys.HubFeeds}. Install through a node that has.");
+                StatusCodes.Status409Conflict, $"This node has no {HubSettings.FeedsKey}. Install through a node that has.");
         }
 
         try

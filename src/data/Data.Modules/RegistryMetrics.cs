@@ -1,3 +1,4 @@
+using Milena.Host.Metrics;
 using Milena.Metrics;
 using Milena.SchemaRegistry;
 

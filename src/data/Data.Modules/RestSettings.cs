@@ -1,3 +1,4 @@
+using Milena.Host.Configuration;
 using Milena.RestProxy;
 
 namespace Milena.Data.Modules;
@@ -18,9 +19,8 @@ internal static class RestSettings
 
     private static readonly string[] All = [Advertised, RateEnable, Rate, InstanceTimeout, ReadTimeout, ReadBytes];
 
-    /// <summary>The full name of a setting; null if the key is none of these.</summary>
-    /// <param name="key">It may lack "kafka.", as do the keys in the block <c>kafka</c> and those of the variables <c>KAFKA_REST_*</c>.</param>
-    public static string? Find(string? key) => Array.Find(All, name => name == key || name == $"kafka.{key}");
+    /// <summary>A name may lack "kafka.", as do the keys in the block <c>kafka</c> and those of the variables <c>KAFKA_REST_*</c>.</summary>
+    public static IEnumerable<(string Alias, string Key)> Aliases => All.SelectMany(key => new[] { (key, key), (key["kafka.".Length..], key) });
 
     /// <summary>A warning if a rate is set and not enabled; otherwise none.</summary>
     public static IEnumerable<string> Unused(Dictionary<string, string> own) =>
@@ -30,18 +30,18 @@ internal static class RestSettings
     public static RestOptions Read(Dictionary<string, string> own)
     {
         var usual = new RestOptions();
-        var rate = (int)NodeConfiguration.Number(own, Rate, DefaultRate, 1, int.MaxValue);
+        var rate = (int)own.Number(Rate, DefaultRate, 1, int.MaxValue);
         return usual with
         {
-            RequestsPerSecond = NodeConfiguration.Flag(own, RateEnable, false) ? rate : null,
+            RequestsPerSecond = own.Flag(RateEnable, false) ? rate : null,
             AdvertisedUrl = own.GetValueOrDefault(Advertised) is { Length: > 0 } url ? UrlOf(url) : null,
             InstanceTimeout = Time(InstanceTimeout, usual.InstanceTimeout),
             ReadTimeout = Time(ReadTimeout, usual.ReadTimeout),
-            MaxReadBytes = NodeConfiguration.Number(own, ReadBytes, usual.MaxReadBytes, 1, 1 << 30),
+            MaxReadBytes = own.Number(ReadBytes, usual.MaxReadBytes, 1, 1 << 30),
         };
 
         TimeSpan Time(string key, TimeSpan otherwise) =>
-            TimeSpan.FromMilliseconds(NodeConfiguration.Number(own, key, (long)otherwise.TotalMilliseconds, 1, int.MaxValue));
+            TimeSpan.FromMilliseconds(own.Number(key, (long)otherwise.TotalMilliseconds, 1, int.MaxValue));
     }
 
     private static Uri UrlOf(string text) =>

@@ -1,33 +1,54 @@
-using Microsoft.Extensions.Logging;
 using Milena.Client;
-using Milena.Metadata.Image;
-using Milena.Host.Mirrors;
+using Milena.Host.Configuration;
+using Milena.Host.Modules;
+using Milena.Host.Remote;
+using Milena.Host.Services;
+using Milena.Http;
 using Milena.SchemaRegistry;
+using Milena.SchemaRegistry.Mirroring;
 using Milena.Schemas;
+using Milena.Schemas.Serdes;
 
 namespace Milena.Data.Modules;
 
-/// <summary>The schemas of the cluster, for the other services of this node. Nothing is read before one of them asks.</summary>
-/// <param name="connect">Makes a client of this node.</param>
-internal sealed class SchemasService(Func<MilenaClient> connect, RegistryOptions options, MetadataStore metadata, ILoggerFactory logs) : INodeService
+/// <summary>The registries that mirrors copy schemas from.</summary>
+public interface IRegistryMirrors
 {
-    public const string ServiceName = "schemas";
+    IReadOnlyList<RegistryMirror> All();
+}
 
+/// <summary>The schemas of the cluster, for the other services of this node. Nothing is read before one of them asks.</summary>
+public sealed class SchemasService(NodeContext node) : INodeService
+{
     private readonly Lock _gate = new();
     private volatile LocalRegistry? _registry;
     private MilenaClient? _client;
-    private SourceRegistries? _sources;
     private volatile bool _hasStopped;
 
-    public string Name => ServiceName;
+    /// <summary>The registry that a node without the broker role is told to use; null where the node reads the topic itself.</summary>
+    private ISchemaRegistry? _remote;
+    private HttpMessageHandler? _remoteHandler;
 
-    public IReadOnlyList<string> After => [KafkaListenersService.ServiceName];
+    public string Name => "schemas";
 
-    public SourceRegistries Sources => LazyInitializer.EnsureInitialized(ref _sources, () => new SourceRegistries(metadata, Open));
+    public Task StartAsync(CancellationToken stopping)
+    {
+        if (node.Configuration.Remote is { } remote && remote.UrlOf(RemoteSettings.RegistryUrl) is { } url
+            && node.Configuration.AddressOf(RegistryModule.Port) is null)
+        {
+            Connect(remote, url);
+        }
 
-    public Task StartAsync(CancellationToken stopping) => Task.CompletedTask;
+        return Task.CompletedTask;
+    }
 
-    /// <summary>The registry, which begins to read its topic with the first call.</summary>
+    /// <summary>The registry with all rights.</summary>
+    public ISchemaRegistry ForServices() => _remote ?? Open();
+
+    /// <summary>The registry with the rights of a user.</summary>
+    public ISchemaRegistry For(HttpCaller caller) => _remote ?? Open().For(caller);
+
+    /// <summary>The registry on the cluster's topic, which it begins to read with the first call.</summary>
     /// <exception cref="RegistryException">The node stops.</exception>
     public LocalRegistry Open()
     {
@@ -46,8 +67,11 @@ internal sealed class SchemasService(Func<MilenaClient> connect, RegistryOptions
 
             if (_registry is null)
             {
-                var registry = new LocalRegistry(options with { Mirrors = Sources.All }, logs);
-                registry.Open(_client = connect());
+                var options = node.Configuration.SettingsOf<RegistryOptions>();
+                var mirrors = node.Find<IRegistryMirrors>();
+                var registry = new LocalRegistry(mirrors is null ? options : options with { Mirrors = mirrors.All }, node.Logs);
+                _client = node.CreateClient("schema-registry");
+                registry.Open(_client);
                 _registry = registry;
             }
 
@@ -64,7 +88,24 @@ internal sealed class SchemasService(Func<MilenaClient> connect, RegistryOptions
         }
 
         await (_registry?.DisposeAsync() ?? ValueTask.CompletedTask);
-        _sources?.Dispose();
         await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
+        (_remote as IDisposable)?.Dispose();
+        _remoteHandler?.Dispose();
+    }
+
+    private void Connect(RemoteSettings remote, Uri url)
+    {
+        try
+        {
+            var login = SchemaRegistryOptions.From(remote.Find);
+            _remoteHandler = remote.CreateHandler();
+            _remote = new SchemaRegistryClient(
+                url.ToString(),
+                new SchemaRegistryOptions { BasicAuth = login.BasicAuth, BearerToken = login.BearerToken, Handler = _remoteHandler });
+        }
+        catch (FormatException e)
+        {
+            throw new StartupException($"The client settings for the schema registry cannot be used: {e.Message}");
+        }
     }
 }

@@ -1,32 +1,30 @@
-using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Data.Modules;
 using Milena.Host.Configuration;
+using Milena.Host.Modules;
+using Milena.Host.Remote;
+using Milena.Host.Services;
 using Milena.Sql.Server;
 
 namespace Milena.Sql.Modules;
 
-/// <summary>Runs SQL over the cluster's topics, and serves it by the HTTP interface of ksqlDB and by PostgreSQL's protocol.</summary>
+/// <summary>Runs SQL over the cluster's topics, and serves it by the HTTP interface of ksqlDB.</summary>
 /// <param name="settings">By ksqlDB's names.</param>
-/// <param name="connectors">The Connect service that SQL statements about connectors use, unless the settings name another.</param>
-/// <param name="connect">Makes a client of this node.</param>
-internal sealed class SqlService(
-    HttpPort port,
-    HttpPort postgresPort,
-    int nodeId,
-    string dataDirectory,
-    IReadOnlyDictionary<string, string> settings,
-    ConnectService connectors,
-    Func<MilenaClient> connect,
-    SchemasService schemas,
-    NodeHttp http,
-    ILoggerFactory logs) : INodeService
+internal sealed class SqlService(NodeContext node, IReadOnlyDictionary<string, string> settings, SchemasService schemas)
+    : INodeService, IServiceEndpoint
 {
     private MilenaClient? _client;
     private Task? _ending;
 
     public string Name => "sql";
 
-    public IReadOnlyList<string> After => [HttpPortsService.ServiceName, SchemasService.ServiceName, connectors.Name];
+    public ServicePort Port => SqlModule.Port;
+
+    public Uri? Address => Server?.Address;
+
+    public IEnumerable<string> Routes => Server?.Routes ?? [];
+
+    public string? WorkTopic => Server?.CommandTopic;
 
     public TimeSpan DrainTimeout => TimeSpan.FromSeconds(30);
 
@@ -38,27 +36,13 @@ internal sealed class SqlService(
 
     public async Task StartAsync(CancellationToken stopping)
     {
-        SqlOptions options;
-        try
-        {
-            options = SqlOptions.Of(settings);
-            options = settings.ContainsKey("ksql.connect.url") || connectors.Server is not { } worker
-                ? options
-                : options with { ConnectUrl = worker.Address, ConnectHandler = http.HandlerFor(NodeAuthorizer.ServiceOf(Name)) };
-            options = options with { NodesHandler = http.PeerHandler, NodeName = $"node{nodeId}" };
-            options = options with { StateDirectory = options.StateDirectory ?? Path.GetFullPath(Path.Combine(dataDirectory, "sql-state")) };
-        }
-        catch (FormatException e)
-        {
-            throw new StartupException($"The settings for SQL are wrong: {e.Message}");
-        }
-
-        Server = await port.BindAsync(address => SqlServer.BindAsync(address, options, logs, http.Security));
+        // Mirrors use the settings also where SQL is switched off, so they are checked in any case.
+        var options = ReadOptions();
+        Server = await node.PortOf(Port).BindAsync(address => SqlServer.BindAsync(address, ForThisNode(options), node.Logs, node.Http.Security));
         if (Server is not null)
         {
-            _client = connect();
-            Server.Open(_client, schemas.Open(), caller => schemas.Open().For(caller));
-            await postgresPort.BindAsync(address => Task.FromResult(Server.ListenForPostgres(address, http.PostgresLogins)));
+            _client = node.CreateClient(Name);
+            Server.Open(_client, schemas.ForServices(), schemas.For);
         }
     }
 
@@ -72,6 +56,43 @@ internal sealed class SqlService(
     {
         await DrainAsync();
         await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
+    }
+
+    private SqlOptions ReadOptions()
+    {
+        try
+        {
+            return SqlOptions.Of(settings);
+        }
+        catch (FormatException e)
+        {
+            throw new StartupException($"The settings for SQL are wrong: {e.Message}");
+        }
+    }
+
+    private SqlOptions ForThisNode(SqlOptions options) => WithWorker(options) with
+    {
+        NodesHandler = node.Http.PeerHandler,
+        NodeName = $"node{node.Cluster.NodeId}",
+        StateDirectory = options.StateDirectory ?? Path.Combine(node.Configuration.FirstDirectory, "sql-state"),
+    };
+
+    /// <summary>Chooses the Connect worker for statements about connectors.</summary>
+    private SqlOptions WithWorker(SqlOptions options)
+    {
+        if (settings.ContainsKey("ksql.connect.url"))
+        {
+            return options;
+        }
+
+        if (node.EndpointOf("connect")?.Address is { } own)
+        {
+            return options with { ConnectUrl = own, ConnectHandler = node.Http.HandlerFor(Name) };
+        }
+
+        return node.Configuration.Remote is { } remote && remote.UrlOf(RemoteSettings.ConnectUrl) is { } url
+            ? options with { ConnectUrl = url, ConnectHandler = remote.CreateHandler() }
+            : options;
     }
 
     private async Task EndAsync()

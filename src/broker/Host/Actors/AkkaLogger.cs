@@ -35,12 +35,16 @@ public sealed class AkkaLogger : ReceiveActor
 
     private static bool IsRemoting(Type type) => type.Namespace?.StartsWith("Akka.Remote", StringComparison.Ordinal) == true;
 
+    /// <summary>Settings name the host's loggers after the node.</summary>
+    private static string CategoryOf(Type actor) =>
+        actor.Namespace!.Replace(typeof(AkkaLogger).Namespace!, NodeLog.Category, StringComparison.Ordinal);
+
     private void Write(LogEvent entry)
     {
         var isOurs = entry.LogClass.FullName?.StartsWith("Milena.", StringComparison.Ordinal) == true;
         var isRemoting = IsRemoting(entry.LogClass) || entry.LogSource.StartsWith("remoting", StringComparison.OrdinalIgnoreCase)
             || (entry.Cause is { } cause && IsRemoting(cause.GetType()));
-        var logger = _logs.CreateLogger(isOurs ? entry.LogClass.Namespace! : "Akka");
+        var logger = _logs.CreateLogger(isOurs ? CategoryOf(entry.LogClass) : "Akka");
         var level = entry.LogLevel() switch
         {
             // A disk failure is logged elsewhere, once for its whole directory.

@@ -26,8 +26,6 @@ internal static class AkkaSettings
 
     public static Config Of(NodeConfiguration configuration)
     {
-        using var stream = typeof(AkkaSettings).Assembly.GetManifestResourceStream("reference.conf")!;
-        using var reader = new StreamReader(stream);
         var address = ConfigurationFactory.ParseString($$"""
             akka.remote.dot-netty.tcp {
               hostname = "{{configuration.ClusterListen.Host}}"
@@ -35,7 +33,7 @@ internal static class AkkaSettings
               enable-ssl = {{(configuration.ClusterTls ? "true" : "false")}}
             }
             """);
-        var builtIn = ConfigurationFactory.ParseString(reader.ReadToEnd());
+        var builtIn = BuiltIn();
         return configuration.Akka
             .WithFallback(address)
             .WithFallback(Lengthened(builtIn, configuration.Timeouts))
@@ -44,6 +42,18 @@ internal static class AkkaSettings
             .WithFallback(ClusterSharding.DefaultConfig())
             .WithFallback(Akka.Cluster.Tools.Singleton.ClusterSingleton.DefaultConfig())
             .WithFallback(Akka.DistributedData.DistributedData.DefaultConfig());
+    }
+
+    /// <summary>For the local actors of a node without the broker role.</summary>
+    public static Config WithoutCluster(NodeConfiguration configuration) => configuration.Akka
+        .WithFallback(ConfigurationFactory.ParseString("akka.actor.provider = local"))
+        .WithFallback(BuiltIn());
+
+    private static Config BuiltIn()
+    {
+        using var stream = typeof(AkkaSettings).Assembly.GetManifestResourceStream("reference.conf")!;
+        using var reader = new StreamReader(stream);
+        return ConfigurationFactory.ParseString(reader.ReadToEnd());
     }
 
     private static Config Lengthened(Config builtIn, FailureTimeouts timeouts)

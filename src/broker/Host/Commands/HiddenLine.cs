@@ -3,7 +3,7 @@ using System.Text;
 namespace Milena.Host.Commands;
 
 /// <summary>A line that a user types and that the screen does not show, such as a password.</summary>
-internal static class HiddenLine
+public static class HiddenLine
 {
     public static string? Read()
     {

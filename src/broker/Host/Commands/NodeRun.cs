@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
 using Milena.Host.Health;
 using Milena.Host.Telemetry;
@@ -7,7 +6,7 @@ using Milena.Host.Telemetry;
 namespace Milena.Host.Commands;
 
 /// <summary>A node in this process, which runs until it is told to stop.</summary>
-internal static class NodeRun
+public static class NodeRun
 {
     /// <param name="Health">Null where health is not served.</param>
     /// <param name="IsFirst">False when the node has started again within its process.</param>
@@ -25,13 +24,9 @@ internal static class NodeRun
     {
         var hasServed = false;
         using var telemetry = TelemetryExport.Start(configuration);
-        using var logs = new StandardErrorLogs(
-            Enum.TryParse<LogLevel>(configuration.LogLevel, ignoreCase: true, out var level) ? level : LogLevel.Information,
-            TimeProvider.System,
-            configuration.LogFormat,
-            telemetry?.Logs);
-        configuration.Loggers.ApplyTo(logs.Levels);
-        using var trouble = telemetry is null ? null : new ExportTrouble(logs.CreateLogger("Milena.Node"));
+        using var logs = new StandardErrorLogs(configuration.Logging.Level, TimeProvider.System, configuration.Logging.Format, telemetry?.Logs);
+        configuration.Logging.ApplyTo(logs.Levels);
+        using var trouble = telemetry is null ? null : new ExportTrouble(logs.CreateLogger(NodeLog.Category));
         try
         {
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(stopping);
@@ -70,14 +65,14 @@ internal static class NodeRun
                     return end.IsMisconfigured ? ExitCodes.Usage : ExitCodes.Failure;
                 }
 
-                NodeLog.StartsAgain(logs.CreateLogger("Milena.Node"), end.Reason);
+                NodeLog.StartsAgain(logs.CreateLogger(NodeLog.Category), end.Reason);
             }
         }
         catch (OperationCanceledException)
         {
             return ExitCodes.Success;
         }
-        catch (StartupException e) when (hasServed || configuration.LogFormat == LogFormat.Json)
+        catch (StartupException e) when (hasServed || configuration.Logging.Format == LogFormat.Json)
         {
             await SayLastAsync(e.Message);
             // If the node has already served with this configuration, a failed restart is not a configuration error.
@@ -86,12 +81,12 @@ internal static class NodeRun
 
         Task SayLastAsync(string reason)
         {
-            if (configuration.LogFormat == LogFormat.Text)
+            if (configuration.Logging.Format == LogFormat.Text)
             {
                 return terminal.Errors.WriteLineAsync($"milena: {reason}");
             }
 
-            NodeLog.Ends(logs.CreateLogger("Milena.Node"), reason);
+            NodeLog.Ends(logs.CreateLogger(NodeLog.Category), reason);
             return Task.CompletedTask;
         }
     }

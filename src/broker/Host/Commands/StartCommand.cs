@@ -1,10 +1,10 @@
-using System.Collections;
 using Milena.Host.Configuration;
+using Milena.Host.Modules;
 
 namespace Milena.Host.Commands;
 
 /// <summary>Runs a node until it is told to stop.</summary>
-public sealed class StartCommand : ICommand
+public sealed class StartCommand(IReadOnlyList<NodeModule> modules) : ICommand
 {
     public const string Word = "start";
 
@@ -15,12 +15,12 @@ public sealed class StartCommand : ICommand
 
     public string Summary => "run a node";
 
-    public string Help => CommandLine.Help;
+    public string Help => CommandLine.HelpFor(modules);
 
     /// <param name="arguments">May begin with <see cref="Word"/>.</param>
     public Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var configuration = Configure(CommandLine.Parse(arguments));
+        var configuration = NodeConfiguration.Load(CommandLine.Parse(modules, arguments));
         if (configuration.Join.Count > 0)
         {
             BatchScheduling.Begin();
@@ -36,10 +36,4 @@ public sealed class StartCommand : ICommand
             return null;
         }, Stopping);
     }
-
-    /// <summary>What the user has typed, laid over the environment.</summary>
-    /// <exception cref="StartupException">A key is unknown, or a value does not fit.</exception>
-    internal static NodeConfiguration Configure(CommandLine typed) =>
-        NodeConfiguration.Load(typed, Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(one =>
-            KeyValuePair.Create((string)one.Key, (string?)one.Value ?? "")));
 }

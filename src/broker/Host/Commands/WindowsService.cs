@@ -3,6 +3,7 @@ using System.Runtime.Versioning;
 using System.ServiceProcess;
 using System.Text;
 using Milena.Host.Configuration;
+using Milena.Host.Modules;
 
 namespace Milena.Host.Commands;
 
@@ -12,16 +13,18 @@ namespace Milena.Host.Commands;
 /// misconfigured node reports a stop, because a restart would not help.
 /// </remarks>
 [SupportedOSPlatform("windows")]
-internal sealed class WindowsService : ServiceBase
+public sealed class WindowsService : ServiceBase
 {
     private static readonly TimeSpan StopPatience = TimeSpan.FromMinutes(2);
 
+    private readonly IReadOnlyList<NodeModule> _modules;
     private readonly IReadOnlyList<string> _arguments;
     private readonly CancellationTokenSource _stop = new();
     private Task<int> _node = Task.FromResult(ExitCodes.Success);
 
-    private WindowsService(IReadOnlyList<string> arguments)
+    private WindowsService(IReadOnlyList<NodeModule> modules, IReadOnlyList<string> arguments)
     {
+        _modules = modules;
         _arguments = arguments;
         ServiceName = "milena";
         CanShutdown = true;
@@ -29,9 +32,9 @@ internal sealed class WindowsService : ServiceBase
 
     /// <param name="arguments">Those of <c>milena start</c>, which may begin with that word.</param>
     /// <returns>The program's exit code, once the service has stopped.</returns>
-    public static int Run(IReadOnlyList<string> arguments)
+    public static int Run(IReadOnlyList<NodeModule> modules, IReadOnlyList<string> arguments)
     {
-        using var service = new WindowsService(arguments);
+        using var service = new WindowsService(modules, arguments);
         Run(service);
         return service.ExitCode;
     }
@@ -68,7 +71,7 @@ internal sealed class WindowsService : ServiceBase
     {
         try
         {
-            return await new StartCommand { Stopping = _stop.Token }.RunAsync(_arguments, terminal);
+            return await new StartCommand(_modules) { Stopping = _stop.Token }.RunAsync(_arguments, terminal);
         }
         catch (StartupException e)
         {

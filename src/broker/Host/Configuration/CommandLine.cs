@@ -1,9 +1,13 @@
+using Milena.Host.Modules;
+
 namespace Milena.Host.Configuration;
 
 /// <summary>What the user typed after <c>milena</c>, as settings by HOCON path or Kafka key, in the order given.</summary>
-public sealed record CommandLine(string? ConfigFile, IReadOnlyList<KeyValuePair<string, string>> Settings, bool WantsHelp)
+/// <param name="Modules">Those of the node that the arguments are for.</param>
+public sealed record CommandLine(
+    IReadOnlyList<NodeModule> Modules, string? ConfigFile, IReadOnlyList<KeyValuePair<string, string>> Settings, bool WantsHelp)
 {
-    private static readonly Dictionary<string, string> Options = new()
+    private static readonly Dictionary<string, string> OwnOptions = new()
     {
         ["--data"] = NodeKeys.Data,
         ["--listen"] = NodeKeys.Listen,
@@ -12,19 +16,15 @@ public sealed record CommandLine(string? ConfigFile, IReadOnlyList<KeyValuePair<
         ["--join"] = NodeKeys.Join,
         ["--quorum-listen"] = NodeKeys.QuorumListen,
         ["--metrics-listen"] = NodeKeys.MetricsListen,
-        ["--registry-listen"] = NodeKeys.RegistryListen,
-        ["--rest-listen"] = NodeKeys.RestListen,
-        ["--connect-listen"] = NodeKeys.ConnectListen,
-        ["--sql-listen"] = NodeKeys.SqlListen,
-        ["--postgres-listen"] = NodeKeys.PostgresListen,
-        ["--console-listen"] = NodeKeys.ConsoleListen,
         ["--roles"] = NodeKeys.Roles,
+        ["--bootstrap-server"] = NodeKeys.BootstrapServers,
+        ["--client-config"] = NodeKeys.ClientConfig,
         ["--add-scram"] = NodeKeys.AddScram,
         ["--release-version"] = NodeKeys.ReleaseVersion,
         ["--feature"] = NodeKeys.Features,
     };
 
-    public const string Help = """
+    public static string HelpFor(IReadOnlyList<NodeModule> modules) => $"""
         milena: one program that is a Kafka-compatible cluster node
 
         usage: milena [start] [options]
@@ -37,26 +37,25 @@ public sealed record CommandLine(string? ConfigFile, IReadOnlyList<KeyValuePair<
           --node-id N                 this node's id in the cluster      (default: 1); auto: the cluster gives it one
           --join HOST:PORT,...        the nodes to meet, by their --cluster-listen; the same list on each of them
           --quorum-listen HOST:PORT   where the metadata quorum talks    (default: one port above --cluster-listen)
-          --metrics-listen HOST:PORT  where metrics, health and draining are served over HTTP, usually port 9404 (default: off)
-          --registry-listen HOST:PORT where the schema registry is served over HTTP (default: 127.0.0.1:8081); none: off
-          --rest-listen HOST:PORT     where the REST proxy is served over HTTP (default: 127.0.0.1:8082); none: off
-          --connect-listen HOST:PORT  where connectors are managed over HTTP (default: 127.0.0.1:8083); none: off
-          --sql-listen HOST:PORT      where SQL is served over HTTP (default: 127.0.0.1:8088); none: off
-          --postgres-listen HOST:PORT where SQL is served to PostgreSQL's clients (default: 127.0.0.1:5432, if SQL has its default); none: off
-          --console-listen HOST:PORT  where the console is served to browsers (default: 127.0.0.1:9021); none: off
-          --roles ROLE,...            what the node serves: broker, registry, rest, connect, sql, console (default: all of them)
+          --metrics-listen HOST:PORT  where metrics, health and draining are served over HTTP, usually port 9404 (default: off){PortLines(modules)}
+          --roles ROLE,...            what the node serves: {string.Join(", ", NodeRoles.Of(modules))} (default: all of them)
+          --bootstrap-server HOST:PORT,...
+                                      for --roles without broker: the cluster to work on, Milena or any Kafka
+          --client-config FILE        the properties of a Kafka client for that cluster: login, TLS, and the URLs of its services
           --add-scram USER            the first user of a cluster without any: SCRAM-SHA-512=[name=admin,password=SECRET];
                                       the variable MILENA_ADD_SCRAM keeps the password out of lists of processes
           --release-version VERSION   a new cluster takes the feature levels of this Kafka release, such as 4.1 (default: the latest)
           --feature NAME=LEVEL        a new cluster takes this level of one feature, such as share.version=0; can be repeated
-          --set KEY=VALUE             any setting: a Kafka broker setting, or a path that begins with akka., connect., ksql. or milena.
+          --set KEY=VALUE             any setting: a Kafka broker setting, or a path that begins with {Prefixes(modules)} or milena.
           --version                   which version this is
           --help                      this text
         """;
 
     /// <exception cref="StartupException">The arguments are not understood; the message says which, in one line.</exception>
-    public static CommandLine Parse(IReadOnlyList<string> arguments)
+    public static CommandLine Parse(IReadOnlyList<NodeModule> modules, IReadOnlyList<string> arguments)
     {
+        var options = OwnOptions.Concat(modules.SelectMany(module => module.Ports).Select(port => KeyValuePair.Create(port.Option, port.Setting)))
+            .ToDictionary();
         string? configFile = null;
         var settings = new List<KeyValuePair<string, string>>();
         var position = 0;
@@ -72,12 +71,12 @@ public sealed record CommandLine(string? ConfigFile, IReadOnlyList<KeyValuePair<
 
         if (arguments.Any(argument => argument is "--help" or "-h" or "help"))
         {
-            return new CommandLine(null, [], WantsHelp: true);
+            return new CommandLine(modules, null, [], WantsHelp: true);
         }
 
         for (; position < arguments.Count; position++)
         {
-            var (name, value) = Split(arguments, ref position);
+            var (name, value) = Split(arguments, options, ref position);
             if (name == "--config")
             {
                 configFile = value;
@@ -86,7 +85,7 @@ public sealed record CommandLine(string? ConfigFile, IReadOnlyList<KeyValuePair<
             {
                 settings.Add(Assignment(value));
             }
-            else if (Options.TryGetValue(name, out var key))
+            else if (options.TryGetValue(name, out var key))
             {
                 var earlier = key == NodeKeys.Features ? settings.FindLast(one => one.Key == key).Value : null;
                 settings.Add(new(key, earlier is null ? value : $"{earlier},{value}"));
@@ -97,10 +96,16 @@ public sealed record CommandLine(string? ConfigFile, IReadOnlyList<KeyValuePair<
             }
         }
 
-        return new CommandLine(configFile, settings, WantsHelp: false);
+        return new CommandLine(modules, configFile, settings, WantsHelp: false);
     }
 
-    private static (string Name, string Value) Split(IReadOnlyList<string> arguments, ref int position)
+    private static string PortLines(IEnumerable<NodeModule> modules) => string.Concat(modules.SelectMany(module => module.Ports).Select(port =>
+        $"\n  {port.Option + " HOST:PORT",-27} where {port.Help} (default: {port.DefaultAddress}{port.DefaultCondition}); none: off"));
+
+    private static string Prefixes(IEnumerable<NodeModule> modules) =>
+        string.Join(", ", modules.SelectMany(module => module.Sections).Select(section => section.Prefix).Prepend("akka."));
+
+    private static (string Name, string Value) Split(IReadOnlyList<string> arguments, Dictionary<string, string> options, ref int position)
     {
         var argument = arguments[position];
         var equals = argument.IndexOf('=');
@@ -109,7 +114,7 @@ public sealed record CommandLine(string? ConfigFile, IReadOnlyList<KeyValuePair<
             return (argument[..equals], argument[(equals + 1)..]);
         }
 
-        if (argument != "--config" && argument != "--set" && !Options.ContainsKey(argument))
+        if (argument != "--config" && argument != "--set" && !options.ContainsKey(argument))
         {
             return (argument, "");
         }

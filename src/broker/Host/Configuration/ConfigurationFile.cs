@@ -24,12 +24,13 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
     public string? Notice { get; private init; }
 
     /// <exception cref="StartupException">The file cannot be read, or what it says is not understood.</exception>
-    public static ConfigurationFile Read(string path)
+    public static ConfigurationFile Read(string path, SettingNames names)
     {
         var text = ReadText(path, out var notice);
-        var file = path.EndsWith(KafkaExtension, StringComparison.OrdinalIgnoreCase) && !HoconBlock().IsMatch(text)
-            ? ReadProperties(path, text)
-            : ReadHocon(path, text);
+        var hasBlocks = HoconBlock().Matches(text).Any(block => names.Blocks.Append("akka").Contains(block.Groups[1].Value));
+        var file = path.EndsWith(KafkaExtension, StringComparison.OrdinalIgnoreCase) && !hasBlocks
+            ? ReadProperties(path, text, names)
+            : ReadHocon(path, text, names);
         return file with { Notice = notice };
     }
 
@@ -56,11 +57,11 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         }
     }
 
-    private static ConfigurationFile ReadProperties(string path, string text)
+    private static ConfigurationFile ReadProperties(string path, string text, SettingNames names)
     {
         try
         {
-            var known = JavaProperties.Parse(text).ToLookup(one => IsOurs(one.Key) || SettingTable.Broker.Find(one.Key) is not null);
+            var known = JavaProperties.Parse(text).ToLookup(one => names.IsOwn(one.Key) || SettingTable.Broker.Find(one.Key) is not null);
             return new ConfigurationFile(
                 [.. known[true].Select(one => KeyValuePair.Create(one.Key, one.Value.Trim()))],
                 Config.Empty,
@@ -72,13 +73,7 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         }
     }
 
-    private static bool IsOurs(string key) => key.StartsWith("milena.", StringComparison.Ordinal) || key.StartsWith("akka.", StringComparison.Ordinal)
-        || key.StartsWith("connect.", StringComparison.Ordinal)
-        || key.StartsWith("ksql.", StringComparison.Ordinal)
-        || RestSettings.Find(key) is not null
-        || key == NodeKeys.KafkasPluginPath;
-
-    private static ConfigurationFile ReadHocon(string path, string text)
+    private static ConfigurationFile ReadHocon(string path, string text, SettingNames names)
     {
         Config hocon;
         try
@@ -98,18 +93,16 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
             return None;
         }
 
-        if (hocon.Root.GetObject().Items.Keys.FirstOrDefault(root =>
-            root is not ("milena" or "kafka" or "connect" or "ksql" or "akka")) is { } unknown)
+        if (hocon.Root.GetObject().Items.Keys.FirstOrDefault(root => root != "akka" && !names.Blocks.Contains(root)) is { } unknown)
         {
             throw new StartupException(
-                $"Unknown key '{unknown}' in the configuration file: settings stand under milena, kafka, connect, ksql or akka. "
+                $"Unknown key '{unknown}' in the configuration file: settings stand under {string.Join(", ", names.Blocks)} or akka. "
                     + $"Where the file is one of Kafka's, let its name end in {KafkaExtension}.");
         }
 
-        var own = Flatten(hocon, "milena").Select(one => KeyValuePair.Create($"milena.{one.Key}", one.Value));
-        var connect = Flatten(hocon, "connect").Select(one => KeyValuePair.Create($"connect.{one.Key}", one.Value));
-        var sql = Flatten(hocon, "ksql").Select(one => KeyValuePair.Create($"ksql.{one.Key}", one.Value));
-        return new ConfigurationFile([.. Flatten(hocon, "kafka"), .. own, .. connect, .. sql], hocon, []);
+        var own = names.Blocks.Where(block => block != "kafka")
+            .SelectMany(block => Flatten(hocon, block), (block, leaf) => KeyValuePair.Create($"{block}.{leaf.Key}", leaf.Value));
+        return new ConfigurationFile([.. Flatten(hocon, "kafka"), .. own], hocon, []);
     }
 
     /// <summary>The leaves below a path; a quoted Kafka key is one name, an unquoted one is put together from its levels.</summary>
@@ -139,6 +132,6 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
     }
 
     /// <summary>Matches the start of a HOCON block, which makes no sense in a properties file.</summary>
-    [GeneratedRegex(@"^\s*(?:milena|kafka|connect|ksql|akka)\s*\{", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^\s*([a-z]+)\s*\{", RegexOptions.Multiline)]
     private static partial Regex HoconBlock();
 }

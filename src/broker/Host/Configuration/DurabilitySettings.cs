@@ -25,8 +25,8 @@ public static class DurabilitySettings
     {
         var defaults = ScrubSettings.Default;
         var scrub = new ScrubSettings(
-            NodeConfiguration.Number(own, ScrubBytesPerSecond, defaults.BytesPerSecond, 0, long.MaxValue),
-            TimeSpan.FromMilliseconds(NodeConfiguration.Number(own, ScrubIntervalMs, (long)defaults.Interval.TotalMilliseconds, 1, int.MaxValue)));
+            own.Number(ScrubBytesPerSecond, defaults.BytesPerSecond, 0, long.MaxValue),
+            TimeSpan.FromMilliseconds(own.Number(ScrubIntervalMs, (long)defaults.Interval.TotalMilliseconds, 1, int.MaxValue)));
         return new RepairSettings(scrub, SettingDefinition.SplitList(own.GetValueOrDefault(AcceptLoss) ?? "").Select(PartitionOf).ToHashSet());
     }
 
@@ -36,7 +36,7 @@ public static class DurabilitySettings
     /// </summary>
     internal static void ApplyDurableAcks(Dictionary<string, string> own, Dictionary<string, string> kafka)
     {
-        if (!NodeConfiguration.Flag(own, DurableAcks, false))
+        if (!own.Flag(DurableAcks, false))
         {
             return;
         }

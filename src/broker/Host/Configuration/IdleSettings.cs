@@ -37,12 +37,12 @@ internal static partial class IdleSettings
             HaveNoEffect(logger, string.Join(", ", waiting));
         }
 
-        foreach (var notice in configuration.SecretNotices.Prepend(configuration.FileNotice).OfType<string>())
+        foreach (var notice in configuration.EncodingNotices)
         {
             IsNoUnicode(logger, notice);
         }
 
-        foreach (var sentence in configuration.Unknown)
+        foreach (var sentence in configuration.Warnings)
         {
             IsUnknown(logger, sentence);
         }

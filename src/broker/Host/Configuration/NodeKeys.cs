@@ -1,6 +1,8 @@
+using Milena.Host.Modules;
+
 namespace Milena.Host.Configuration;
 
-/// <summary>The settings that are Milena's own. Everything that Kafka has a name for stands under <c>kafka</c> with that name.</summary>
+/// <summary>The host's own settings. Everything that Kafka has a name for stands under <c>kafka</c> with that name.</summary>
 public static class NodeKeys
 {
     public const string NodeId = "milena.node-id";
@@ -14,29 +16,14 @@ public static class NodeKeys
     public const string Join = "milena.join";
     public const string QuorumListen = "milena.quorum-listen";
     public const string MetricsListen = "milena.metrics-listen";
-    public const string RegistryListen = "milena.registry.listen";
-    public const string RegistrySearchesContexts = "milena.registry.search-contexts";
-    public const string RestListen = "milena.rest.listen";
-    public const string ConnectListen = "milena.connect.listen";
-    public const string SqlListen = "milena.sql.listen";
-    public const string PostgresListen = "milena.postgres.listen";
-    public const string PostgresPlainPasswords = "milena.postgres.plain-passwords";
-    public const string ConsoleListen = "milena.console.listen";
-    public const string ConsoleReadOnly = "milena.console.read-only";
-    public const string ConsoleMaskTags = "milena.console.mask.tags";
-    public const string ConsoleMaskFields = "milena.console.mask.fields";
-    public const string ConsoleMaskExcept = "milena.console.mask.except";
-    public const string ConsoleClusters = "milena.console.clusters";
-    public const string PluginPath = "milena.connect.plugin-path";
 
-    /// <summary>Kafka Connect's name for the setting above.</summary>
-    public const string KafkasPluginPath = "plugin.path";
+    /// <summary>The settings of a Kafka client, with which a node without the broker role reaches its cluster.</summary>
+    public static SettingSection Client { get; } = new("milena.client");
 
-    /// <summary>With it, a node takes plug-ins from its cluster.</summary>
-    public const string HubKey = "milena.connect.hub.secret.key";
+    public const string BootstrapServers = "milena.client.bootstrap.servers";
 
-    public const string HubFeeds = "milena.connect.hub.feeds";
-    public const string HubInstallers = "milena.connect.hub.installers";
+    /// <summary>A file with such settings, without the prefix.</summary>
+    public const string ClientConfig = "milena.client-config";
 
     /// <summary>The first user of a cluster that has no users, as with <c>kafka-storage format</c>.</summary>
     public const string AddScram = "milena.add-scram";
@@ -75,35 +62,14 @@ public static class NodeKeys
     /// <summary>The events that are audited besides refusals.</summary>
     public const string AuditEvents = "milena.audit.events";
 
-    /// <summary>Any of these four settings switches alerts on.</summary>
-    public const string AlertsWebhook = "milena.alerts.webhook.url";
-
-    public const string AlertsIntervalMs = "milena.alerts.interval-ms";
-    public const string AlertsHoldMs = "milena.alerts.hold-ms";
-    public const string AlertsLag = "milena.alerts.lag";
-    public const string AlertsLagMs = "milena.alerts.lag-ms";
-
     public static IReadOnlyList<string> All { get; } =
     [
-        AddScram, ReleaseVersion, Features,
-        NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, RegistryListen, RestListen, ConnectListen, SqlListen, ConsoleListen,
-        RegistrySearchesContexts, ConsoleReadOnly, ConsoleClusters, PluginPath, Roles,
+        AddScram, ReleaseVersion, Features, ClusterId,
+        NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, Roles, BootstrapServers, ClientConfig,
         MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve, TierUrl, .. TierSettings.Keys,
-        LogLevel, LogFormat, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls,
-        ClusterId, Loggers, PostgresListen, PostgresPlainPasswords,
+        LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, AuditTopic, AuditEvents,
         .. DurabilitySettings.Keys,
-        ConsoleMaskTags, ConsoleMaskFields, ConsoleMaskExcept,
-        HubKey, HubFeeds, HubInstallers,
-        AuditTopic, AuditEvents, AlertsWebhook, AlertsIntervalMs, AlertsHoldMs, AlertsLag, AlertsLagMs,
     ];
-
-    /// <summary>
-    /// The setting that a variable of the process names: <c>MILENA_REGISTRY_LISTEN</c> is <c>milena.registry.listen</c>. Null where it names none.
-    /// </summary>
-    public static string? OfVariable(string variable) =>
-        variable.StartsWith("MILENA_", StringComparison.Ordinal)
-            ? All.FirstOrDefault(key => key.Replace('.', '_').Replace('-', '_').ToUpperInvariant() == variable)
-            : null;
 }
 
 /// <summary>The configuration cannot be used. The message is one line that says what to do; no stack trace helps the user.</summary>

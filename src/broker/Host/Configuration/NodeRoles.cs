@@ -1,32 +1,28 @@
+using Milena.Host.Modules;
 using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>The services that <c>milena.roles</c> chooses from.</summary>
-public static class NodeRoles
+/// <summary>The roles that <c>milena.roles</c> chooses from: the broker, and those of the modules' ports.</summary>
+internal static class NodeRoles
 {
     public const string Broker = "broker";
-    public const string Registry = "registry";
-    public const string Rest = "rest";
-    public const string Connect = "connect";
-    public const string Sql = "sql";
-    public const string Console = "console";
 
-    public static IReadOnlyList<string> All { get; } = [Broker, Registry, Rest, Connect, Sql, Console];
+    public static IReadOnlyList<string> Of(IEnumerable<NodeModule> modules) =>
+        [Broker, .. modules.SelectMany(module => module.Ports).Select(port => port.Role).Distinct()];
 
     /// <param name="text">Names with commas in between; null for all.</param>
-    /// <exception cref="StartupException">A name is unknown, or the broker is left out.</exception>
-    public static IReadOnlySet<string> Parse(string? text)
+    /// <exception cref="StartupException">A name is unknown, or there is none.</exception>
+    public static IReadOnlySet<string> Parse(string? text, IEnumerable<NodeModule> modules)
     {
-        var roles = (text is null ? All : SettingDefinition.SplitList(text)).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        if (roles.FirstOrDefault(role => !All.Contains(role, StringComparer.OrdinalIgnoreCase)) is { } unknown)
+        var known = Of(modules);
+        var roles = (text is null ? known : SettingDefinition.SplitList(text)).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var choice = $"The roles of a node are {string.Join(", ", known)}.";
+        if (roles.FirstOrDefault(role => !known.Contains(role, StringComparer.OrdinalIgnoreCase)) is { } unknown)
         {
-            throw new StartupException($"Unknown role '{unknown}' in {NodeKeys.Roles}. The roles of a node are {string.Join(", ", All)}.");
+            throw new StartupException($"Unknown role '{unknown}' in {NodeKeys.Roles}. {choice}");
         }
 
-        return roles.Contains(Broker)
-            ? roles
-            : throw new StartupException(
-                $"{NodeKeys.Roles} is '{text}', and lacks '{Broker}': the other services of a node work through its broker.");
+        return roles.Count > 0 ? roles : throw new StartupException($"{NodeKeys.Roles} is empty. {choice}");
     }
 }

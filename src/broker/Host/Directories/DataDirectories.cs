@@ -87,7 +87,7 @@ public sealed class DataDirectories : IDisposable
         {
             Logger = loggers.CreateLogger("Milena.Storage"),
             Aside = action => _ = logs.RunAsideAsync(action),
-            CachedBytes = configuration.CachedBytes,
+            CachedBytes = configuration.Limits.CachedBytes,
         };
         try
         {

@@ -11,8 +11,6 @@ namespace Milena.Host.Health;
 /// <summary>Answers the requests of <see cref="HealthEndpoints"/>.</summary>
 internal sealed class HealthPaths
 {
-    private const int MostWarnings = 20;
-
     private static readonly string[] Starting = ["It starts"];
 
     /// <summary>How long a probe waits for a new verdict before it gets the last one. Kubernetes gives a probe one second.</summary>
@@ -45,10 +43,11 @@ internal sealed class HealthPaths
             ("/health/ready", "GET") => ReadyAsync(context),
             ("/health/safe-to-restart", "GET") => SafeToRestartAsync(context),
             ("/metrics", "GET") => MetricsAsync(context),
+            ("/decommission" or "/drain", _) when _node is { Broker: null } => EndAsync(context, StatusCodes.Status404NotFound),
             ("/decommission", "GET") => DecommissionAsync(context),
             ("/drain", "GET") => DrainedAsync(context, StatusCodes.Status200OK),
-            ("/drain", "POST") => ChangeAsync(context, node => node.Drain()),
-            ("/drain", "DELETE") => ChangeAsync(context, node => node.Return()),
+            ("/drain", "POST") => ChangeAsync(context, broker => broker.Drain()),
+            ("/drain", "DELETE") => ChangeAsync(context, broker => broker.Return()),
             ("/health/live" or "/health/startup" or "/health/ready" or "/health/safe-to-restart" or "/metrics" or "/decommission" or "/drain", _) =>
                 EndAsync(context, StatusCodes.Status405MethodNotAllowed),
             _ => EndAsync(context, StatusCodes.Status404NotFound),
@@ -64,11 +63,9 @@ internal sealed class HealthPaths
             return;
         }
 
-        var (alerts, isCurrent) = await node.JudgeAsync(ProbePatience, context.RequestAborted);
+        var warnings = await Task.WhenAll(node.Checks.Select(check => check.FindWarningsAsync(ProbePatience, context.RequestAborted)));
         var reasons = node.NotReady();
-        string[] more = alerts.Count > MostWarnings ? [$"And {alerts.Count - MostWarnings} more: milena doctor"] : [];
-        more = isCurrent ? more : [.. more, "The cluster is still being asked. These warnings may be out of date."];
-        await WriteAsync(context, reasons.IsEmpty, reasons, [.. alerts.Take(MostWarnings).Select(alert => $"{alert.Finding}"), .. more]);
+        await WriteAsync(context, reasons.IsEmpty, reasons, [.. warnings.SelectMany(found => found)]);
     }
 
     private Task SafeToRestartAsync(HttpContext context)
@@ -97,7 +94,7 @@ internal sealed class HealthPaths
 
     private Task DecommissionAsync(HttpContext context)
     {
-        if (_node is not { } node)
+        if (_node?.Broker is not { } broker)
         {
             return WriteAsync(context, isUp: false, Starting);
         }
@@ -105,7 +102,7 @@ internal sealed class HealthPaths
         return WriteAsync(context, StatusCodes.Status200OK, json =>
         {
             json.WriteStartArray("brokers");
-            foreach (var one in DecommissionProgress.Of(node.Image()))
+            foreach (var one in DecommissionProgress.Of(broker.Image()))
             {
                 json.WriteStartObject();
                 json.WriteNumber("id", one.BrokerId);
@@ -120,14 +117,14 @@ internal sealed class HealthPaths
         });
     }
 
-    private async Task ChangeAsync(HttpContext context, Func<NodeHealth, Task<bool>> change)
+    private async Task ChangeAsync(HttpContext context, Func<BrokerHealth, Task<bool>> change)
     {
-        var isDone = _node is { } node && await change(node);
+        var isDone = _node?.Broker is { } broker && await change(broker);
         await DrainedAsync(context, isDone ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
     }
 
     private Task DrainedAsync(HttpContext context, int status) =>
-        WriteAsync(context, status, json => json.WriteBoolean("drained", _node?.IsDrained == true));
+        WriteAsync(context, status, json => json.WriteBoolean("drained", _node?.Broker?.IsDrained == true));
 
     /// <param name="warnings">Left out where there are none.</param>
     private static Task WriteAsync(

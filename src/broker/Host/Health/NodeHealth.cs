@@ -1,35 +1,30 @@
 using System.Collections.Immutable;
+using Milena.Host.Modules;
+using Milena.Host.Services;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
-using Milena.Host.Services;
-using Milena.Operations.Diagnostics;
 
 namespace Milena.Host.Health;
 
 /// <summary>The health of a node, for the tools that start it, stop it and route to it.</summary>
-/// <param name="BrokerId">This node's own id.</param>
 /// <param name="Problems">What is wrong with its services, a sentence each; what clients notice comes first.</param>
-/// <param name="MinInSync">What a topic, by name, asks for (<c>min.insync.replicas</c>).</param>
-/// <param name="Drain">Moves the node's leaderships away and takes it out of the ISRs; false if the controller did not answer.</param>
-/// <param name="Return">Undoes the drain.</param>
-public sealed record NodeHealth(
-    int BrokerId,
-    Func<IEnumerable<string>> Problems,
-    Func<MetadataImage> Image,
-    Func<QuorumStatus> Quorum,
-    Func<string, int> MinInSync,
-    Func<Task<bool>> Drain,
-    Func<Task<bool>> Return)
+/// <param name="Broker">Null on a node without the broker role.</param>
+public sealed record NodeHealth(Func<IEnumerable<string>> Problems, IReadOnlyList<IHealthCheck> Checks, BrokerHealth? Broker)
 {
-    /// <inheritdoc cref="ClusterWatch.JudgeAsync"/>
-    public required Func<TimeSpan, CancellationToken, Task<Verdict>> JudgeAsync { get; init; }
-
-    private BrokerRegistration? Self => Image().Brokers.GetValueOrDefault(BrokerId);
-
-    public bool IsDrained => Self is { InControlledShutdown: true };
-
     /// <summary>Why clients are better served by another node now; empty when they are not. Of several reasons the first one only.</summary>
     public ImmutableArray<string> NotReady() => [.. Problems().Take(1)];
+
+    /// <summary>A node without a broker has no replica and no vote that a cluster could miss.</summary>
+    public RestartSafety SafeToRestart() => Broker?.SafeToRestart() ?? new RestartSafety([], 0);
+}
+
+/// <param name="MinInSync">What a topic, by name, asks for (<c>min.insync.replicas</c>).</param>
+/// <param name="Drain">Moves the broker's leaderships away and takes it out of the ISRs; false if the controller did not answer.</param>
+/// <param name="Return">Undoes the drain.</param>
+public sealed record BrokerHealth(
+    int BrokerId, Func<MetadataImage> Image, Func<QuorumStatus> Quorum, Func<string, int> MinInSync, Func<Task<bool>> Drain, Func<Task<bool>> Return)
+{
+    public bool IsDrained => Image().Brokers.GetValueOrDefault(BrokerId) is { InControlledShutdown: true };
 
     public RestartSafety SafeToRestart()
     {

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
 using Milena.Security.Authentication;
+using Milena.Settings;
 
 namespace Milena.Host.Ldap;
 
@@ -37,6 +38,10 @@ internal sealed partial class LdapDirectory : IPasswords
 
     /// <summary>Null where the directory only judges passwords.</summary>
     public LdapGroups? Groups { get; }
+
+    /// <returns>Null if the settings name no directory.</returns>
+    public static LdapDirectory? Of(StaticSettings kafka, TimeProvider time, ILogger log) =>
+        LdapSettings.Read(kafka, time) is { } settings ? new LdapDirectory(settings, time, log) : null;
 
     public async ValueTask<bool> IsRightAsync(string user, string password, CancellationToken cancellation = default)
     {

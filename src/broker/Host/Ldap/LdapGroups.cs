@@ -25,8 +25,6 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
 
     public string Name => "ldap-groups";
 
-    public IReadOnlyList<string> After => [];
-
     public IReadOnlyList<string>? Of(string user) =>
         _last is { ByUser: { } byUser } last && (last.FailingSince is not { } since || time.GetElapsedTime(since) < settings.RetryTimeout)
             ? byUser.GetValueOrDefault(user) ?? []

@@ -52,7 +52,7 @@ internal sealed class ClientListeners : IAsyncDisposable
         LoginMechanisms logins, AuditTrail? audit, TimeProvider time, ILoggerFactory logs)
     {
         (_configuration, _dispatcher, _configs, _metadata) = (configuration, dispatcher, configs, metadata);
-        (_logins, _time, _logs, _log) = (logins, time, logs, logs.CreateLogger("Milena.Node"));
+        (_logins, _time, _logs, _log) = (logins, time, logs, logs.CreateLogger(NodeLog.Category));
         _settings = SettingsOf(configuration, audit);
         _quota = new ConnectionQuota(time, quotas.TryConnect);
         _budget = new ByteBudget(_settings.MaxInFlightBytes);
@@ -210,9 +210,9 @@ internal sealed class ClientListeners : IAsyncDisposable
         var settings = new NetworkSettings
         {
             MaxRequestBytes = configuration.Kafka.GetInt("socket.request.max.bytes"),
-            MaxInFlightRequests = configuration.MaxInFlightRequests,
-            MaxInFlightBytes = configuration.MaxInFlightBytes,
-            MaxInFlightBytesPerConnection = configuration.MaxInFlightBytesPerConnection,
+            MaxInFlightRequests = configuration.Limits.MaxInFlightRequests,
+            MaxInFlightBytes = configuration.Limits.MaxInFlightBytes,
+            MaxInFlightBytesPerConnection = configuration.Limits.MaxInFlightBytesPerConnection,
             // The value is not used for a timer, so long times such as a month work too.
             MaxIdle = TimeSpan.FromMilliseconds(
                 Math.Clamp(configuration.Kafka.GetLong("connections.max.idle.ms"), -1, (long)TimeSpan.MaxValue.TotalMilliseconds)),

@@ -4,11 +4,11 @@ namespace Milena.Host;
 
 internal static partial class NodeLog
 {
+    /// <summary>The name of the node's logger, which operators give in <c>milena.loggers</c>.</summary>
+    public const string Category = "Milena.Node";
+
     [LoggerMessage(Message = "{Text}")]
     public static partial void FromActor(ILogger log, LogLevel level, string text, Exception? cause);
-
-    [LoggerMessage(Level = LogLevel.Error, Message = "The stewards of mirrors cannot be started or ended; the node tries again in {Pause}")]
-    public static partial void MirrorsFailed(ILogger log, TimeSpan pause, Exception cause);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "{Request}: no answer of a controller yet: {Reason}")]
     public static partial void NoController(ILogger log, string request, string reason);
@@ -48,12 +48,6 @@ internal static partial class NodeLog
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Events for the audit are lost: {Count} since the last line about them. {Reason}")]
     public static partial void AuditDropped(ILogger log, long count, string reason);
-
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Alerts wait, because the address in milena.alerts.webhook.url does not take them: {Reason}")]
-    public static partial void AlertsWait(ILogger log, string reason);
-
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Alerts may be out of date, because the cluster cannot be looked at: {Reason}")]
-    public static partial void AlertsBlind(ILogger log, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "TLS between nodes: {Text}")]
     public static partial void ClusterTls(ILogger log, string text);

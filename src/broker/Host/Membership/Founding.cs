@@ -66,7 +66,7 @@ internal sealed class Founding(
 
         if (configuration.Join.Count == 0 || (configuration.Join.Count == 1 && IsListed))
         {
-            var clusterId = knownClusterId ?? configuration.NewClusterId ?? Uuid.ToText(Uuid.New(Random.Shared));
+            var clusterId = knownClusterId ?? configuration.NewCluster.Id ?? Uuid.ToText(Uuid.New(Random.Shared));
             return Belong(Alone(clusterId, Uuid.New(Random.Shared), []), meta);
         }
 
@@ -79,8 +79,8 @@ internal sealed class Founding(
 
     /// <summary>What all founders must be given alike: the list of them, and feature levels and cluster id if these were chosen.</summary>
     private string Terms => string.Join(',', configuration.Join.Select(one => one.ToString()).Distinct().Order(StringComparer.Ordinal))
-        + (configuration.FirstFeatures is { } levels ? $" with {string.Join(',', levels.Select(one => $"{one.Key}={one.Value}"))}" : "")
-        + (configuration.NewClusterId is { } id ? $" with {NodeKeys.ClusterId}={id}" : "");
+        + (configuration.NewCluster.Features is { } levels ? $" with {string.Join(',', levels.Select(one => $"{one.Key}={one.Value}"))}" : "")
+        + (configuration.NewCluster.Id is { } id ? $" with {NodeKeys.ClusterId}={id}" : "");
 
     private FoundingFile? ReadFounding()
     {
@@ -112,7 +112,7 @@ internal sealed class Founding(
             throw new StartupException($"'{directory}' holds files of two clusters. Empty it to start this node as a new one.");
         }
 
-        if (configuration.NewClusterId is { } wanted && wanted != identity.ClusterId)
+        if (configuration.NewCluster.Id is { } wanted && wanted != identity.ClusterId)
         {
             MembershipLog.KeepsClusterId(logger, wanted, identity.ClusterId);
         }
@@ -202,7 +202,7 @@ internal sealed class Founding(
 
         List<IAm> all = [.. there, self.Answer(Cluster.Get(system), asker: "")];
         var first = Founders.VotersOf(all);
-        return new ClusterIdentity(configuration.NewClusterId ?? Founders.ClusterIdOf(all), IdIn(first)!.Value, directoryId, first, Listed());
+        return new ClusterIdentity(configuration.NewCluster.Id ?? Founders.ClusterIdOf(all), IdIn(first)!.Value, directoryId, first, Listed());
 
         int? IdIn(VoterSet voters) =>
             voters.All.FirstOrDefault(one => one.Key.DirectoryId == directoryId && (!HasId || one.Key.Id == configuration.NodeId))?.Key.Id;

@@ -3,7 +3,7 @@ using Milena.Metrics;
 namespace Milena.Host.Metrics;
 
 /// <summary>One group of a node's metrics.</summary>
-internal interface IMetricsSource
+public interface IMetricsSource
 {
     /// <summary>Collects values that take time, such as those from other brokers. May be cancelled.</summary>
     Task RefreshAsync(CancellationToken cancellation) => Task.CompletedTask;

@@ -3,7 +3,7 @@ using Milena.Metrics;
 namespace Milena.Host.Metrics;
 
 /// <summary>All metrics of a node, each time that they are asked for.</summary>
-internal sealed class MetricsPage(IReadOnlyList<IMetricsSource> sources)
+public sealed class MetricsPage(IReadOnlyList<IMetricsSource> sources)
 {
     /// <summary>The most partitions with their own metrics on one page. Otherwise a metrics server could have to store millions of series.</summary>
     public const int MostPartitions = 20_000;

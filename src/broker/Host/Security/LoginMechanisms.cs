@@ -55,6 +55,9 @@ internal sealed class LoginMechanisms(
     /// <summary>Null for a node that takes no delegation tokens.</summary>
     public DelegationTokens? Delegated { get; init; }
 
+    /// <summary>False on a node without the broker role, which cannot read the credentials of the cluster's users.</summary>
+    public bool HasClusterUsers { get; init; } = true;
+
     public static bool IsLdap(string? handler) => handler?.Split('.') is [.., "LdapAuthenticateCallbackHandler"];
 
     /// <param name="chosen">
@@ -73,13 +76,19 @@ internal sealed class LoginMechanisms(
 
     /// <summary>For clients that show their password with each request, as those of PLAIN do with each connection.</summary>
     /// <param name="find">A setting for PLAIN.</param>
-    public IPasswords PasswordsFor(Func<string, string?> find) =>
-        new RememberedPasswords(PasswordsOf(find), user => metadata.Current.Access.Users.GetValueOrDefault(user), time);
+    /// <exception cref="FormatException">No user could log in.</exception>
+    public IPasswords PasswordsFor(Func<string, string?> find) => HasClusterUsers || HasOtherUsers(find)
+        ? new RememberedPasswords(PasswordsOf(find), user => metadata.Current.Access.Users.GetValueOrDefault(user), time)
+        : throw new FormatException(
+            $"Without the broker role, a node does not know the users of its cluster. Name users in listener.name.http.plain.{Jaas}, "
+                + "use LDAP, or take tokens (bearer).");
 
     /// <summary>The users of the cluster, if <see cref="PasswordsFor"/> takes these and no others; otherwise null.</summary>
     /// <param name="find">A setting for PLAIN.</param>
     public ScramUsers? SoleUsers(ScramHash hash, Func<string, string?> find) =>
-        UsersIn(find(Jaas)).Any() || IsLdap(find(Handler)) ? null : _users.Single(users => users.Hash == hash);
+        HasOtherUsers(find) ? null : _users.Single(users => users.Hash == hash);
+
+    private static bool HasOtherUsers(Func<string, string?> find) => UsersIn(find(Jaas)).Any() || IsLdap(find(Handler));
 
     private IMechanism Create(Listener listener, string name, Func<string, string?> find) => name switch
     {

@@ -8,7 +8,7 @@ namespace Milena.Host;
 /// Any principal with ClusterAction can log in as a service. So this one has no rights without a mirror, and may change access rules, users and
 /// quotas only while a mirror copies them, or connectors, which take the same right.
 /// </remarks>
-internal sealed class MirrorRights(IAuthorizer rules, MetadataStore metadata, string? auditTopic) : IAuthorizer
+public sealed class MirrorRights(IAuthorizer rules, MetadataStore metadata, string? auditTopic) : IAuthorizer
 {
     public const string ServiceName = "mirror";
 

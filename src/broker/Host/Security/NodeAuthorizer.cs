@@ -17,12 +17,6 @@ internal static class NodeAuthorizer
             "kafka.security.auth.SimpleAclAuthorizer"
         ];
 
-    /// <summary>
-    /// The principal of a service on this node. No user can log in as a service. Services that forward the requests of clients without a login, such
-    /// as the REST proxy, get only what the ACLs allow.
-    /// </summary>
-    public static Principal ServiceOf(string name) => Principal.Service(name);
-
     /// <exception cref="StartupException">The settings name another authorizer, or a super user without a type.</exception>
     /// <param name="auditTopic">Null where nothing is audited.</param>
     /// <param name="directory">Null where only tokens name groups.</param>

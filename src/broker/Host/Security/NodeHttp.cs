@@ -1,22 +1,21 @@
 using System.Globalization;
-using System.Net;
 using System.Net.Security;
 using Microsoft.Extensions.Logging;
+using Milena.Host.Configuration;
+using Milena.Host.Modules;
 using Milena.Http;
 using Milena.Network;
-using Milena.Host.Configuration;
 using Milena.Security;
 using Milena.Security.Auditing;
 using Milena.Security.Authentication;
 using Milena.Settings;
-using Milena.Sql.Server.Postgres;
 using Milena.Wire;
 
 namespace Milena.Host;
 
 /// <summary>Logins and TLS of the node's HTTP services, and how these services ask each other.</summary>
 /// <remarks>Its settings are those of a Kafka listener with the name <c>HTTP</c>, where it has settings of its own.</remarks>
-internal sealed class NodeHttp
+public sealed class NodeHttp
 {
     private const string Listener = "http";
 
@@ -24,10 +23,11 @@ internal sealed class NodeHttp
     private readonly IAuthorizer _authorizer;
     private readonly AuditTrail? _audit;
     private readonly ServerTls? _tls;
+    private readonly Func<string, string, ProtocolLogins>? _loginsFor;
 
     /// <param name="audit">Null where nothing is audited.</param>
     /// <exception cref="StartupException">A setting or a certificate cannot be used.</exception>
-    public NodeHttp(
+    internal NodeHttp(
         NodeConfiguration configuration, LoginMechanisms mechanisms, IAuthorizer authorizer, AuditTrail? audit, TimeProvider time, ILogger log)
     {
         (_authorizer, _audit) = (authorizer, audit);
@@ -38,18 +38,18 @@ internal sealed class NodeHttp
         var clientCertificates = CertificatesOf(configuration);
         try
         {
-            if (configuration.HttpTls)
+            if (configuration.Http.HasTls)
             {
                 var mapping = Find("ssl.principal.mapping.rules") is { Length: > 0 } rules ? new PrincipalMapping(rules) : PrincipalMapping.Default;
                 _tls = new ServerTls(
                     TlsOptions.From(name => Find(name)), clientCertificates, mapping, time, change => NodeLog.ListenerChanged(log, "HTTP", change));
             }
 
-            if (configuration.HttpAuthentication.Count > 0 || clientCertificates != ClientCertificates.None)
+            if (configuration.Http.Authentication.Count > 0 || clientCertificates != ClientCertificates.None)
             {
                 // Unsigned tokens are never accepted (isLocal: false): a service on 127.0.0.1 is often reached from elsewhere through a proxy.
-                var passwords = configuration.HttpAuthentication.Contains("basic") ? mechanisms.PasswordsFor(name => Find(name, "PLAIN")) : null;
-                var tokens = configuration.HttpAuthentication.Contains("bearer")
+                var passwords = configuration.Http.Authentication.Contains("basic") ? mechanisms.PasswordsFor(name => Find(name, "PLAIN")) : null;
+                var tokens = configuration.Http.Authentication.Contains("bearer")
                     ? mechanisms.TokensOf(isLocal: false, name => Find(name, "OAUTHBEARER"))
                     : null;
                 var delay = TimeSpan.FromMilliseconds(long.Parse(Find("connection.failed.authentication.delay.ms")!, CultureInfo.InvariantCulture));
@@ -61,14 +61,11 @@ internal sealed class NodeHttp
                 };
 
                 _logins = LoginsOf("HTTP", "http");
-                var postgres = LoginsOf("PostgreSQL's protocol", "postgres");
-                PostgresLogins = new PostgresLogins(postgres, authorizer, postgres.RefuseAsync)
+                _loginsFor = (protocol, auditName) =>
                 {
-                    TakesPasswords = passwords is not null,
-                    TakesTokens = tokens is not null,
-                    Scram = passwords is null || configuration.PostgresPlainPasswords
-                        ? null
-                        : mechanisms.SoleUsers(ScramHash.Sha256, name => Find(name, "PLAIN")),
+                    var logins = LoginsOf(protocol, auditName);
+                    var scram = passwords is null ? null : mechanisms.SoleUsers(ScramHash.Sha256, name => Find(name, "PLAIN"));
+                    return new ProtocolLogins(logins, authorizer, logins.RefuseAsync, passwords is not null, tokens is not null, scram);
                 };
             }
         }
@@ -91,10 +88,10 @@ internal sealed class NodeHttp
     /// Whether clients present a certificate. As with Kafka's listeners, clients that log in otherwise do so only if the setting is made for the HTTP
     /// listener itself.
     /// </summary>
-    public static ClientCertificates CertificatesOf(NodeConfiguration configuration) =>
-        !configuration.HttpTls ? ClientCertificates.None
+    internal static ClientCertificates CertificatesOf(NodeConfiguration configuration) =>
+        !configuration.Http.HasTls ? ClientCertificates.None
         : (configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, "ssl.client.auth"))
-            ?? (configuration.HttpAuthentication.Count > 0 ? null : configuration.Kafka.FindSet("ssl.client.auth"))) switch
+            ?? (configuration.Http.Authentication.Count > 0 ? null : configuration.Kafka.FindSet("ssl.client.auth"))) switch
         {
             "required" => ClientCertificates.Required,
             "requested" => ClientCertificates.Requested,
@@ -104,17 +101,19 @@ internal sealed class NodeHttp
     /// <summary>For every service; null where they let in every client, without TLS.</summary>
     public HttpSecurity? Security { get; }
 
-    /// <summary>The same logins for SQL's clients that speak PostgreSQL's protocol; null where every client is let in.</summary>
-    public PostgresLogins? PostgresLogins { get; }
-
     public bool HasLogins => _logins is not null;
+
+    /// <summary>The same logins for another protocol; null where every client is let in.</summary>
+    /// <param name="protocol">Its name in the log.</param>
+    /// <param name="auditName">Its name in audit events.</param>
+    public ProtocolLogins? LoginsFor(string protocol, string auditName) => _loginsFor?.Invoke(protocol, auditName);
 
     /// <summary>Lets a client in this process ask the services of this node, and no others, for a user that has logged in.</summary>
     /// <returns>To be disposed when the client ends. Null where a client needs nothing special.</returns>
     public HttpMessageHandler? HandlerFor(Requester user) => _logins is null && _tls is null ? null : new OwnHandler(_logins, user, _tls);
 
     /// <summary>Like the other overload, for a service of this node.</summary>
-    public HttpMessageHandler? HandlerFor(Principal service) => HandlerFor(new Requester(service, IPAddress.Loopback.ToString()));
+    public HttpMessageHandler? HandlerFor(string service) => HandlerFor(NodeContext.RequesterOf(service));
 
     /// <summary>What a user that has logged in may do with schemas, for requests that this node makes for it.</summary>
     public HttpCaller CallerOf(Requester user) => new(user.Principal, user.Host, _authorizer) { Audit = _audit, Request = ("schema registry", null) };

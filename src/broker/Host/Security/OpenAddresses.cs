@@ -1,7 +1,8 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
-using Milena.Network;
 using Milena.Host.Configuration;
+using Milena.Host.Modules;
+using Milena.Network;
 
 namespace Milena.Host;
 
@@ -15,7 +16,8 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
     /// <exception cref="StartupException">An address is open although that is forbidden.</exception>
     public void CheckOthers()
     {
-        if (!configuration.ClusterTls && IsReachable(configuration.ClusterListen))
+        var hasPlainCluster = configuration is { Remote: null, ClusterTls: false };
+        if (hasPlainCluster && IsReachable(configuration.ClusterListen))
         {
             Tell(
                 $"the address for other nodes, {configuration.ClusterListen}, lets in every node, and every client over Akka remoting",
@@ -23,7 +25,7 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         }
 
         // By default the quorum is at the host of the address above.
-        if (!configuration.ClusterTls && configuration.QuorumListen is { } quorum && IsReachable(quorum))
+        if (hasPlainCluster && configuration.QuorumListen is { } quorum && IsReachable(quorum))
         {
             Tell(
                 $"the metadata quorum at {quorum} gives every client the cluster's metadata, with the credentials of its users",
@@ -38,9 +40,10 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         }
 
         var certificates = NodeHttp.CertificatesOf(configuration);
-        var hasLogins = configuration.HttpAuthentication.Count > 0 || certificates != ClientCertificates.None;
-        var handOn = configuration.HttpServices.Select(one => one.Name)
-            .Where(name => hasLogins ? name is "REST proxy" or "console" : name != "schema registry")
+        var hasLogins = configuration.Http.Authentication.Count > 0 || certificates != ClientCertificates.None;
+        var handOn = configuration.OpenPorts.Select(open => open.Port)
+            .Where(port => hasLogins ? port.Rights == PortRights.User : port.Rights != PortRights.None)
+            .Select(port => port.Name)
             .ToList();
         // A service can identify itself to other brokers only over a password login (ClientSecurity.As).
         if (handOn.Count > 0 && configuration.Join.Count > 0 && configuration.Kafka.GetString("authorizer.class.name").Trim().Length > 0
@@ -59,17 +62,18 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
                 "let brokers log in to each other by SCRAM, or switch these services off with --roles");
         }
 
-        var http = configuration.HttpServices.Where(one => IsReachable(one.At)).Select(one => $"{one.At} ({one.Name})").ToList();
-        var isOpen = configuration.HttpAuthentication.Count == 0 && certificates != ClientCertificates.Required;
+        var reachable = configuration.OpenPorts.Where(open => IsReachable(open.Address)).ToLookup(open => open.Port.IsHttp);
+        var http = reachable[true].Select(open => $"{open.Address} ({open.Port.Name})").ToList();
+        var isOpen = configuration.Http.Authentication.Count == 0 && certificates != ClientCertificates.Required;
         var remedy = $"set {NodeKeys.HttpAuthentication}=basic, or let it listen on 127.0.0.1";
         if (http.Count > 0 && isOpen)
         {
             Tell($"HTTP lets in every client at {string.Join(", ", http)}", remedy);
         }
 
-        if (configuration.PostgresListen is { Address: var postgres } && IsReachable(postgres) && isOpen)
+        foreach (var (port, address) in isOpen ? reachable[false] : [])
         {
-            Tell($"SQL lets in every client of PostgreSQL's protocol at {postgres}", remedy);
+            Tell($"the {port.Noun} at {address} lets in every client", remedy);
         }
     }
 

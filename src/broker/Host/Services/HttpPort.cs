@@ -1,20 +1,19 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
-using Milena.Model;
 using Milena.Host.Configuration;
+using Milena.Host.Modules;
+using Milena.Model;
 
 namespace Milena.Host.Services;
 
 /// <summary>The address of an API that a node can do without.</summary>
 /// <param name="listen">Null where the API is switched off.</param>
-/// <param name="api">Its name in messages, such as <c>schema registry</c>.</param>
-/// <param name="option">Chooses the address on the command line.</param>
-internal sealed partial class HttpPort(ServiceAddress? listen, string api, string option, ILogger logger)
+public sealed partial class HttpPort(ServicePort port, ServiceAddress? listen, ILogger logger)
 {
     /// <summary>Looks whether a configured address is free, in less time than a web host takes to start.</summary>
     /// <exception cref="StartupException">It is not.</exception>
-    public void Check()
+    internal void Check()
     {
         if (listen is not { IsDefault: false, Address: var address })
         {
@@ -48,7 +47,7 @@ internal sealed partial class HttpPort(ServiceAddress? listen, string api, strin
         }
         catch (IOException e) when (listen.IsDefault)
         {
-            RunsWithout(logger, api, listen.Address, e.Message.TrimEnd('.'), option);
+            RunsWithout(logger, port.Noun, listen.Address, e.Message.TrimEnd('.'), port.Option);
             return null;
         }
         catch (IOException e)
@@ -58,8 +57,8 @@ internal sealed partial class HttpPort(ServiceAddress? listen, string api, strin
     }
 
     private StartupException Taken(Exception e) =>
-        new($"Cannot listen on {listen!.Address} for the {api}: {e.Message.TrimEnd('.')}. "
-            + $"Choose another address with {option}, or '{option} {ServiceAddress.None}'.");
+        new($"Cannot listen on {listen!.Address} for the {port.Noun}: {e.Message.TrimEnd('.')}. "
+            + $"Choose another address with {port.Option}, or '{port.Option} {ServiceAddress.None}'.");
 
     [LoggerMessage(
         Level = LogLevel.Warning,

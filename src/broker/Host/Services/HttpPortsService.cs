@@ -4,11 +4,7 @@ namespace Milena.Host.Services;
 /// <remarks>The web hosts start later, so that Kafka clients need not wait for them.</remarks>
 internal sealed class HttpPortsService(IReadOnlyList<HttpPort> ports) : INodeService
 {
-    public const string ServiceName = "http-ports";
-
-    public string Name => ServiceName;
-
-    public IReadOnlyList<string> After => [KafkaPortsService.ServiceName];
+    public string Name => "http-ports";
 
     public Task StartAsync(CancellationToken stopping)
     {

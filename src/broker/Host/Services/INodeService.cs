@@ -11,7 +11,8 @@ public interface INodeService
     string Name { get; }
 
     /// <summary>The names of the services that must run before this one starts, and until it has stopped.</summary>
-    IReadOnlyList<string> After { get; }
+    /// <remarks>Without any, its place in the list decides.</remarks>
+    IReadOnlyList<string> After => [];
 
     /// <summary>How long the node waits for <see cref="DrainAsync"/> before it continues.</summary>
     TimeSpan DrainTimeout => TimeSpan.FromSeconds(10);

@@ -145,9 +145,9 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         {
             IsReachable = broker => Presence.SeenFrom(_node.System, Status).Has(broker),
             IsVoter = id => Status.Voters.Find(id) is not null,
-            FirstFeatures = _node.Configuration.FirstFeatures,
-            FirstUser = _node.Configuration.FirstUser,
-            ServiceTopics = ServiceTopics.Of(_node.Configuration),
+            FirstFeatures = _node.Configuration.NewCluster.Features,
+            FirstUser = _node.Configuration.NewCluster.User,
+            ServiceTopics = ServiceTopicsOf(_node.Configuration),
             Logger = _logger,
         };
         var props = ControllerActor.Props(_log, Store.Current, context, _node.Identity.ClusterId, epoch);
@@ -155,6 +155,9 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         MembershipLog.Controller(_logger, epoch);
         _becameLeader();
     }
+
+    private static List<string> ServiceTopicsOf(NodeConfiguration configuration) =>
+        [.. configuration.Modules.SelectMany(module => module.StateTopics(configuration)).Append(configuration.Audit?.Topic).OfType<string>()];
 
     public void LostLeadership(Exception? cause)
     {

@@ -1,75 +1,29 @@
-using Milena.Client;
-using Milena.Http;
-using Milena.Metadata.Image;
-using Milena.Metadata.Quorum;
 using Milena.Host.Metrics;
-using Milena.Operations.Diagnostics;
-using Milena.Replication;
-using Milena.Sql.Server.Running;
-using Milena.Streams;
+using Milena.Host.Modules;
+using Milena.Http;
 
 namespace Milena.Host.Services;
 
-/// <summary>Collects the node's metrics. They are served on the health port, which outlives the node.</summary>
-/// <param name="connect">Makes a client of this node, which finds out about topics and groups elsewhere.</param>
+/// <summary>Collects the metrics of the broker, the modules and the process. They are served on the health port, which outlives the node.</summary>
 internal sealed class MetricsService : INodeService
 {
-    private readonly Func<MilenaClient> _connect;
-    private readonly MeterMetrics _meters = new("Milena.Connect", HttpHost.Meter, StreamsMetrics.Name, SqlMetrics.Name);
-    private MilenaClient? _client;
+    private readonly MeterMetrics _meters;
 
-    public MetricsService(
-        int brokerId,
-        ReplicaHost replicas,
-        MetadataStore metadata,
-        ReplicatedMetadataLog metadataLog,
-        KafkaPortsService ports,
-        ClusterTls? tls,
-        RegistryService registry,
-        WorkReader work,
-        AlertsService alerts,
-        ClientMetrics pushed,
-        Func<MilenaClient> connect,
-        TimeProvider time)
+    public MetricsService(NodeContext node)
     {
-        _connect = connect;
-        Func<QuorumStatus> quorum = () => metadataLog.Status;
-        var changes = new PartitionChanges(brokerId, metadata);
-        Page = new MetricsPage(
-        [
-            new TrafficMetrics(replicas.Traffic, metadata),
-            new ReplicaMetrics(replicas, metadata, changes),
-            new RequestMetrics(ports),
-            new IdleMetrics(time),
-            new CertificateMetrics(ports, tls, time),
-            new ControllerMetrics(metadata, metadataLog, changes),
-            new ClusterMetrics(metadata, quorum, () => _client, time),
-            new RegistryMetrics(() => registry.Server),
-            new TierMetrics(replicas.Tiers, metadata),
-            new WorkMetrics(quorum, work),
-            new MirrorMetrics(metadata, quorum, () => _client),
-            new AlertMetrics(quorum, alerts),
-            _meters,
-            new ProcessMetrics(),
-            pushed,
-        ]);
+        _meters = new MeterMetrics([HttpHost.Meter, .. node.Configuration.Modules.SelectMany(module => module.Meters)]);
+        Page = new MetricsPage([.. node.Broker?.CreateMetrics(node.Time) ?? [], .. node.All<IMetricsSource>(), _meters, new ProcessMetrics()]);
     }
 
     public string Name => "metrics";
 
-    public IReadOnlyList<string> After => [KafkaListenersService.ServiceName];
-
     public MetricsPage Page { get; }
 
-    public Task StartAsync(CancellationToken stopping)
-    {
-        _client = _connect();
-        return Task.CompletedTask;
-    }
+    public Task StartAsync(CancellationToken stopping) => Task.CompletedTask;
 
-    public async Task StopAsync()
+    public Task StopAsync()
     {
         _meters.Dispose();
-        await (Interlocked.Exchange(ref _client, null)?.DisposeAsync() ?? ValueTask.CompletedTask);
+        return Task.CompletedTask;
     }
 }

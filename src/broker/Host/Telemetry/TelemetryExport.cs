@@ -1,11 +1,8 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
-using Milena.Connect.Runtime;
 using Milena.Http;
 using Milena.Host.Configuration;
 using Milena.Host.Metrics;
-using Milena.Sql.Server.Running;
-using Milena.Streams;
 using OpenTelemetry;
 using OpenTelemetry.Logs;
 using OpenTelemetry.Metrics;
@@ -30,7 +27,12 @@ internal sealed class TelemetryExport : IDisposable
         AppContext.SetSwitch("Microsoft.AspNetCore.Hosting.SuppressActivityOpenTelemetryData", false);
         var sent = configuration.Telemetry;
         // The export starts before a node learns an id from its cluster.
-        var instance = configuration.NodeId < 0 ? $"{configuration.ClusterListen}" : configuration.NodeId.ToString(CultureInfo.InvariantCulture);
+        var instance = configuration switch
+        {
+            { Remote: not null } => $"{Environment.MachineName}:{configuration.OpenPorts.First().Address.Port}",
+            { NodeId: < 0 } => $"{configuration.ClusterListen}",
+            _ => configuration.NodeId.ToString(CultureInfo.InvariantCulture),
+        };
         // The variables come last, so that they win: OTEL_SERVICE_NAME, OTEL_RESOURCE_ATTRIBUTES.
         var resource = ResourceBuilder.CreateEmpty()
             .AddService("milena", serviceInstanceId: instance)
@@ -46,7 +48,7 @@ internal sealed class TelemetryExport : IDisposable
         _metrics = sent.Metrics
             ? Sdk.CreateMeterProviderBuilder()
                 .SetResourceBuilder(resource)
-                .AddMeter(PageInstruments.MeterName, HttpHost.Meter, ConnectMetrics.Name, StreamsMetrics.Name, SqlMetrics.Name)
+                .AddMeter([PageInstruments.MeterName, HttpHost.Meter, .. configuration.Modules.SelectMany(module => module.Meters)])
                 .AddOtlpExporter()
                 .Build()
             : null;

@@ -1,11 +1,17 @@
 using Milena.Client;
 using Milena.Client.Sql;
+using Milena.Connect.Modules;
+using Milena.Data.Modules;
+using Milena.Host.Commands;
 using Milena.Host.Configuration;
+using Milena.Host.Modules;
+using Milena.Operations.Modules.Consoles;
+using Milena.Sql.Modules;
 
 namespace Milena.Operations.Modules.Demo;
 
 /// <summary>Runs a node with sample data that flows through all of its services.</summary>
-public sealed class DemoCommand : ICommand
+internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
 {
     public string Name => "demo";
 
@@ -22,7 +28,7 @@ public sealed class DemoCommand : ICommand
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var typed = CommandLine.Parse(arguments);
+        var typed = CommandLine.Parse(modules, arguments);
         // Log only warnings in a demo. The user's settings come later in the list, so they override this.
         typed = typed with { Settings = [KeyValuePair.Create(NodeKeys.LogLevel, "warning"), .. typed.Settings] };
         var folder = typed.Settings.Any(setting => setting.Key is NodeKeys.Data or "log.dirs" or "log.dir")
@@ -30,7 +36,7 @@ public sealed class DemoCommand : ICommand
             : Directory.CreateTempSubdirectory("milena-demo-");
         try
         {
-            var configuration = StartCommand.Configure(
+            var configuration = NodeConfiguration.Load(
                 folder is null ? typed : typed with { Settings = [.. typed.Settings, KeyValuePair.Create(NodeKeys.Data, folder.FullName)] });
             RequireServices(configuration);
             return await NodeRun.RunAsync(configuration, terminal, (served, cancellation) => FillAsync(served, terminal, cancellation));
@@ -51,17 +57,18 @@ public sealed class DemoCommand : ICommand
         var node = served.Node;
         if (served.IsFirst)
         {
-            await terminal.Output.WriteLineAsync($"Milena's console: {node.ConsoleAddress}{Environment.NewLine}Sample data is on its way.");
+            var console = node.AddressOf(ConsoleModule.Port);
+            await terminal.Output.WriteLineAsync($"Milena's console: {console}{Environment.NewLine}Sample data is on its way.");
         }
 
         var (listener, port) = node.Bound[0];
         var world = await DemoWorld.OpenAsync(
             new DemoPlaces(
                 listener.AdvertisedWith(port).ToString(),
-                node.RegistryAddress!,
-                node.ConnectAddress!,
-                node.SqlAddress!,
-                Path.GetFullPath(served.Configuration.DataDirectory.Split(',')[0])),
+                node.AddressOf(RegistryModule.Port)!,
+                node.AddressOf(ConnectModule.Port)!,
+                node.AddressOf(SqlModule.Port)!,
+                served.Configuration.FirstDirectory),
             cancellation);
         if (served.IsFirst)
         {
@@ -73,12 +80,13 @@ public sealed class DemoCommand : ICommand
 
     private static void RequireServices(NodeConfiguration configuration)
     {
-        if (configuration is not { RegistryListen: not null, ConnectListen: not null, SqlListen: not null, ConsoleListen: not null })
+        ServicePort[] ports = [RegistryModule.Port, ConnectModule.Port, SqlModule.Port, ConsoleModule.Port];
+        if (configuration.Remote is not null || ports.Any(port => configuration.AddressOf(port) is null))
         {
-            throw new StartupException("The demo shows the schema registry, connectors, SQL and the console: none of them can be off.");
+            throw new StartupException("The demo shows a broker, the schema registry, connectors, SQL and the console: none of them can be off.");
         }
 
-        if (configuration.HttpAuthentication.Count > 0 || configuration.HttpTls)
+        if (configuration.Http.Authentication.Count > 0 || configuration.Http.HasTls)
         {
             throw new StartupException($"The demo has no login for these services: leave out {NodeKeys.HttpAuthentication} and {NodeKeys.HttpTls}.");
         }

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Broker.Groups;
 using Milena.Broker.Mirrors;
 using Milena.Client;
+using Milena.Host.Services;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Model;
@@ -39,8 +40,6 @@ internal sealed class MirrorsService(
     private Task? _running;
 
     public string Name => "mirrors";
-
-    public IReadOnlyList<string> After => [KafkaListenersService.ServiceName];
 
     /// <summary>A mirror as it is now, with clients of both clusters, on any node.</summary>
     /// <returns>Null if there is no such mirror, and for a moment after its settings have changed.</returns>
@@ -115,7 +114,7 @@ internal sealed class MirrorsService(
             if (metadata.Current.Mirrors is var mirrors && !ReferenceEquals(mirrors, _known))
             {
                 _known = mirrors;
-                _running ??= SupervisedLoop.GoesOn((error, pause) => NodeLog.MirrorsFailed(log, pause, error)).Start(RunAsync, _stopping.Token);
+                _running ??= SupervisedLoop.GoesOn((error, pause) => ModuleLog.MirrorsFailed(log, pause, error)).Start(RunAsync, _stopping.Token);
                 _host.NoteChange();
             }
         }

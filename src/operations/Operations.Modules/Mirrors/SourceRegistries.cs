@@ -1,3 +1,5 @@
+using Milena.Data.Modules;
+using Milena.Host.Services;
 using Milena.Metadata.Image;
 using Milena.Operations.Mirrors.Services;
 using Milena.SchemaRegistry;
@@ -7,12 +9,14 @@ using Milena.Wire;
 namespace Milena.Operations.Modules.Mirrors;
 
 /// <summary>The schema registries of the mirrors' sources, as the metadata names them now. Every node's registry asks them. Thread-safe.</summary>
-internal sealed class SourceRegistries(MetadataStore metadata, Func<LocalRegistry> registry) : IDisposable
+internal sealed class SourceRegistries(MetadataStore metadata, Func<LocalRegistry> registry) : IRegistryMirrors, INodeService
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, (MirrorSettings Settings, HttpClient Http, RegistryMirror Mirror)> _open = [];
     private MirrorsImage _known = MirrorsImage.Empty;
     private IReadOnlyList<RegistryMirror> _all = [];
+
+    public string Name => "source-registries";
 
     public IReadOnlyList<RegistryMirror> All()
     {
@@ -33,12 +37,16 @@ internal sealed class SourceRegistries(MetadataStore metadata, Func<LocalRegistr
         }
     }
 
-    public void Dispose()
+    public Task StartAsync(CancellationToken stopping) => Task.CompletedTask;
+
+    public Task StopAsync()
     {
         lock (_gate)
         {
             _open.Values.ToList().ForEach(open => open.Http.Dispose());
         }
+
+        return Task.CompletedTask;
     }
 
     private void Follow()

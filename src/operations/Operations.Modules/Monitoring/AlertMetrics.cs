@@ -1,6 +1,6 @@
+using Milena.Host.Metrics;
 using Milena.Metadata.Quorum;
 using Milena.Metrics;
-using Milena.Host.Services;
 using Milena.Operations.Diagnostics;
 
 namespace Milena.Operations.Modules.Monitoring;

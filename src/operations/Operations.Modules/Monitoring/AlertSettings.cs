@@ -1,3 +1,4 @@
+using Milena.Host.Configuration;
 using Milena.Operations.Diagnostics;
 
 namespace Milena.Operations.Modules.Monitoring;
@@ -7,18 +8,24 @@ namespace Milena.Operations.Modules.Monitoring;
 /// <param name="Hold">How long a problem must last before it is reported.</param>
 public sealed record AlertSettings(Uri? Webhook, TimeSpan Interval, TimeSpan Hold, LagLimits Limits)
 {
+    internal const string WebhookKey = "milena.alerts.webhook.url";
+
+    private const string IntervalMsKey = "milena.alerts.interval-ms";
+    private const string HoldMsKey = "milena.alerts.hold-ms";
+    private const string LagKey = "milena.alerts.lag";
+    private const string LagMsKey = "milena.alerts.lag-ms";
     private const int DayMs = 24 * 60 * 60 * 1000;
 
-    public static AlertSettings Default { get; } = Read(new Dictionary<string, string>());
+    internal static IReadOnlyList<string> Keys => [WebhookKey, IntervalMsKey, HoldMsKey, LagKey, LagMsKey];
 
     /// <exception cref="StartupException">A value is invalid. The message omits the webhook's address, which is usually a secret.</exception>
     internal static AlertSettings Read(IReadOnlyDictionary<string, string> own) => new(
-        own.GetValueOrDefault(NodeKeys.AlertsWebhook) is { Length: > 0 } url ? UrlOf(url) : null,
-        TimeSpan.FromMilliseconds(NodeConfiguration.Number(own, NodeKeys.AlertsIntervalMs, 30_000, 100, DayMs)),
-        TimeSpan.FromMilliseconds(NodeConfiguration.Number(own, NodeKeys.AlertsHoldMs, 60_000, 0, DayMs)),
+        own.GetValueOrDefault(WebhookKey) is { Length: > 0 } url ? UrlOf(url) : null,
+        TimeSpan.FromMilliseconds(own.Number(IntervalMsKey, 30_000, 100, DayMs)),
+        TimeSpan.FromMilliseconds(own.Number(HoldMsKey, 60_000, 0, DayMs)),
         new LagLimits(
-            own.ContainsKey(NodeKeys.AlertsLag) ? NodeConfiguration.Number(own, NodeKeys.AlertsLag, 0, 0, long.MaxValue) : null,
-            NodeConfiguration.Number(own, NodeKeys.AlertsLagMs, (long)LagLimits.Default.Age!.Value.TotalMilliseconds, 0, 3650L * DayMs)
+            own.ContainsKey(LagKey) ? own.Number(LagKey, 0, 0, long.MaxValue) : null,
+            own.Number(LagMsKey, (long)LagLimits.Default.Age!.Value.TotalMilliseconds, 0, 3650L * DayMs)
                 is > 0 and var age
                 ? TimeSpan.FromMilliseconds(age)
                 : null));
@@ -26,5 +33,5 @@ public sealed record AlertSettings(Uri? Webhook, TimeSpan Interval, TimeSpan Hol
     private static Uri UrlOf(string text) => Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "" }
         ? url
         : throw new StartupException(
-            $"{NodeKeys.AlertsWebhook} must be a URL with http or https and without a user, such as https://hooks.example.com/milena.");
+            $"{WebhookKey} must be a URL with http or https and without a user, such as https://hooks.example.com/milena.");
 }

@@ -1,9 +1,10 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Host.Modules;
+using Milena.Host.Services;
 using Milena.Metadata.Quorum;
 using Milena.Model;
-using Milena.Host.Configuration;
 using Milena.Operations.Diagnostics;
 
 namespace Milena.Operations.Modules.Monitoring;
@@ -14,10 +15,12 @@ namespace Milena.Operations.Modules.Monitoring;
 /// That the quorum has no leader, each node sends by itself.
 /// </remarks>
 /// <param name="connect">Makes a client of this node.</param>
-internal sealed class AlertsService(
+public sealed class AlertsService(
     AlertSettings settings, int nodeId, string clusterId, Func<QuorumStatus> quorum, Func<MilenaClient> connect, TimeProvider time, ILogger log)
-    : INodeService
+    : INodeService, IHealthCheck
 {
+    private const int MaxWarnings = 20;
+
     /// <summary>The time limit for sending the alerts after one check of the cluster.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
@@ -33,8 +36,6 @@ internal sealed class AlertsService(
     private bool _isWaiting;
 
     public string Name => "alerts";
-
-    public IReadOnlyList<string> After => [KafkaListenersService.ServiceName];
 
     /// <summary>What this node knows to be wrong without asking the cluster.</summary>
     public IReadOnlyList<Alert> OfNode
@@ -54,6 +55,24 @@ internal sealed class AlertsService(
     {
         var isCurrent = _watch is { } watch && (await watch.JudgeAsync(patience, cancellation)).IsCurrent;
         return new Verdict(Present, isCurrent);
+    }
+
+    /// <summary>Alerts do not make a node unready: clients would be sent away from all nodes at once.</summary>
+    public async Task<IReadOnlyList<string>> FindWarningsAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        var (alerts, isCurrent) = await JudgeAsync(timeout, cancellation);
+        List<string> warnings = [.. alerts.Take(MaxWarnings).Select(alert => $"{alert.Finding}")];
+        if (alerts.Count > MaxWarnings)
+        {
+            warnings.Add($"And {alerts.Count - MaxWarnings} more: milena doctor");
+        }
+
+        if (!isCurrent)
+        {
+            warnings.Add("The cluster is still being asked. These warnings may be out of date.");
+        }
+
+        return warnings;
     }
 
     public Task StartAsync(CancellationToken stopping)
@@ -89,7 +108,7 @@ internal sealed class AlertsService(
         // Do not log the errors of requests that were cut off by the node's stop.
         if (!_stopping.IsCancellationRequested)
         {
-            NodeLog.AlertsBlind(log, error.Message);
+            ModuleLog.AlertsBlind(log, error.Message);
         }
     }
 
@@ -111,7 +130,7 @@ internal sealed class AlertsService(
                 await watch.LookAsync();
                 if (!wasBlind && watch.Problem is { } problem)
                 {
-                    NodeLog.AlertsBlind(log, problem);
+                    ModuleLog.AlertsBlind(log, problem);
                 }
             }
 
@@ -150,7 +169,7 @@ internal sealed class AlertsService(
             {
                 if (!_isWaiting)
                 {
-                    NodeLog.AlertsWait(log, e.Message);
+                    ModuleLog.AlertsWait(log, e.Message);
                 }
 
                 _isWaiting = true;

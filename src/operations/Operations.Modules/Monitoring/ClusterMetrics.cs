@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Host.Metrics;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
 using Milena.Metrics;

@@ -1,3 +1,4 @@
+using Milena.Host.Modules;
 using Milena.Model;
 using Milena.Operations.Diagnostics;
 using Milena.Replication;
@@ -9,11 +10,11 @@ namespace Milena.Operations.Modules.Monitoring;
 /// <param name="work">Asks this node's own services.</param>
 internal sealed class NodeReporter(
     Func<IEnumerable<(string Listener, DateTimeOffset End)>> certificates, ReplicaHost replicas, WorkReader work, LagLimits limits)
+    : INodeReports
 {
     /// <summary>A dying disk may have thousands of damaged ranges. The node's log names them all.</summary>
     private const int MaxDamageReported = 100;
 
-    /// <param name="name">One of <see cref="NodeReports.All"/>.</param>
     public async Task<string> WriteAsync(string name) => name switch
     {
         NodeReports.Connectors => NodeReport.Write((await work.ConnectorsAsync(CancellationToken.None)).Select(ConnectorFacts.Of)),

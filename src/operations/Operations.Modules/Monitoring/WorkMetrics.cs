@@ -1,4 +1,5 @@
-using Milena.Metadata.Quorum;
+using Milena.Host.Metrics;
+using Milena.Host.Modules;
 using Milena.Metrics;
 using Milena.Operations.Connectors;
 using Milena.Operations.Diagnostics;
@@ -6,15 +7,15 @@ using Milena.Operations.Sql;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <summary>The states of connectors and persistent queries. The quorum's leader reports them for the whole cluster.</summary>
-internal sealed class WorkMetrics(Func<QuorumStatus> quorum, WorkReader work) : IMetricsSource
+/// <summary>The states of connectors and persistent queries. They are those of the whole cluster.</summary>
+internal sealed class WorkMetrics(IClusterAccess cluster, WorkReader work) : IMetricsSource
 {
     private IReadOnlyList<ConnectorStatus> _connectors = [];
     private IReadOnlyList<CatalogQuery> _queries = [];
 
     public async Task RefreshAsync(CancellationToken cancellation)
     {
-        if (quorum().Role != QuorumRole.Leader)
+        if (!cluster.ReportsForCluster)
         {
             (_connectors, _queries) = ([], []);
             return;

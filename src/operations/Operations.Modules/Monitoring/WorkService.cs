@@ -1,5 +1,8 @@
-using Milena.Metadata.Image;
+using Milena.Connect.Modules;
+using Milena.Host.Modules;
+using Milena.Host.Services;
 using Milena.Operations.Diagnostics;
+using Milena.Sql.Modules;
 
 namespace Milena.Operations.Modules.Monitoring;
 
@@ -8,20 +11,17 @@ internal sealed class WorkService : INodeService
 {
     private readonly Lazy<HttpMessageHandler> _handler;
 
-    public WorkService(ConnectService connectors, SqlService sql, MetadataStore metadata, NodeHttp http)
+    public WorkService(NodeContext node)
     {
-        _handler = new(() => http.HandlerFor(NodeAuthorizer.ServiceOf("metrics")) ?? new SocketsHttpHandler());
-        After = [connectors.Name, sql.Name];
+        _handler = new(() => node.Http.HandlerFor(MetricsClient.Service) ?? new SocketsHttpHandler());
+        Reader = new WorkReader(() => AddressOf(ConnectModule.Port), () => AddressOf(SqlModule.Port), () => _handler.Value);
+
         // A service without its topic has nothing to report. Asking it would only load its code.
-        Reader = new WorkReader(
-            () => connectors.Server is { } worker && metadata.Current.FindTopic(worker.ConfigTopic) is not null ? worker.Address : null,
-            () => sql.Server is { } server && metadata.Current.FindTopic(server.CommandTopic) is not null ? server.Address : null,
-            () => _handler.Value);
+        Uri? AddressOf(ServicePort port) =>
+            node.EndpointOf(port.Key) is { WorkTopic: { } topic } service && node.Cluster.MayHaveTopic(topic) ? service.Address : null;
     }
 
     public string Name => "work";
-
-    public IReadOnlyList<string> After { get; }
 
     public WorkReader Reader { get; }
 

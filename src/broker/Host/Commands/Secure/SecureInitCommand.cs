@@ -1,11 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
 using Milena.Host.Configuration;
+using Milena.Host.Modules;
 
 namespace Milena.Host.Commands.Secure;
 
 /// <summary>Writes the certificates, passwords and settings of a cluster whose nodes and clients log in over TLS.</summary>
-public sealed class SecureInitCommand(TimeProvider time) : ICommand
+public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimeProvider time) : ICommand
 {
     internal const string AuthorityFile = "ca.pem";
     internal const string AuthorityKeyFile = "ca.key";
@@ -63,7 +64,8 @@ public sealed class SecureInitCommand(TimeProvider time) : ICommand
             }
 
             Directory.CreateDirectory(folder);
-            await WriteAsync(folder, new SecuredCluster(hosts, admin), hosts);
+            var ports = modules.SelectMany(module => module.Ports).Where(port => port.IsHttp);
+            await WriteAsync(folder, new SecuredCluster(hosts, admin, [.. ports]), hosts);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,10 +1,11 @@
 using System.Security.Cryptography;
 using Milena.Host.Configuration;
+using Milena.Host.Modules;
 
 namespace Milena.Host.Commands.Secure;
 
 /// <summary>The settings of a cluster whose nodes and clients log in over TLS. Nodes on one host get ports of their own.</summary>
-internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin)
+internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, IReadOnlyList<ServicePort> ports)
 {
     /// <summary>The user that nodes log in as, to each other.</summary>
     public const string NodeUser = "node";
@@ -47,11 +48,7 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin)
             {NodeKeys.Join}={string.Join(',', hosts.Select((one, index) => new HostPort(one, 4053 + (2 * Before(index)))))}
             {NodeKeys.ClusterTls}=true
             {NodeKeys.MetricsListen}=127.0.0.1:{9404 + before}
-            {NodeKeys.RegistryListen}={At(8081, 10)}
-            {NodeKeys.RestListen}={At(8082, 10)}
-            {NodeKeys.ConnectListen}={At(8083, 10)}
-            {NodeKeys.SqlListen}={At(8088, 10)}
-            {NodeKeys.ConsoleListen}={At(9021, 10)}
+            {string.Join('\n', ports.Select(port => $"{port.Setting}={At(port.DefaultPort, 10)}"))}
             {NodeKeys.HttpAuthentication}=basic
             {NodeKeys.HttpTls}=true
             {NodeKeys.AllowOpenListeners}=false

@@ -41,7 +41,7 @@ internal static class BrokerHandlers
         var shareRequests = new ShareRequests(context, shared);
         var shareSessions = new ShareSessions(shared, context.Settings.GetInt("group.share.max.share.sessions"));
         var telemetry = new TelemetryClients(context);
-        var fetches = new FetchHandler(context, FetchSessions.Of(context, configuration.Gather));
+        var fetches = new FetchHandler(context, FetchSessions.Of(context, configuration.Limits.Gather));
         RequestDispatcher? dispatcher = null;
         dispatcher = new RequestDispatcher(
         [

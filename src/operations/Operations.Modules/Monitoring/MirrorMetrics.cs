@@ -1,10 +1,11 @@
 using Milena.Client;
+using Milena.Host.Metrics;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
 using Milena.Metrics;
 using Milena.Operations.Mirrors;
 
-namespace Milena.Operations.Modules.Mirrors;
+namespace Milena.Operations.Modules.Monitoring;
 
 /// <summary>How far mirrors are behind their sources. The quorum's leader reports that for the whole cluster.</summary>
 /// <remarks>A value that is not known has no series, so that it never looks like 0.</remarks>

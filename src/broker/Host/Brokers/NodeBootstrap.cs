@@ -33,7 +33,7 @@ internal sealed record NodeBootstrap(
     public static async Task<NodeBootstrap> RunAsync(
         NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, CancellationToken stopping)
     {
-        var logger = logs.CreateLogger("Milena.Node");
+        var logger = logs.CreateLogger(NodeLog.Category);
         var backups = new IdentityBackups(PhysicalDisk.Instance, DataDirectories.AllPathsOf(configuration), logger);
         backups.Restore();
         var knownClusterId = DataDirectories.CheckClusterId(configuration, PhysicalDisk.Instance);

@@ -1,13 +1,11 @@
-using System.Net;
-using System.Net.Http.Headers;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using Milena.Client;
+using Milena.Host;
 using Milena.Host.Configuration;
 using Milena.WebConsole;
 using Milena.Wire;
 
-namespace Milena.Operations.Modules.WebConsole;
+namespace Milena.Operations.Modules.Consoles;
 
 /// <summary>Connects the console to other clusters. Nothing of this node's identity is used there: no certificate, password or token.</summary>
 internal static class ConsoleClusters
@@ -24,7 +22,7 @@ internal static class ConsoleClusters
             var client = connect(new TcpCarrier(file.Security with { Sasl = sasl }), file.Brokers, isReadOnly);
             return new ClusterWays(client, file.Registry, file.Connect, file.Sql)
             {
-                Handler = new LoginHandler(login, trusted),
+                Handler = new BasicLoginHandler(login is null ? null : $"{login.UserName}:{login.Password}", trusted),
                 User = login?.UserName,
                 IsReadOnly = isReadOnly,
                 // The exceptions from masks name users of this cluster. The same name may be another user there.
@@ -42,31 +40,7 @@ internal static class ConsoleClusters
         }
         catch (FormatException e)
         {
-            throw new StartupException($"The cluster '{file.Name}' in {NodeKeys.ConsoleClusters} cannot be used: {e.Message}");
-        }
-    }
-
-    private sealed class LoginHandler : DelegatingHandler
-    {
-        private readonly AuthenticationHeaderValue? _login;
-
-        public LoginHandler(NetworkCredential? login, X509Certificate2Collection? trusted)
-        {
-            _login = login is null ? null : new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{login.UserName}:{login.Password}")));
-            // Close the connection of an abandoned query at once, instead of reading its remaining rows.
-            InnerHandler = new SocketsHttpHandler
-            {
-                AllowAutoRedirect = false,
-                MaxResponseDrainSize = 0,
-                PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-                SslOptions = { CertificateChainPolicy = trusted is null ? null : PeerCertificate.PolicyFor(trusted) },
-            };
-        }
-
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
-        {
-            request.Headers.Authorization = _login;
-            return base.SendAsync(request, cancellationToken);
+            throw new StartupException($"The cluster '{file.Name}' in {ConsoleSettings.ClustersKey} cannot be used: {e.Message}");
         }
     }
 }

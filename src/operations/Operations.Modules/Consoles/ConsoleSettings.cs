@@ -1,22 +1,28 @@
+using Milena.Host.Configuration;
+using Milena.Model;
+using Milena.Settings;
 using Milena.TextFiles;
 using Milena.Wire;
 
-namespace Milena.Operations.Modules.WebConsole;
+namespace Milena.Operations.Modules.Consoles;
 
 /// <param name="IsReadOnly">Whether the console refuses all changes, in all clusters.</param>
 /// <param name="Clusters">The other clusters that it shows.</param>
 public sealed record ConsoleSettings(bool IsReadOnly, IReadOnlyList<ClusterFile> Clusters)
 {
+    internal const string ReadOnlyKey = "milena.console.read-only";
+    internal const string ClustersKey = "milena.console.clusters";
+
     /// <summary>Null where nothing is masked.</summary>
     public MaskSettings? Masks { get; init; }
 
     /// <exception cref="StartupException">A value is invalid, or the file of a cluster cannot be used.</exception>
     internal static ConsoleSettings Read(Dictionary<string, string> own)
     {
-        var clusters = NodeConfiguration.ListOf(own.GetValueOrDefault(NodeKeys.ConsoleClusters) ?? "").Select(ClusterFile.Read).ToList();
+        var clusters = SettingValues.Paths(own.GetValueOrDefault(ClustersKey) ?? "").Select(ClusterFile.Read).ToList();
         return clusters.GroupBy(one => one.Name, StringComparer.OrdinalIgnoreCase).FirstOrDefault(named => named.Count() > 1) is { } twice
-            ? throw new StartupException($"{NodeKeys.ConsoleClusters} has two files with the name '{twice.Key}'.")
-            : new ConsoleSettings(NodeConfiguration.Flag(own, NodeKeys.ConsoleReadOnly, false), clusters) { Masks = MaskSettings.Read(own) };
+            ? throw new StartupException($"{ClustersKey} has two files with the name '{twice.Key}'.")
+            : new ConsoleSettings(own.Flag(ReadOnlyKey, false), clusters) { Masks = MaskSettings.Read(own) };
     }
 }
 
@@ -44,13 +50,13 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException or StartupException)
         {
-            throw new StartupException($"{path} in {NodeKeys.ConsoleClusters} cannot be used: {e.Message}");
+            throw new StartupException($"{path} in {ConsoleSettings.ClustersKey} cannot be used: {e.Message}");
         }
     }
 
     private static ClusterFile Of(string name, Dictionary<string, string> settings)
     {
-        if (!Model.TopicNames.TryValidate(name, out _))
+        if (!TopicNames.TryValidate(name, out _))
         {
             throw new FormatException("Its name may have only letters, digits, dots, dashes and underscores.");
         }
@@ -61,14 +67,14 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
         }
 
         var brokers = settings.GetValueOrDefault("bootstrap.servers") ?? "";
-        if (Settings.SettingDefinition.SplitList(brokers).Select(broker => HostPort.Parse(broker, "bootstrap.servers")).ToList() is [])
+        if (SettingDefinition.SplitList(brokers).Select(broker => HostPort.Parse(broker, "bootstrap.servers")).ToList() is [])
         {
             throw new FormatException("It has no bootstrap.servers.");
         }
 
         // Reading SASL's settings needs the name of a user.
         var security = SecurityOptions.From(key => key == "sasl.username" ? name : settings.GetValueOrDefault(key));
-        var isReadOnly = NodeConfiguration.Flag(settings, "read.only", false);
+        var isReadOnly = settings.Flag("read.only", false);
         return new ClusterFile(name, brokers, security, UrlOf("schema.registry.url"), UrlOf("connect.url"), UrlOf("ksql.url"), isReadOnly);
 
         Uri? UrlOf(string key) => settings.GetValueOrDefault(key) is not { Length: > 0 } text ? null

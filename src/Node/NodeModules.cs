@@ -1,0 +1,32 @@
+using Milena.Connect.Modules;
+using Milena.Data.Modules;
+using Milena.Host.Modules;
+using Milena.Operations.Modules;
+using Milena.Operations.Modules.Consoles;
+using Milena.Operations.Modules.Demo;
+using Milena.Operations.Modules.Mirrors;
+using Milena.Operations.Modules.Monitoring;
+using Milena.Sql.Modules;
+
+namespace Milena.Node;
+
+/// <summary>What the program <c>milena</c> has above its broker.</summary>
+public static class NodeModules
+{
+    /// <summary>Their services start in this order, and stop in reverse.</summary>
+    public static IReadOnlyList<NodeModule> All { get; } =
+    [
+        new SchemasModule(),
+        new RegistryModule(),
+        new RestModule(),
+        new ConnectModule(
+            "ClickHouse", "Elasticsearch", "Files", "Http", "Jdbc", "Mqtt", "MySql", "Postgres", "S3", "Salesforce", "SqlServer", "Syslog"),
+        new SqlModule(),
+        new PostgresModule(),
+        new MirrorsModule(),
+        new MonitoringModule(),
+        new ConsoleModule(),
+        new DemoModule(),
+        new CommandsModule(),
+    ];
+}

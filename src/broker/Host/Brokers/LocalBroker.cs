@@ -1,0 +1,260 @@
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+using Milena.Broker;
+using Milena.Broker.Groups;
+using Milena.Broker.Mirrors;
+using Milena.Broker.Producing;
+using Milena.Coordinators.Runtime;
+using Milena.Coordinators.Share;
+using Milena.Host.Configuration;
+using Milena.Host.Health;
+using Milena.Host.Ldap;
+using Milena.Host.Metrics;
+using Milena.Host.Modules;
+using Milena.Host.Services;
+using Milena.Metadata.Configs;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
+using Milena.Metadata.Quorum;
+using Milena.Mirroring;
+using Milena.Network;
+using Milena.Replication;
+using Milena.Security;
+using Milena.Security.Auditing;
+using Milena.Wire;
+
+namespace Milena.Host;
+
+/// <summary>The broker of a node: what modules may use of it, and the services that it consists of.</summary>
+/// <remarks>
+/// It is made in two steps. Modules need its metadata and replicas, and its request handlers need parts of modules, so
+/// <see cref="CreateServices"/> comes after them.
+/// </remarks>
+public sealed class LocalBroker : IClusterAccess
+{
+    private readonly NodeBootstrap _bootstrap;
+    private readonly NodeEnding _ending;
+    private readonly TimeProvider _recordTime;
+    private readonly ConfigResolver _configs;
+    private readonly MetadataService _metadata;
+    private readonly ClientSecurity? _security;
+    private readonly ILeaderConnector _leaders;
+    private readonly BrokerLifecycle _lifecycle;
+    private readonly LdapDirectory? _ldap;
+    private readonly AuditTrail? _audit;
+    private readonly ClientMetrics? _clientMetrics;
+    private KafkaPortsService? _ports;
+
+    internal LocalBroker(NodeBootstrap bootstrap, NodeEnding ending, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, NodeLinks links)
+    {
+        var configuration = bootstrap.Configuration;
+        var log = logs.CreateLogger(NodeLog.Category);
+        _bootstrap = bootstrap;
+        _ending = ending;
+        _recordTime = recordTime;
+        _configs = new ConfigResolver(configuration.Kafka, NodeId);
+        _metadata = MetadataService.Open(bootstrap, links, time, logs.CreateLogger("Milena.Metadata"), ending);
+        _security = BrokerSecurity.Of(configuration);
+        _leaders = links.Leaders(new TcpLeaderConnector(NodeId, _security, configuration.Timeouts));
+        Replicas = new ReplicaHost(
+            NodeId,
+            bootstrap.Directories.Logs,
+            Metadata,
+            _configs,
+            new ClusterPartitionController(Controller),
+            _leaders,
+            time,
+            logs.CreateLogger("Milena.Replication"),
+            recordTime,
+            configuration.Tier?.Open(),
+            configuration.Repair);
+        _lifecycle = new BrokerLifecycle(
+            NodeId,
+            Controller,
+            Metadata,
+            () => bootstrap.Directories.Logs.Offline,
+            Replicas.CordonedIds,
+            configuration.Kafka.GetMs("log.dir.failure.timeout.ms"),
+            time,
+            log,
+            ending.Fail);
+        _ldap = LdapDirectory.Of(configuration.Kafka, time, log);
+        _audit = configuration.Audit is { } audit ? new AuditTrail(audit.Topic, audit.Events, recordTime) : null;
+        _clientMetrics = configuration.HasMetrics ? new ClientMetrics(time) : null;
+        Authorizer = NodeAuthorizer.Of(configuration.Kafka, Metadata, configuration.Audit?.Topic, _ldap?.Groups);
+        var logins = new LoginMechanisms(Metadata, Authorizer, time, log)
+        {
+            Brokers = BrokerSecurity.PlainLoginOf(configuration),
+            Directory = _ldap,
+            Settings = configuration.Kafka,
+        };
+        Http = new NodeHttp(configuration, logins, Authorizer, _audit, time, log);
+    }
+
+    public string ClusterId => _bootstrap.Identity.ClusterId;
+
+    /// <summary>The id from the configuration, or the one that the cluster has given.</summary>
+    public int NodeId => _bootstrap.Configuration.NodeId;
+
+    public ActorSystem System => _bootstrap.System;
+
+    public IAuthorizer Authorizer { get; }
+
+    /// <summary>The cluster's metadata as this node knows it.</summary>
+    public MetadataStore Metadata => _metadata.Store;
+
+    public ControllerClient Controller => _metadata.Controller;
+
+    public QuorumStatus Quorum => _metadata.Status;
+
+    public ReplicaHost Replicas { get; }
+
+    public bool ReportsForCluster => Quorum.Role == QuorumRole.Leader;
+
+    /// <summary>The listeners' names and the ports that they really have.</summary>
+    public IReadOnlyList<(Listener Listener, int Port)> Bound => _ports?.Listeners?.Bound ?? [];
+
+    /// <summary>When the certificates of the listeners expire. That between nodes has the name <c>cluster</c>.</summary>
+    public IEnumerable<(string Listener, DateTimeOffset End)> CertificateEnds =>
+        [.. _ports?.Listeners?.CertificateEnds ?? [], .. _bootstrap.Tls is { } tls ? new[] { ("cluster", tls.CertificateEnd) } : []];
+
+    internal NodeHttp Http { get; }
+
+    internal bool IsOpen => _ports?.Listeners is { IsOpen: true };
+
+    internal IEnumerable<string> Directories => _bootstrap.Directories.Logs.All.Select(directory => directory.FullPath);
+
+    /// <summary>The listener for clients in this process.</summary>
+    /// <exception cref="InvalidOperationException">The node has ended before it took clients.</exception>
+    internal InProcessListener InProcess =>
+        _ports?.Listeners?.InProcess ?? throw new InvalidOperationException("The node has ended before it took clients.");
+
+    internal BrokerHealth Health => new(
+        NodeId,
+        () => Metadata.Current,
+        () => Quorum,
+        Replicas.MinInSyncReplicasOf,
+        () => _lifecycle.LeaveAsync(_lifecycle.HandOverTimeout),
+        () => _lifecycle.ReturnAsync(_lifecycle.HandOverTimeout));
+
+    private string InProcessAddress => new HostPort(InProcess.Host, InProcess.Port).ToString();
+
+    public bool MayHaveTopic(string name) => Metadata.Current.FindTopic(name) is not null;
+
+    /// <summary>Reaches this broker without a socket, and the others over TCP.</summary>
+    public (ICarrier Carrier, string Address) Reach(Requester requester)
+    {
+        var isService = requester.Principal.Type == Principal.ServiceType;
+        // A service needs no host in its login: it connects from this node, whose address other brokers see.
+        var carrier = new InProcessCarrier(InProcess, _security?.As(isService ? requester.Principal.ToString() : requester.ToString()))
+        {
+            Client = requester,
+            // The client must stay on this node if other brokers would give it this node's rights.
+            StaysBecause = Authorizer != AllowEverything.Instance && !isService && _security is not { SpeaksForOthers: true }
+                ? "this node cannot act for its users at other brokers, since these do not let it log in by SCRAM or PLAIN"
+                : null,
+        };
+        return (carrier, InProcessAddress);
+    }
+
+    /// <summary>Like <see cref="Reach"/>, with the rights of the node itself.</summary>
+    internal (ICarrier Carrier, string Address) ReachAsNode() => (new InProcessCarrier(InProcess, _security), InProcessAddress);
+
+    /// <summary>Ends the connections of clients, and takes no more.</summary>
+    internal Task CloseAsync() => _ports?.StopAsync() ?? Task.CompletedTask;
+
+    /// <returns>In the order of their start.</returns>
+    internal List<INodeService> CreateServices(NodeContext node)
+    {
+        var configuration = node.Configuration;
+        var kafka = configuration.Kafka;
+        var directories = _bootstrap.Directories;
+        var tierStore = configuration.Tier is { } tier
+            ? new TierStoreService(directories.Environment.Disk, directories.Metadata.FullPath, tier.Place, Metadata, node.Log)
+            : null;
+        var mirroring = new MirrorFollowers(Replicas, Metadata, node.Logs);
+        var broker = new BrokerContext(NodeId, ClusterId, kafka, _configs, Metadata, Controller, Replicas, _recordTime, node.Logs)
+        {
+            Report = node.Find<INodeReports>() is { } reports ? reports.WriteAsync : null,
+            UserGroups = _ldap?.Groups,
+            LeftTierStore = () => tierStore?.Left,
+            TryCatchUpAsync = new MetadataCatchUp(Controller, node.Time).TryAsync,
+            LogLevels = (node.Logs as StandardErrorLogs)?.Levels,
+            ClientMetrics = _clientMetrics,
+            MirrorStewards = node.Find<IMirrorStewards>(),
+            MirrorProgress = mirroring,
+            SourceOffsets = node.Find<ISourceOffsets>(),
+            ListenersRefusal = (image, askedAt) => _ports!.Listeners!.Refusal(image, askedAt),
+        };
+
+        var coordinators = new CoordinatorDirectory();
+        var requests = new BrokerRequests(Replicas, _leaders);
+        var topics = new TopicAutoCreation(broker);
+        var shares = new ShareStates(
+            NodeId, Metadata, coordinators, requests,
+            async () => (await topics.CreateAsync([Model.TopicNames.ShareGroupState]))[Model.TopicNames.ShareGroupState]);
+        var schemas = node.Find<IRecordSchemas>() ?? new NoRecordSchemas();
+        var ports = _ports = new KafkaPortsService(
+            configuration, broker, _metadata, coordinators, schemas, Authorizer, _ldap, _audit, requests, node.Time, node.Log);
+        var logDirectories = new LogDirectoriesService(directories, Replicas, _lifecycle, _ending);
+        var membership = new MembershipService(_bootstrap, _metadata, Replicas.Contact, node.Time, _ending);
+        INodeService?[] services =
+        [
+            logDirectories,
+            new ActorSystemService(System, _ending),
+            _metadata,
+            _ldap?.Groups,
+            ports,
+            new HttpPortsService(node.Ports),
+            membership,
+            new QuorumService(_metadata, membership),
+            new ReplicationService(System, Replicas),
+            new RegistrationService(_bootstrap, ports, Metadata, _lifecycle, _ending),
+            new PartitionLogsService(_bootstrap, logDirectories, broker, node.Log),
+            new GroupCoordinatorsService(System, kafka, Replicas, Metadata, coordinators, shares),
+            new TransactionCoordinatorsService(System, kafka, Replicas, Metadata, coordinators, _leaders),
+            new ShareCoordinatorsService(System, kafka, Replicas, Metadata, coordinators),
+            new ReplicasService(_bootstrap, Replicas, Metadata),
+            new MirroringService(mirroring),
+            new KafkaListenersService(ports, broker, _lifecycle, _ending),
+            tierStore,
+            // The audit comes before the services that accept clients: services stop in reverse, so it can still write their last events.
+            _audit is null
+                ? null
+                : new AuditService(_audit, ClusterId, () => node.CreateClient(AuditTrail.Writer.Name), ports.HangUpAsync, node.Time, node.Log),
+            new GatewayService(System, ports),
+        ];
+        return [.. services.OfType<INodeService>()];
+    }
+
+    /// <summary>Call it after <see cref="CreateServices"/>, on a node that has metrics.</summary>
+    internal IEnumerable<IMetricsSource> CreateMetrics(TimeProvider time)
+    {
+        var changes = new PartitionChanges(NodeId, Metadata);
+        return
+        [
+            new TrafficMetrics(Replicas.Traffic, Metadata),
+            new ReplicaMetrics(Replicas, Metadata, changes),
+            new RequestMetrics(_ports!),
+            new IdleMetrics(time),
+            new CertificateMetrics(this, time),
+            new ControllerMetrics(Metadata, _metadata.Quorum, changes),
+            new TierMetrics(Replicas.Tiers, Metadata),
+            _clientMetrics!,
+        ];
+    }
+
+    /// <summary>A topic that demands schemas takes no record that the node cannot check.</summary>
+    private sealed class NoRecordSchemas : IRecordSchemas
+    {
+        private const string Missing = "This node was built without the module for schemas.";
+
+        public string? FindProblem(SchemaDemand demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater)
+        {
+            mayPassLater = false;
+            return Missing;
+        }
+
+        public Task<string?> RefreshAsync(CancellationToken cancellation) => Task.FromResult<string?>(Missing);
+    }
+}

@@ -1,0 +1,40 @@
+using Milena.Model;
+using Milena.Security.Auditing;
+using Milena.Settings;
+
+namespace Milena.Host.Configuration;
+
+/// <param name="Events">The events that are audited besides denials and failed logins.</param>
+public sealed record AuditSettings(string Topic, AuditedKinds Events)
+{
+    /// <returns>Null where nothing is audited.</returns>
+    /// <exception cref="StartupException">A value does not fit.</exception>
+    internal static AuditSettings? Read(IReadOnlyDictionary<string, string> own)
+    {
+        var events = SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.AuditEvents, "management"))
+            .Aggregate(AuditedKinds.None, (all, name) => all | KindOf(name));
+        if (own.GetValueOrDefault(NodeKeys.AuditTopic) is not { Length: > 0 } topic)
+        {
+            return null;
+        }
+
+        if (!TopicNames.TryValidate(topic, out var reason))
+        {
+            throw new StartupException($"'{topic}' is no value for {NodeKeys.AuditTopic}: {reason}");
+        }
+
+        return TopicNames.IsInternal(topic)
+            ? throw new StartupException($"'{topic}' is no value for {NodeKeys.AuditTopic}: the cluster needs that topic itself.")
+            : new AuditSettings(topic, events);
+    }
+
+    private static AuditedKinds KindOf(string name) => name switch
+    {
+        "none" => AuditedKinds.None,
+        "management" => AuditedKinds.Management,
+        "produce" => AuditedKinds.Produce,
+        "consume" => AuditedKinds.Consume,
+        _ => throw new StartupException(
+            $"'{name}' is no value for {NodeKeys.AuditEvents}: it takes management, produce and consume, with commas in between, or none."),
+    };
+}

@@ -1,0 +1,16 @@
+namespace Milena.Host.Configuration;
+
+/// <summary>The broker's bounds on memory and batching for which Kafka has no setting.</summary>
+/// <param name="Gather">The least time between two responses to a follower that carry little; zero for none.</param>
+/// <param name="CachedBytes">As <see cref="Storage.LogEnvironment.CachedBytes"/>.</param>
+public sealed record BrokerLimits(
+    long MaxInFlightBytes, long MaxInFlightBytesPerConnection, int MaxInFlightRequests, TimeSpan Gather, long CachedBytes)
+{
+    /// <exception cref="StartupException">A value does not fit.</exception>
+    internal static BrokerLimits Read(IReadOnlyDictionary<string, string> own) => new(
+        own.Number(NodeKeys.MaxInFlightBytes, 512L << 20, 1 << 20, long.MaxValue),
+        own.Number(NodeKeys.MaxInFlightBytesPerConnection, 64L << 20, 1 << 20, long.MaxValue),
+        (int)own.Number(NodeKeys.MaxInFlightRequests, 64, 1, 10_000),
+        TimeSpan.FromMilliseconds(own.Number(NodeKeys.GatherMs, 8, 0, 100)),
+        own.Number(NodeKeys.CachedBytes, 8 << 20, -1, long.MaxValue));
+}

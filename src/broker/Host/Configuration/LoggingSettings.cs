@@ -1,0 +1,37 @@
+using Microsoft.Extensions.Logging;
+using Milena.Broker;
+using Milena.Settings;
+
+namespace Milena.Host.Configuration;
+
+/// <param name="Loggers">The loggers that start with another level, as in <c>Milena.Storage=DEBUG,Milena.Network=WARN</c>.</param>
+internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOnlyList<(string Logger, LogLevel Level)> Loggers)
+{
+    /// <summary>Kafka's names, indexed by <see cref="LogLevel"/>.</summary>
+    private static readonly string[] Names = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF"];
+
+    /// <exception cref="StartupException">The format is unknown, or a logger has no name or no level.</exception>
+    public static LoggingSettings Read(IReadOnlyDictionary<string, string> own) => new(
+        Enum.TryParse<LogLevel>(own.GetValueOrDefault(NodeKeys.LogLevel), ignoreCase: true, out var level) ? level : LogLevel.Information,
+        own.GetValueOrDefault(NodeKeys.LogFormat) switch
+        {
+            null or "text" => LogFormat.Text,
+            "json" => LogFormat.Json,
+            var other => throw new StartupException($"'{other}' is no value for {NodeKeys.LogFormat}: it takes text or json."),
+        },
+        [.. SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.Loggers, "")).Select(LoggerOf)]);
+
+    public void ApplyTo(LogLevels levels)
+    {
+        foreach (var (logger, level) in Loggers)
+        {
+            levels.Set(logger, level);
+        }
+    }
+
+    private static (string Logger, LogLevel Level) LoggerOf(string entry) =>
+        entry.Split('=', StringSplitOptions.TrimEntries) is [{ Length: > 0 } logger, var name]
+        && Array.IndexOf(Names, name.ToUpperInvariant()) is >= 0 and var level
+            ? (logger, (LogLevel)level)
+            : throw new StartupException($"'{entry}' is no value for {NodeKeys.Loggers}: it takes LOGGER=LEVEL, with {string.Join(", ", Names)}.");
+}

@@ -1,0 +1,50 @@
+using Milena.Metadata.Controller;
+using Milena.Security.Authentication;
+
+namespace Milena.Host.Configuration;
+
+/// <summary>What <c>kafka-storage format</c> would decide.</summary>
+/// <param name="Id">For a cluster that this node starts; null for a random one.</param>
+/// <param name="Features">The feature levels of such a cluster; null for the highest.</param>
+/// <param name="User">Created in a cluster that has no users.</param>
+public sealed record NewClusterSettings(string? Id, IReadOnlyDictionary<string, short>? Features, FirstUser? User)
+{
+    /// <exception cref="StartupException">A value does not fit.</exception>
+    internal static NewClusterSettings Read(IReadOnlyDictionary<string, string> own)
+    {
+        string? Find(string key) => own.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
+        return new(
+            Find(NodeKeys.ClusterId) is { } id ? CheckId(id) : null,
+            FeaturesOf(Find(NodeKeys.ReleaseVersion), Find(NodeKeys.Features)),
+            Find(NodeKeys.AddScram) is { } user ? UserOf(user) : null);
+    }
+
+    /// <summary>Takes more than Kafka's UUIDs, as Kafka does, but nothing that needs escaping in files and in the paths of the REST proxy.</summary>
+    private static string CheckId(string id) => id.Length <= 255 && id.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '=')
+        ? id
+        : throw new StartupException($"'{id}' is no value for {NodeKeys.ClusterId}: it takes up to 255 letters, digits, '-', '_' and '='.");
+
+    private static IReadOnlyDictionary<string, short>? FeaturesOf(string? release, string? features)
+    {
+        try
+        {
+            return release is null && features is null ? null : FirstFeatures.Choose(release, features ?? "");
+        }
+        catch (FormatException e)
+        {
+            throw new StartupException($"{e.Message} Check --release-version and --feature.");
+        }
+    }
+
+    private static FirstUser UserOf(string text)
+    {
+        try
+        {
+            return FirstUser.Parse(text);
+        }
+        catch (FormatException e)
+        {
+            throw new StartupException($"{NodeKeys.AddScram} cannot be used: {e.Message}");
+        }
+    }
+}

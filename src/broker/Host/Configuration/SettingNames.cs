@@ -1,0 +1,65 @@
+using Milena.Host.Modules;
+
+namespace Milena.Host.Configuration;
+
+/// <summary>The names of the settings that the host and a list of modules know, besides Kafka's.</summary>
+internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
+{
+    private const string OwnPrefix = "milena.";
+
+    private readonly Dictionary<string, string> _aliases = modules.SelectMany(module => module.Aliases).ToDictionary();
+
+    private readonly List<string> _keys =
+        [.. NodeKeys.All, .. modules.SelectMany(module => module.Ports.Select(port => port.Setting).Concat(module.Keys))];
+
+    public IReadOnlyList<SettingSection> Sections { get; } = [.. modules.SelectMany(module => module.Sections)];
+
+    /// <summary>The blocks that a HOCON file may have, besides <c>akka</c>.</summary>
+    public IEnumerable<string> Blocks => ["milena", "kafka", .. Sections.Select(section => section.Name)];
+
+    /// <summary>Whether a key belongs to the node, a module or Akka, and not to Kafka's broker.</summary>
+    public bool IsOwn(string key) => key.StartsWith(OwnPrefix, StringComparison.Ordinal) || key.StartsWith("akka.", StringComparison.Ordinal)
+        || _aliases.ContainsKey(key) || SectionOf(key) is not null;
+
+    public SettingSection? SectionOf(string key) => Sections.FirstOrDefault(section => key.StartsWith(section.Prefix, StringComparison.Ordinal));
+
+    /// <returns>The name in <see cref="GivenSettings.Own"/>; null for a key that belongs elsewhere.</returns>
+    /// <exception cref="StartupException">The key begins with <c>milena.</c> and is unknown.</exception>
+    public string? OwnKeyOf(string key)
+    {
+        if (!key.StartsWith(OwnPrefix, StringComparison.Ordinal))
+        {
+            return _aliases.GetValueOrDefault(key);
+        }
+
+        if (_keys.Contains(key) || key.StartsWith(NodeKeys.Client.Prefix, StringComparison.Ordinal))
+        {
+            return key;
+        }
+
+        var nearest = _keys.MaxBy(known => known.Zip(key).TakeWhile(pair => pair.First == pair.Second).Count());
+        throw new StartupException($"Unknown setting '{key}'. The nearest known one is '{nearest}'.");
+    }
+
+    /// <summary><c>MILENA_REGISTRY_LISTEN</c> is <c>milena.registry.listen</c>.</summary>
+    /// <returns>The name in <see cref="GivenSettings.Own"/>; null if the variable names no such setting.</returns>
+    public string? OwnKeyOfVariable(string variable)
+    {
+        if (variable.StartsWith("MILENA_", StringComparison.Ordinal))
+        {
+            return _keys.Find(key => key.Replace('.', '_').Replace('-', '_').ToUpperInvariant() == variable)
+                ?? (variable.StartsWith(NodeKeys.Client.VariablePrefix, StringComparison.Ordinal) ? NameOf(variable) : null);
+        }
+
+        var key = KafkaSettingOf(variable) is { } name ? _aliases.GetValueOrDefault(name) : null;
+        return key?.StartsWith("kafka.", StringComparison.Ordinal) == true ? key : null;
+    }
+
+    /// <summary>As in Kafka's image, <c>KAFKA_LOG_RETENTION_MS</c> is <c>log.retention.ms</c>.</summary>
+    public static string? KafkaSettingOf(string variable) =>
+        variable.StartsWith("KAFKA_", StringComparison.Ordinal) ? NameOf(variable["KAFKA_".Length..]) : null;
+
+    /// <summary>One underscore is a dot, two are an underscore, and three are a dash.</summary>
+    public static string NameOf(string variable) =>
+        variable.ToLowerInvariant().Replace("___", "-").Replace("__", "\u0001").Replace('_', '.').Replace('\u0001', '_');
+}

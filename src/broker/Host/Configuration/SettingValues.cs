@@ -1,0 +1,48 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Milena.Security;
+using Milena.Settings;
+
+namespace Milena.Host.Configuration;
+
+/// <summary>Reads the values of settings. Each method throws a <see cref="StartupException"/> that names a setting whose value does not fit.</summary>
+public static partial class SettingValues
+{
+    public static bool Flag(this IReadOnlyDictionary<string, string> settings, string key, bool @default)
+    {
+        if (!settings.TryGetValue(key, out var text))
+        {
+            return @default;
+        }
+
+        return bool.TryParse(text, out var value) ? value : throw new StartupException($"'{text}' is no value for {key}: it takes true or false.");
+    }
+
+    public static long Number(this IReadOnlyDictionary<string, string> settings, string key, long @default, long min, long max)
+    {
+        if (!settings.TryGetValue(key, out var text))
+        {
+            return @default;
+        }
+
+        return long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
+            ? number
+            : throw new StartupException($"'{text}' is no value for {key}: it takes a whole number from {min} to {max}.");
+    }
+
+    public static HashSet<Principal> Users(this IReadOnlyDictionary<string, string> settings, string key)
+    {
+        var users = BetweenUsers().Split(settings.GetValueOrDefault(key, "")).Select(user => user.Trim())
+            .Where(user => user.Length > 0).Select(Principal.Parse).ToHashSet(Principal.ByName);
+        return users.FirstOrDefault(user => user != Principal.User(user.Name)) is { } other
+            ? throw new StartupException($"{key} takes users such as User:{other.Name}, with semicolons between them.")
+            : users;
+    }
+
+    /// <summary>The full paths that a list with commas names.</summary>
+    public static IReadOnlyList<string> Paths(string list) => [.. SettingDefinition.SplitList(list).Select(Path.GetFullPath)];
+
+    /// <summary>The name of a certificate's user has commas, and so has a list from a configuration file.</summary>
+    [GeneratedRegex(@";|,(?=\s*User:)")]
+    private static partial Regex BetweenUsers();
+}

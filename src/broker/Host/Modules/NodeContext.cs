@@ -1,0 +1,92 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Host.Configuration;
+using Milena.Host.Services;
+using Milena.Security;
+
+namespace Milena.Host.Modules;
+
+/// <summary>What modules get from a node, and the parts that they give to it and to each other.</summary>
+/// <remarks>
+/// Parts are found by their types. The host looks for <see cref="INodeService"/>, <see cref="IServiceEndpoint"/>, <see cref="IHealthCheck"/>,
+/// <see cref="INodeReports"/> and <see cref="Metrics.IMetricsSource"/>, and for the broker's <c>IRecordSchemas</c>, <c>IMirrorStewards</c> and
+/// <c>ISourceOffsets</c>. Services start after the host's own, in the order in which they were added. Parts are added only before the start, so any
+/// thread may look for them afterwards.
+/// </remarks>
+public sealed class NodeContext
+{
+    private readonly List<object> _parts = [];
+    private readonly Dictionary<string, HttpPort> _ports;
+
+    internal NodeContext(NodeConfiguration configuration, IClusterAccess cluster, NodeHttp http, ILoggerFactory logs, TimeProvider time)
+    {
+        Configuration = configuration;
+        Cluster = cluster;
+        Http = http;
+        Logs = logs;
+        Log = logs.CreateLogger(NodeLog.Category);
+        Time = time;
+        _ports = configuration.Modules.SelectMany(module => module.Ports)
+            .ToDictionary(port => port.Key, port => new HttpPort(port, configuration.AddressOf(port), Log));
+    }
+
+    public NodeConfiguration Configuration { get; }
+
+    public IClusterAccess Cluster { get; }
+
+    /// <summary>Null on a node without the broker role.</summary>
+    public LocalBroker? Broker => Cluster as LocalBroker;
+
+    public NodeHttp Http { get; }
+
+    public ILoggerFactory Logs { get; }
+
+    /// <summary>The node's own logger.</summary>
+    public ILogger Log { get; }
+
+    public TimeProvider Time { get; }
+
+    internal IReadOnlyList<HttpPort> Ports => [.. _ports.Values];
+
+    /// <returns>The part.</returns>
+    public T Add<T>(T part)
+        where T : class
+    {
+        _parts.Add(part);
+        return part;
+    }
+
+    public IEnumerable<T> All<T>() => _parts.OfType<T>();
+
+    /// <returns>Null if no module has added such a part.</returns>
+    public T? Find<T>()
+        where T : class => All<T>().FirstOrDefault();
+
+    /// <exception cref="InvalidOperationException">No module has added such a part so far.</exception>
+    public T Get<T>()
+        where T : class =>
+        Find<T>() ?? throw new InvalidOperationException($"The node has no {typeof(T).Name}: its module is missing, or comes too late in the list.");
+
+    public HttpPort PortOf(ServicePort port) => _ports[port.Key];
+
+    /// <param name="port">A <see cref="ServicePort.Key"/>.</param>
+    /// <returns>Null if the node has no such module.</returns>
+    public IServiceEndpoint? EndpointOf(string port) => All<IServiceEndpoint>().FirstOrDefault(endpoint => endpoint.Port.Key == port);
+
+    /// <summary>A client with the rights of a service of this node.</summary>
+    /// <param name="service">The name of its principal, and its client id.</param>
+    public MilenaClient CreateClient(string service, bool allowTopicCreation = false) =>
+        CreateClient(RequesterOf(service), service, allowTopicCreation);
+
+    /// <summary>A client with the rights of a user that has logged in over HTTP.</summary>
+    public MilenaClient CreateClient(Requester requester, string clientId, bool allowTopicCreation)
+    {
+        var (carrier, address) = Cluster.Reach(requester);
+        return MilenaClient.Connect(
+            carrier, address, new ClientOptions { ClientId = clientId, AllowTopicCreation = allowTopicCreation, Logs = Logs });
+    }
+
+    /// <summary>No user can log in as a service. One that forwards the requests of clients without a login gets only what the ACLs allow.</summary>
+    public static Requester RequesterOf(string service) => new(Principal.Service(service), IPAddress.Loopback.ToString());
+}

@@ -1,0 +1,29 @@
+namespace Milena.Host.Modules;
+
+/// <summary>What serves a <see cref="ServicePort"/>, for the greeting and for other modules.</summary>
+public interface IServiceEndpoint
+{
+    ServicePort Port { get; }
+
+    /// <summary>Null while it does not run, and where it is switched off.</summary>
+    Uri? Address { get; }
+
+    IEnumerable<string> Routes => [];
+
+    /// <summary>The topic without which the service has no work; null if there is no such topic.</summary>
+    string? WorkTopic => null;
+}
+
+/// <summary>Adds warnings to the readiness probe. They do not make a node unready.</summary>
+public interface IHealthCheck
+{
+    /// <param name="timeout">How long to wait for a current result. The last one is returned after that.</param>
+    Task<IReadOnlyList<string>> FindWarningsAsync(TimeSpan timeout, CancellationToken cancellation);
+}
+
+/// <summary>Writes the reports that clients read as broker settings.</summary>
+public interface INodeReports
+{
+    /// <param name="name">One of <see cref="Model.NodeReports.All"/>.</param>
+    Task<string> WriteAsync(string name);
+}

@@ -1,0 +1,137 @@
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Host.Configuration;
+using Milena.Host.Modules;
+using Milena.Host.Services;
+using Milena.Model;
+using Milena.Security;
+using Milena.Wire;
+
+namespace Milena.Host.Remote;
+
+/// <summary>The cluster of a node without the broker role: Milena or any Kafka, over TCP, with one login for all services and their users.</summary>
+internal sealed partial class RemoteCluster : IClusterAccess, INodeService
+{
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly RemoteSettings _settings;
+    private readonly MilenaClient _client;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly Lazy<ServiceDirectory> _directory;
+    private readonly Lazy<ActorSystem> _system;
+    private Task _watching = Task.CompletedTask;
+    private volatile string? _problem;
+
+    public RemoteCluster(NodeConfiguration configuration, RemoteSettings settings, ILoggerFactory logs, TimeProvider time)
+    {
+        _settings = settings;
+        _time = time;
+        _log = logs.CreateLogger(NodeLog.Category);
+        _client = MilenaClient.Connect(
+            new TcpCarrier(settings.Security), settings.Servers, new ClientOptions { ClientId = "milena-node", CallTimeout = CheckTimeout });
+        _directory = new(() => ServiceDirectory.Open(configuration.FirstDirectory));
+        _system = new(() => ActorSystem.Create(
+            "milena", BootstrapSetup.Create().WithConfig(AkkaSettings.WithoutCluster(configuration)).And(new NodeLogsSetup(logs))));
+    }
+
+    public string Name => "cluster";
+
+    public string? Problem => _problem;
+
+    /// <summary>Empty until the start.</summary>
+    public string ClusterId { get; private set; } = "";
+
+    public int NodeId => _directory.Value.NodeId;
+
+    /// <summary>Whether a service keeps files.</summary>
+    public bool HasDirectory => _directory.IsValueCreated;
+
+    public ActorSystem System => _system.Value;
+
+    public IAuthorizer? Authorizer => null;
+
+    public bool ReportsForCluster => true;
+
+    public bool MayHaveTopic(string name) => true;
+
+    public (ICarrier Carrier, string Address) Reach(Requester requester) => (new TcpCarrier(_settings.Security), _settings.Servers);
+
+    /// <summary>Waits for the cluster without a limit, because its nodes may start later than this one.</summary>
+    public async Task StartAsync(CancellationToken stopping)
+    {
+        while (await CheckAsync(stopping) is { } error)
+        {
+            if (error.Code is ErrorCode.SaslAuthenticationFailed or ErrorCode.UnsupportedSaslMechanism)
+            {
+                throw new StartupException($"The cluster at {_settings.Servers} refuses this node's login: {error.Message} Check --client-config.");
+            }
+
+            await Task.Delay(CheckInterval, _time, stopping);
+        }
+
+        _watching = SupervisedLoop.GoesOn((error, _) => IsUnreachable(_log, _settings.Servers, error.Message)).Start(WatchAsync, _stopping.Token);
+    }
+
+    public async Task StopAsync()
+    {
+        await _stopping.CancelAsync();
+        await _watching;
+        await _client.DisposeAsync();
+        if (_system.IsValueCreated)
+        {
+            await _system.Value.Terminate();
+        }
+
+        if (_directory.IsValueCreated)
+        {
+            _directory.Value.Dispose();
+        }
+
+        _stopping.Dispose();
+    }
+
+    private async Task WatchAsync()
+    {
+        while (true)
+        {
+            await Task.Delay(CheckInterval, _time, _stopping.Token);
+            await CheckAsync(_stopping.Token);
+        }
+    }
+
+    /// <returns>Null if the cluster responds.</returns>
+    private async Task<ClientException?> CheckAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            ClusterId = (await _client.Admin.DescribeClusterAsync(cancellation: cancellation)).Id ?? "";
+            if (_problem is not null)
+            {
+                IsReachable(_log, _settings.Servers);
+            }
+
+            _problem = null;
+            return null;
+        }
+        catch (ClientException e)
+        {
+            if (_problem is null)
+            {
+                IsUnreachable(_log, _settings.Servers, e.Message);
+            }
+
+            _problem = $"It cannot reach the cluster at {_settings.Servers}";
+            return e;
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "This node cannot reach the cluster at {Servers}, and keeps trying: {Reason}")]
+    private static partial void IsUnreachable(ILogger log, string servers, string reason);
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "This node has reached the cluster at {Servers}")]
+    private static partial void IsReachable(ILogger log, string servers);
+}

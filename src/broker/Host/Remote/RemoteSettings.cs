@@ -1,0 +1,134 @@
+using System.Security.Cryptography.X509Certificates;
+using System.Text.RegularExpressions;
+using Milena.Host.Configuration;
+using Milena.Settings;
+using Milena.TextFiles;
+using Milena.Wire;
+
+namespace Milena.Host.Remote;
+
+/// <summary>How a node without the broker role reaches its cluster, and the services that other nodes run: the settings of a Kafka client.</summary>
+/// <remarks>Not a record, so that no password is in a <see cref="object.ToString"/>.</remarks>
+public sealed partial class RemoteSettings
+{
+    public const string RegistryUrl = "schema.registry.url";
+    public const string ConnectUrl = "connect.url";
+    public const string SqlUrl = "ksql.url";
+
+    private const string BootstrapServers = "bootstrap.servers";
+
+    private readonly Dictionary<string, string> _settings;
+    private readonly Dictionary<string, Uri> _urls;
+    private readonly X509Certificate2Collection? _trusted;
+
+    private RemoteSettings(Dictionary<string, string> settings)
+    {
+        _settings = settings;
+        var brokers = SettingDefinition.SplitList(Find(BootstrapServers) ?? "").Select(broker => HostPort.Parse(broker, "--bootstrap-server"));
+        Servers = string.Join(',', brokers);
+        if (Servers.Length == 0)
+        {
+            throw new StartupException(
+                $"{NodeKeys.Roles} lacks '{NodeRoles.Broker}', so this node needs the address of a cluster: add --bootstrap-server HOST:PORT.");
+        }
+
+        var security = SecurityOptions.From(Find);
+        Security = new ClientSecurity(security);
+        // The services of a cluster mostly have certificates from the authority of its brokers.
+        _trusted = security.Tls is { } tls ? new CertificateStores(tls, TimeProvider.System).Current.Trusted : null;
+        _urls = new[] { RegistryUrl, ConnectUrl, SqlUrl }.Where(key => Find(key) is not null).ToDictionary(key => key, ParseUrl);
+    }
+
+    public string Servers { get; }
+
+    internal ClientSecurity Security { get; }
+
+    /// <returns>Null if the client setting is missing or empty.</returns>
+    public string? Find(string key) => _settings.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
+
+    /// <param name="key"><see cref="RegistryUrl"/>, <see cref="ConnectUrl"/> or <see cref="SqlUrl"/>.</param>
+    public Uri? UrlOf(string key) => _urls.GetValueOrDefault(key);
+
+    /// <summary>For requests to those services, with the login in <c>basic.auth.user.info</c>. The caller disposes it.</summary>
+    public HttpMessageHandler CreateHandler() => new BasicLoginHandler(Find("basic.auth.user.info"), _trusted);
+
+    /// <exception cref="StartupException">The address is missing, a value does not fit, or a setting needs a broker.</exception>
+    internal static RemoteSettings Read(GivenSettings given)
+    {
+        RefuseWhatNeedsBroker(given);
+        var file = given.Own.GetValueOrDefault(NodeKeys.ClientConfig);
+        var settings = string.IsNullOrEmpty(file) ? [] : ReadFile(file, given.Warnings);
+        foreach (var key in ClientKeys(given))
+        {
+            settings[key[NodeKeys.Client.Prefix.Length..]] = given.Own[key];
+        }
+
+        given.Warnings.AddRange(settings.Keys.Where(key => !Understood().IsMatch(key)).Select(key => $"The client setting {key} has no effect."));
+        if (given.Own.ContainsKey(NodeKeys.Join))
+        {
+            given.Warnings.Add($"{NodeKeys.Join} has no effect without the role '{NodeRoles.Broker}': this node is a client of its cluster.");
+        }
+
+        try
+        {
+            return new RemoteSettings(settings);
+        }
+        catch (FormatException e)
+        {
+            throw new StartupException($"The client settings of this node cannot be used: {e.Message}");
+        }
+    }
+
+    internal static void WarnIfSet(GivenSettings given) => given.Warnings.AddRange(
+        ClientKeys(given).Concat(given.Own.Keys.Where(key => key == NodeKeys.ClientConfig))
+            .Select(key => $"{key} has no effect on a node with the role '{NodeRoles.Broker}'. Leave that out of --roles to use another cluster."));
+
+    private static IEnumerable<string> ClientKeys(GivenSettings given) =>
+        given.Own.Keys.Where(key => key.StartsWith(NodeKeys.Client.Prefix, StringComparison.Ordinal));
+
+    /// <summary>Ignoring these would leave a service less protected than its operator believes.</summary>
+    private static void RefuseWhatNeedsBroker(GivenSettings given)
+    {
+        if (!string.IsNullOrWhiteSpace(given.Kafka.GetValueOrDefault("authorizer.class.name")))
+        {
+            throw new StartupException(
+                $"authorizer.class.name needs the role '{NodeRoles.Broker}'. Without it, every user of this node's services has the rights of the "
+                    + "node's own login at the cluster. Limit that login with ACLs, and remove the setting; or add the role.");
+        }
+
+        if (!string.IsNullOrEmpty(given.Own.GetValueOrDefault(NodeKeys.AuditTopic)))
+        {
+            throw new StartupException($"{NodeKeys.AuditTopic} needs the role '{NodeRoles.Broker}'. Remove the setting, or add the role.");
+        }
+    }
+
+    private static Dictionary<string, string> ReadFile(string path, List<string> warnings)
+    {
+        try
+        {
+            var settings = new Dictionary<string, string>();
+            var text = TextFile.DecodeSecrets(File.ReadAllBytes(path), Comments.Properties, notice => warnings.Add($"{path}: {notice}"));
+            foreach (var (key, value) in JavaProperties.Parse(text))
+            {
+                settings[key] = value.Trim();
+            }
+
+            return settings;
+        }
+        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException or EncodingException)
+        {
+            throw new StartupException($"The file {path} in --client-config cannot be read: {e.Message}");
+        }
+    }
+
+    /// <remarks>The error leaves the value out, because it may have a password in it.</remarks>
+    private Uri ParseUrl(string key) =>
+        Find(key) is { } text && !text.Contains(',', StringComparison.Ordinal)
+        && Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "" }
+            ? url
+            : throw new FormatException($"{key} must be one URL with http or https and without a user.");
+
+    [GeneratedRegex(@"^(bootstrap\.servers|security\.protocol|(schema\.registry|connect|ksql)\.url"
+        + @"|(sasl|ssl|(schema\.registry\.)?(basic|bearer)\.auth)\..*)$")]
+    private static partial Regex Understood();
+}

@@ -1,0 +1,48 @@
+using System.Globalization;
+using System.Text;
+using Milena.Host.Configuration;
+using Milena.Storage;
+
+namespace Milena.Host.Remote;
+
+/// <summary>The data directory of a node without the broker role. It holds the node's id, and is locked as a broker's is.</summary>
+/// <remarks>
+/// No controller gives such a node an id, and two nodes with the default one would fence each other in the groups of SQL's queries. So the id is
+/// random, and above those that people give to brokers.
+/// </remarks>
+internal sealed class ServiceDirectory(int nodeId, IDisposable held) : IDisposable
+{
+    private const string IdFile = "service-node.id";
+    private const int MinId = 1_000_000_000;
+
+    public int NodeId => nodeId;
+
+    /// <exception cref="StartupException">Another node has the directory, or it cannot be used.</exception>
+    public static ServiceDirectory Open(string path)
+    {
+        var disk = PhysicalDisk.Instance;
+        IDisposable? held = null;
+        try
+        {
+            disk.CreateFolder(path);
+            held = disk.TryLock(Path.Combine(path, LogDirectory.LockFile))
+                ?? throw new StartupException($"Another node uses the directory {path}. Give this one a directory of its own with --data.");
+            var file = Path.Combine(path, IdFile);
+            // A lost id costs one rebalance, so a damaged file is replaced.
+            if (!File.Exists(file) || !int.TryParse(File.ReadAllText(file), CultureInfo.InvariantCulture, out var id) || id < MinId)
+            {
+                id = Random.Shared.Next(MinId, int.MaxValue);
+                disk.Replace(file, Encoding.ASCII.GetBytes(id.ToString(CultureInfo.InvariantCulture)), sync: true);
+            }
+
+            return new ServiceDirectory(id, held);
+        }
+        catch (Exception e) when (e.IsDiskError())
+        {
+            held?.Dispose();
+            throw new StartupException($"The directory {path} cannot be used: {e.Message.TrimEnd('.')}. Choose another one with --data.");
+        }
+    }
+
+    public void Dispose() => held.Dispose();
+}

@@ -1,0 +1,33 @@
+using System.Net.Http.Headers;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Milena.Wire;
+
+namespace Milena.Host;
+
+/// <summary>Sends requests to services outside of this node. It uses nothing of the node's own identity: no certificate and no token.</summary>
+public sealed class BasicLoginHandler : DelegatingHandler
+{
+    private readonly AuthenticationHeaderValue? _login;
+
+    /// <param name="login">As <c>user:password</c>; null for none.</param>
+    /// <param name="trusted">Null for the certificates that the system trusts.</param>
+    public BasicLoginHandler(string? login, X509Certificate2Collection? trusted)
+    {
+        _login = login is null ? null : new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
+        // Close the connection of an abandoned query at once, instead of reading its remaining rows.
+        InnerHandler = new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false,
+            MaxResponseDrainSize = 0,
+            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
+            SslOptions = { CertificateChainPolicy = trusted is null ? null : PeerCertificate.PolicyFor(trusted) },
+        };
+    }
+
+    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        request.Headers.Authorization = _login ?? request.Headers.Authorization;
+        return base.SendAsync(request, cancellationToken);
+    }
+}

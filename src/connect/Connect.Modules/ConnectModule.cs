@@ -1,0 +1,55 @@
+using System.Reflection;
+using Milena.Connect.Runtime;
+using Milena.Data.Modules;
+using Milena.Host.Configuration;
+using Milena.Host.Modules;
+
+namespace Milena.Connect.Modules;
+
+/// <summary>The role <c>connect</c>. It needs <see cref="SchemasModule"/>.</summary>
+/// <param name="connectors">The built-in connectors: <c>Files</c> is the assembly <c>Milena.Connectors.Files</c>.</param>
+public sealed class ConnectModule(params string[] connectors) : NodeModule
+{
+    private const string PluginPath = "milena.connect.plugin-path";
+
+    private static readonly SettingSection Worker = new("connect");
+
+    public static ServicePort Port { get; } = new("connect", "connectors", 8083, "connectors are managed over HTTP") { Rights = PortRights.Service };
+
+    public override IReadOnlyList<ServicePort> Ports => [Port];
+
+    public override IReadOnlyList<string> Keys => [PluginPath, .. HubSettings.Keys];
+
+    public override IEnumerable<(string Alias, string Key)> Aliases => [("plugin.path", PluginPath)];
+
+    public override IReadOnlyList<SettingSection> Sections => [Worker];
+
+    public override IReadOnlyList<string> Meters => [ConnectMetrics.Name];
+
+    /// <summary>Loads the assemblies on demand, so that a node without connectors keeps none of them in memory.</summary>
+    public IEnumerable<Assembly> LoadBuiltIn() => connectors.Select(connector => Assembly.Load($"Milena.Connectors.{connector}"));
+
+    public override object ReadSettings(GivenSettings given)
+    {
+        var folders = SettingValues.Paths(given.Own.GetValueOrDefault(PluginPath, ""));
+        return new ConnectSettings(
+            given.Section(Worker).ToDictionary(setting => setting.Key, string? (setting) => setting.Value),
+            folders.Count > 0 ? folders : [Path.Combine(SettingValues.Paths(given.DataDirectory)[0], "plugins")],
+            HubSettings.Read(given.Own));
+    }
+
+    public override IEnumerable<string> StateTopics(NodeConfiguration configuration)
+    {
+        var settings = configuration.SettingsOf<ConnectSettings>();
+        var worker = ConnectOptions.Of(settings.Worker);
+        string[] hub = settings.Hub.Key is null ? [] : [HubOptions.ListTopic, HubOptions.FilesTopic];
+        return [worker.ConfigTopic, worker.OffsetTopic, worker.StatusTopic, .. hub];
+    }
+
+    public override void AddTo(NodeContext node) =>
+        node.Add(new ConnectService(node, node.Configuration.SettingsOf<ConnectSettings>(), LoadBuiltIn(), node.Get<SchemasService>()));
+}
+
+/// <param name="Worker">By Kafka's names.</param>
+/// <param name="PluginPath">The folders with plug-ins, at least one.</param>
+public sealed record ConnectSettings(IReadOnlyDictionary<string, string?> Worker, IReadOnlyList<string> PluginPath, HubSettings Hub);

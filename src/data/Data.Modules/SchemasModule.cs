@@ -1,0 +1,23 @@
+using Milena.Host.Configuration;
+using Milena.Host.Modules;
+using Milena.SchemaRegistry;
+
+namespace Milena.Data.Modules;
+
+/// <summary>The cluster's schemas, for the broker's validation and for the modules after this one.</summary>
+public sealed class SchemasModule : NodeModule
+{
+    private const string SearchContexts = "milena.registry.search-contexts";
+
+    public override IReadOnlyList<string> Keys => [SearchContexts];
+
+    public override object ReadSettings(GivenSettings given) => new RegistryOptions { SearchesContexts = given.Own.Flag(SearchContexts, false) };
+
+    public override IEnumerable<string> StateTopics(NodeConfiguration configuration) => [configuration.SettingsOf<RegistryOptions>().Topic];
+
+    public override void AddTo(NodeContext node)
+    {
+        var schemas = node.Add(new SchemasService(node));
+        node.Add(new RecordSchemas(schemas.Open));
+    }
+}

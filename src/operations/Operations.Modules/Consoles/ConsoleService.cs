@@ -1,0 +1,112 @@
+using Milena.Client;
+using Milena.Connect.Modules;
+using Milena.Data.Modules;
+using Milena.Host;
+using Milena.Host.Modules;
+using Milena.Host.Remote;
+using Milena.Host.Services;
+using Milena.Operations.Modules.Monitoring;
+using Milena.Security;
+using Milena.Sql.Modules;
+using Milena.WebConsole;
+using Milena.Wire;
+
+namespace Milena.Operations.Modules.Consoles;
+
+/// <summary>Serves the console to browsers.</summary>
+internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings) : INodeService, IServiceEndpoint
+{
+    private MilenaClient? _client;
+    private ConsoleServer? _server;
+
+    public string Name => "console";
+
+    public ServicePort Port => ConsoleModule.Port;
+
+    public Uri? Address => _server?.Address;
+
+    public IEnumerable<string> Routes => _server?.Routes ?? [];
+
+    public async Task StartAsync(CancellationToken stopping)
+    {
+        var others = settings.Clusters.Select(file => ConsoleClusters.Of(file, settings, Connect)).ToList();
+        _server = await node.PortOf(Port).BindAsync(address => ConsoleServer.BindAsync(address, node.Logs, node.Http.Security, others));
+        if (_server is null)
+        {
+            return;
+        }
+
+        if (node.Http.HasLogins)
+        {
+            _server.Open(user => WaysOf(user) with { User = user.Principal.Name });
+            return;
+        }
+
+        var ways = WaysOf(NodeContext.RequesterOf(Name));
+        _client = ways.Client;
+        _server.Open(ways);
+    }
+
+    public async Task StopAsync()
+    {
+        await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
+    }
+
+    private ClusterWays WaysOf(Requester requester)
+    {
+        var (carrier, address) = node.Cluster.Reach(requester);
+        var registry = AddressOf(RegistryModule.Port, RemoteSettings.RegistryUrl);
+        var connect = AddressOf(ConnectModule.Port, RemoteSettings.ConnectUrl);
+        var sql = AddressOf(SqlModule.Port, RemoteSettings.SqlUrl);
+        return new ClusterWays(Connect(carrier, address, settings.IsReadOnly), registry, connect, sql)
+        {
+            Handler = HandlerFor(requester),
+            Judge = node.Find<AlertsService>() is { } alerts ? alerts.JudgeAsync : null,
+            Masks = settings.Masks?.For(requester.Principal),
+            Rules = node.Cluster.Authorizer is { } authorizer ? (authorizer, requester) : null,
+            IsReadOnly = settings.IsReadOnly,
+        };
+    }
+
+    /// <summary>A service of this node comes before the one that its client settings name.</summary>
+    private Uri? AddressOf(ServicePort port, string remoteKey) => node.EndpointOf(port.Key)?.Address ?? node.Configuration.Remote?.UrlOf(remoteKey);
+
+    private HttpMessageHandler? HandlerFor(Requester requester)
+    {
+        var own = node.Http.HandlerFor(requester);
+        if (node.Configuration.Remote is not { } remote)
+        {
+            return own;
+        }
+
+        var addresses = node.All<IServiceEndpoint>().Select(endpoint => endpoint.Address).OfType<Uri>().ToList();
+        return new RoutingHandler(addresses, own ?? new BasicLoginHandler(login: null, trusted: null), remote.CreateHandler());
+    }
+
+    private MilenaClient Connect(ICarrier carrier, string brokers, bool isReadOnly) => MilenaClient.Connect(
+        isReadOnly ? new ReadOnlyCarrier(carrier) : carrier,
+        brokers,
+        new ClientOptions { ClientId = Name, AllowTopicCreation = false, Logs = node.Logs });
+
+    /// <summary>Keeps this node's tokens away from other nodes, and the login for those away from this one.</summary>
+    private sealed class RoutingHandler(IReadOnlyList<Uri> ownAddresses, HttpMessageHandler own, HttpMessageHandler others) : HttpMessageHandler
+    {
+        private readonly HttpMessageInvoker _own = new(own);
+        private readonly HttpMessageInvoker _others = new(others);
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            (ownAddresses.Any(address => address.IsBaseOf(request.RequestUri!)) ? _own : _others).SendAsync(request, cancellationToken);
+
+        protected override void Dispose(bool disposing)
+        {
+            if (disposing)
+            {
+                _own.Dispose();
+                _others.Dispose();
+            }
+
+            base.Dispose(disposing);
+        }
+    }
+}

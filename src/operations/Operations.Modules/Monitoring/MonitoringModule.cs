@@ -1,0 +1,42 @@
+using Milena.Host.Configuration;
+using Milena.Host.Modules;
+
+namespace Milena.Operations.Modules.Monitoring;
+
+/// <summary>Alerts, the reports behind <c>milena doctor</c>, and the metrics of the whole cluster.</summary>
+/// <remarks>A node without the broker role has only the metrics of its connectors and queries.</remarks>
+public sealed class MonitoringModule : NodeModule
+{
+    public override IReadOnlyList<string> Keys => AlertSettings.Keys;
+
+    public override object ReadSettings(GivenSettings given)
+    {
+        var settings = AlertSettings.Read(given.Own);
+        return settings.Webhook is not null && !given.HasBroker
+            ? throw new StartupException($"{AlertSettings.WebhookKey} needs the role 'broker': the brokers send the alerts of a cluster.")
+            : settings;
+    }
+
+    public override void AddTo(NodeContext node)
+    {
+        var work = node.Add(new WorkService(node));
+        node.Add(new WorkMetrics(node.Cluster, work.Reader));
+        if (node.Broker is not { } broker)
+        {
+            return;
+        }
+
+        var settings = node.Configuration.SettingsOf<AlertSettings>();
+        node.Add(new NodeReporter(() => broker.CertificateEnds, broker.Replicas, work.Reader, settings.Limits));
+        // Alerts need the same rights as metrics.
+        var alerts = node.Add(new AlertsService(
+            settings, broker.NodeId, broker.ClusterId, () => broker.Quorum, () => node.CreateClient(MetricsClient.Service), node.Time, node.Log));
+        if (node.Configuration.HasMetrics)
+        {
+            var client = node.Add(new MetricsClient(node));
+            node.Add(new ClusterMetrics(broker.Metadata, () => broker.Quorum, () => client.Current, node.Time));
+            node.Add(new MirrorMetrics(broker.Metadata, () => broker.Quorum, () => client.Current));
+            node.Add(new AlertMetrics(() => broker.Quorum, alerts));
+        }
+    }
+}

@@ -1,0 +1,61 @@
+using System.Net;
+using Milena.Host.Configuration;
+using Milena.Host.Modules;
+
+namespace Milena.Sql.Modules;
+
+/// <summary>SQL for PostgreSQL's clients, as part of the role <c>sql</c>. It needs <see cref="SqlModule"/>.</summary>
+public sealed class PostgresModule : NodeModule
+{
+    private const string PlainPasswords = "milena.postgres.plain-passwords";
+
+    public static ServicePort Port { get; } = new("postgres", "PostgreSQL", 5432, "SQL is served to PostgreSQL's clients")
+    {
+        Role = SqlModule.Port.Role,
+        Noun = "PostgreSQL listener",
+        IsHttp = false,
+        ChooseAddress = ChooseAddress,
+        DefaultCondition = ", if SQL has its default",
+    };
+
+    public override IReadOnlyList<ServicePort> Ports => [Port];
+
+    public override IReadOnlyList<string> Keys => [PlainPasswords];
+
+    public override object ReadSettings(GivenSettings given) => new PostgresSettings(given.Own.Flag(PlainPasswords, false));
+
+    public override void AddTo(NodeContext node) =>
+        node.Add(new PostgresService(node, node.Configuration.SettingsOf<PostgresSettings>(), node.Get<SqlService>()));
+
+    private static ServiceAddress? ChooseAddress(GivenSettings given)
+    {
+        var sql = given.AddressOf(SqlModule.Port)?.Address;
+        if (!given.Own.TryGetValue(Port.Setting, out var text))
+        {
+            return sql is not null && HasDefault(sql, given) ? new ServiceAddress(sql with { Port = Port.DefaultPort }, IsDefault: true) : null;
+        }
+
+        if (ServiceAddress.Parse(text, Port.Setting) is not { } address)
+        {
+            return null;
+        }
+
+        return sql is null
+            ? throw new StartupException($"{Port.Setting} needs SQL, which {SqlModule.Port.Setting} switches off. Give that an address too.")
+            : new ServiceAddress(address, IsDefault: false);
+    }
+
+    /// <summary>The default is on the host of SQL's own address, so that it reaches no further.</summary>
+    /// <remarks>
+    /// There is none where SQL has another port than its usual one, as with several nodes on one machine. There is also none where other machines
+    /// reach SQL without a login: a proxy or a firewall may guard that port, and would not guard this one.
+    /// </remarks>
+    private static bool HasDefault(HostPort sql, GivenSettings given)
+    {
+        var isLocal = sql.Host == "localhost" || (IPAddress.TryParse(sql.Host, out var ip) && IPAddress.IsLoopback(ip));
+        return sql.Port == SqlModule.Port.DefaultPort && (isLocal || HttpSettings.Read(given.Own).Authentication.Count > 0);
+    }
+}
+
+/// <param name="PlainPasswords">Whether clients send their passwords even where SCRAM-SHA-256 would do.</param>
+internal sealed record PostgresSettings(bool PlainPasswords);
