@@ -1,4 +1,4 @@
-using Milena.Operations.Resources;
+using Milena.Operations;
 
 namespace Milena.Cli.Tests;
 

@@ -8,7 +8,7 @@ using System.Text.Json.Nodes;
 using Milena.Cli.Resources;
 using Milena.Cli.Services;
 using Milena.Client.Sql;
-using Milena.Operations.Resources;
+using Milena.Operations;
 using Milena.Operations.Sql;
 
 namespace Milena.Cli.Diagnostics;

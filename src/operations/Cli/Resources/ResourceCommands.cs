@@ -4,6 +4,7 @@ using Milena.Cli.Access;
 using Milena.Cli.Services;
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations;
 using Milena.Operations.Resources;
 using Milena.Sql.Testing;
 

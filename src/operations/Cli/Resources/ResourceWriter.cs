@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Milena.Client;
+using Milena.Operations;
 using Milena.Operations.Access;
 using Milena.Operations.Resources;
 using Milena.Operations.Schemas;

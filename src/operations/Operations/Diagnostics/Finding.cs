@@ -120,7 +120,7 @@ public static class Checks
     internal static string Sentence(string message) => message.TrimEnd() is [.., '.' or '!' or '?' or '…'] whole ? whole : $"{message.TrimEnd()}.";
 
     /// <summary>Lists the first names and the number of the remaining ones.</summary>
-    internal static string Names(IReadOnlyCollection<string> names)
+    public static string Names(IReadOnlyCollection<string> names)
     {
         const int shown = 5;
         return $"{string.Join(", ", names.Take(shown))}{(names.Count > shown ? $" and {names.Count - shown} more" : "")}";

@@ -4,7 +4,7 @@ using Milena.Model;
 namespace Milena.Operations.Groups;
 
 /// <summary>Asks for offsets of many partitions without waiting for those that have no leader now.</summary>
-internal static class PartitionOffsets
+public static class PartitionOffsets
 {
     /// <returns>The offset of each partition that exists and has a leader. Omits partitions in which no record matches the query.</returns>
     public static async Task<IReadOnlyDictionary<TopicPartition, long>> FindAsync(

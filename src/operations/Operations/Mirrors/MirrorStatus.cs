@@ -89,7 +89,7 @@ public sealed record MirrorStatus(
         var switched = mirror.Topics.Where(topic => topic.State >= MirrorState.Switched).Select(topic => topic.Name).ToHashSet();
         var warnings = mirror.Rounds
             .SelectMany(round =>
-                round.Notes.Where(note => round.Kind == "back" || (round.Kind == TopicCopier.Topics && !switched.Contains(note.Subject))))
+                round.Notes.Where(note => round.Kind == RoundKinds.Back || (round.Kind == RoundKinds.Topics && !switched.Contains(note.Subject))))
             .Where(note => note.IsWarning).DistinctBy(note => note.Subject).ToDictionary(note => note.Subject, note => note.Text);
         var topics = mirror.Topics.Select(topic => MirrorTopicStatus.Of(topic, warnings.Remove(topic.Name, out var text) ? text : null)).ToList();
         var isOver = topics.Count > 0 && topics.TrueForAll(topic => topic.State == MirrorState.Switched);

@@ -8,7 +8,7 @@ namespace Milena.Operations.Mirrors;
 /// <summary>Creates the topics that a mirror chooses, and gives them the partitions and settings of their sources. It deletes nothing.</summary>
 internal sealed class TopicCopier : IMirrorCopier
 {
-    public const string Topics = "topics";
+    public const string Topics = RoundKinds.Topics;
 
     private const int TopicsPerRequest = 50;
 

@@ -33,7 +33,7 @@ public static class LogFile
 
     /// <inheritdoc cref="ReadAsync(string, CancellationToken)"/>
     /// <param name="length">Of the whole file, which may still grow.</param>
-    internal static async IAsyncEnumerable<LogBatch> ReadAsync(
+    public static async IAsyncEnumerable<LogBatch> ReadAsync(
         Stream file, Func<long> length, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var head = new byte[RecordBatchHeader.Size];
@@ -92,7 +92,7 @@ public static class LogFile
     }
 
     /// <inheritdoc cref="DecodeAsync"/>
-    internal static List<ConsumedRecord<byte[], byte[]>> RecordsOf(LogBatch batch, string topic, int partition)
+    public static List<ConsumedRecord<byte[], byte[]>> RecordsOf(LogBatch batch, string topic, int partition)
     {
         var header = batch.Header;
         var packed = batch.Bytes.Span[RecordBatchHeader.Size..];

@@ -299,7 +299,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
 }
 
 /// <param name="Damage">Why the record has neither key nor value.</param>
-internal readonly record struct RawRecord(ConsumedRecord<byte[], byte[]> Record, string? Damage = null)
+public readonly record struct RawRecord(ConsumedRecord<byte[], byte[]> Record, string? Damage = null)
 {
     /// <summary>Whether this stands for records that were deleted during the read, and not for damaged ones.</summary>
     public bool IsDeleted { get; init; }

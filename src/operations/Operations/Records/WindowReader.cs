@@ -7,7 +7,7 @@ namespace Milena.Operations.Records;
 /// <summary>Reads offset ranges of partitions. Repeated calls reuse the same connections.</summary>
 /// <param name="readCommitted">Whether records of aborted transactions are left out.</param>
 /// <param name="reportsDeleted">Whether a record stands for each range that is deleted before it is read. If not, such a range is skipped.</param>
-internal sealed class WindowReader(MilenaClient client, string topic, int partitions, bool readCommitted = false, bool reportsDeleted = false)
+public sealed class WindowReader(MilenaClient client, string topic, int partitions, bool readCommitted = false, bool reportsDeleted = false)
     : IAsyncDisposable
 {
     private const int MaxAnswerBytes = 16 << 20;

@@ -228,10 +228,7 @@ internal sealed class SqlResources(ResourceServers servers)
     {
         using var sql = new SqlClient(servers.Sql());
         var catalog = await SqlCatalog.LoadAsync(sql, cancellation);
-        var types = (await sql.ExecuteAsync("SHOW TYPES;", cancellation))
-            .SelectMany(answer => Answers.PropertyOf(answer.Json, "types").EnumerateObject())
-            .OrderBy(type => type.Name, StringComparer.Ordinal)
-            .Select(type => new Existing(new($"CREATE TYPE {SqlNames.Quoted(type.Name)} AS {Answers.TypeOf(type.Value)};"), null));
+        var types = (await SqlCatalog.LoadTypesAsync(sql, cancellation)).Select(statement => new Existing(new(statement), null));
         var queries = catalog.Queries.Select(query => new Existing(new(query.Statement), query)).ToList();
         // The statement of an altered source has its ALTERs behind it.
         var sources = catalog.Sources.Where(source => source.Name != ProcessingLog).ToDictionary(

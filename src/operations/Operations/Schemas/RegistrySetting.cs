@@ -28,7 +28,7 @@ public sealed class RegistrySetting
     internal string Asked { get; }
 
     /// <summary>Its name in answers.</summary>
-    internal string Answered { get; }
+    public string Answered { get; }
 }
 
 /// <summary>Contexts keep subjects and ids apart. A subject outside the default context is written <c>:.context:subject</c>.</summary>

@@ -3,7 +3,7 @@ using Milena.Schemas;
 namespace Milena.Operations.Schemas;
 
 /// <summary>Reads what registries write about incompatible schemas.</summary>
-internal static class SchemaProblems
+public static class SchemaProblems
 {
     public static IReadOnlyList<SchemaProblem> Read(IEnumerable<string> messages) =>
         [.. Incompatibility.Read(messages).Select(problem => new SchemaProblem(problem.Reason, problem.Path, problem.IsInNew))];

@@ -180,7 +180,7 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
 
     private static string PathOf(RegistrySetting setting, string level) => level.Length == 0 ? setting.Path : $"{setting.Path}/{Encode(level)}";
 
-    internal static JsonObject Body(string type, string text, IReadOnlyList<SchemaReference> references)
+    public static JsonObject Body(string type, string text, IReadOnlyList<SchemaReference> references)
     {
         // Send optional members only if needed: older registries know only "schema", and accept only Avro.
         var body = new JsonObject { ["schema"] = text };

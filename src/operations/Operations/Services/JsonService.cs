@@ -8,7 +8,7 @@ namespace Milena.Operations.Services;
 /// <summary>An HTTP service that answers in JSON, as schema registries and workers for connectors do.</summary>
 /// <param name="name">For messages: "The schema registry".</param>
 /// <param name="mediaType">The media type of requests.</param>
-internal sealed class JsonService(HttpClient http, Uri address, string name, string mediaType)
+public sealed class JsonService(HttpClient http, Uri address, string name, string mediaType)
 {
     private readonly Uri _address = new(address.AbsoluteUri.TrimEnd('/') + "/");
 

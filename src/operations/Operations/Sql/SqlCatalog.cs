@@ -51,6 +51,15 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
         return new SqlCatalog([.. sources.OrderBy(source => source.Name, StringComparer.Ordinal)], QueriesIn(answers.Select(answer => answer.Json)));
     }
 
+    /// <summary>The statements that create the server's custom types, ordered by name.</summary>
+    public static async Task<IReadOnlyList<string>> LoadTypesAsync(SqlClient sql, CancellationToken cancellation) =>
+    [
+        .. (await sql.ExecuteAsync("SHOW TYPES;", cancellation))
+            .SelectMany(answer => Answers.PropertyOf(answer.Json, "types").EnumerateObject())
+            .OrderBy(type => type.Name, StringComparer.Ordinal)
+            .Select(type => $"CREATE TYPE {SqlNames.Quoted(type.Name)} AS {Answers.TypeOf(type.Value)};"),
+    ];
+
     /// <inheritdoc cref="LoadAsync"/>
     public static async Task<IReadOnlyList<CatalogQuery>> LoadQueriesAsync(SqlClient sql, CancellationToken cancellation = default) =>
         QueriesIn((await sql.ExecuteAsync("SHOW QUERIES EXTENDED;", cancellation)).Select(answer => answer.Json));

@@ -62,7 +62,7 @@ public sealed record TopicQuery(
     }
 
     /// <summary>The settings that were made for the topic itself, and so may differ from the defaults.</summary>
-    internal static IReadOnlyList<ConfigEntry> OwnOf(IReadOnlyDictionary<string, ConfigEntry> settings) =>
+    public static IReadOnlyList<ConfigEntry> OwnOf(IReadOnlyDictionary<string, ConfigEntry> settings) =>
         [.. settings.Values.Where(setting => setting.Source == ConfigSource.Topic).OrderBy(setting => setting.Name, StringComparer.Ordinal)];
 
     private static bool HasTrouble(TopicState topic) => topic.WithoutLeader + topic.UnderReplicated > 0;

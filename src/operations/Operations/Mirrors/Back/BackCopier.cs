@@ -6,7 +6,7 @@ namespace Milena.Operations.Mirrors.Back;
 /// <summary>Lets the records of switched topics flow to the source, and hands the topics back. Before that is asked for, it only reads.</summary>
 internal sealed class BackCopier : IMirrorCopier
 {
-    public const string Back = "back";
+    public const string Back = RoundKinds.Back;
 
     private Dictionary<(Guid Id, DateTimeOffset SwitchedAt), TopicReturn> _topics = [];
     private ByteRate? _rate;

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Milena.Client;
-using Milena.Operations.Resources;
 using Milena.Operations.Services;
 using Milena.Wire;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 
-namespace Milena.Operations.Resources;
+namespace Milena.Operations;
 
 /// <summary>Recognizes secrets among settings, and takes them out of messages, which servers may quote them in. Thread-safe.</summary>
 public sealed partial class Secrets
@@ -56,7 +56,7 @@ public sealed partial class Secrets
         }
     }
 
-    internal static string Quoted(string? value) => value is null or "" || value != value.Trim() ? $"'{value}'" : value;
+    public static string Quoted(string? value) => value is null or "" || value != value.Trim() ? $"'{value}'" : value;
 
     [GeneratedRegex(
         @"passw|passphrase|[._]pass$|pwd|secret|credential|user\.info|jaas|token|authorization|scram$|ssl[._]key$"
