@@ -2,48 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Sql;
 
-/// <summary>The SQLSTATE codes of PostgreSQL's dialect, by the names that PostgreSQL's manual gives them.</summary>
+/// <summary>Turns .NET's errors about values into those of PostgreSQL's dialect.</summary>
 internal static class PgErrors
 {
-    public const string FeatureNotSupported = "0A000";
-    public const string CardinalityViolation = "21000";
-    public const string SubstringError = "22011";
-    public const string NumericValueOutOfRange = "22003";
-    public const string NullValueNotAllowed = "22004";
-    public const string InvalidDatetimeFormat = "22007";
-    public const string DatetimeFieldOverflow = "22008";
-    public const string DivisionByZero = "22012";
-    public const string InvalidRegularExpression = "2201B";
-    public const string InvalidArgumentForLogarithm = "2201E";
-    public const string InvalidArgumentForPower = "2201F";
-    public const string InvalidRowCountInLimit = "2201W";
-    public const string CharacterNotInRepertoire = "22021";
-    public const string InvalidParameterValue = "22023";
-    public const string InvalidEscapeSequence = "22025";
-    public const string InvalidTextRepresentation = "22P02";
-    public const string InvalidSchemaName = "3F000";
-    public const string InsufficientPrivilege = "42501";
-    public const string SyntaxError = "42601";
-    public const string AmbiguousColumn = "42702";
-    public const string UndefinedColumn = "42703";
-    public const string UndefinedObject = "42704";
-    public const string DuplicateAlias = "42712";
-    public const string GroupingError = "42803";
-    public const string DatatypeMismatch = "42804";
-    public const string WrongObjectType = "42809";
-    public const string CannotCoerce = "42846";
-    public const string UndefinedFunction = "42883";
-    public const string UndefinedTable = "42P01";
-    public const string UndefinedParameter = "42P02";
-    public const string InvalidColumnReference = "42P10";
-    public const string IndeterminateDatatype = "42P18";
-    public const string WindowingError = "42P20";
-    public const string OutOfMemory = "53200";
-    public const string ProgramLimitExceeded = "54000";
-    public const string StatementTooComplex = "54001";
-
-    public static SqlException Of(string state, string message) => new(message) { State = state };
-
     /// <summary>Whether .NET's arithmetic or parsing has refused a value. ksqlDB's dialect makes a null of that, and PostgreSQL's an error.</summary>
     public static bool IsAboutValue(Exception error) =>
         error is ArithmeticException or FormatException or ArgumentException or RegexMatchTimeoutException;
@@ -51,10 +12,10 @@ internal static class PgErrors
     /// <summary>Translates an error for which <see cref="IsAboutValue"/> holds.</summary>
     public static SqlException Of(Exception error) => error switch
     {
-        DivideByZeroException => new("division by zero", error) { State = DivisionByZero },
-        RegexMatchTimeoutException => new("regular expression takes too long to match", error) { State = InvalidRegularExpression },
-        ArithmeticException => new($"value out of range: {error.Message}", error) { State = NumericValueOutOfRange },
-        FormatException => new(error.Message, error) { State = InvalidTextRepresentation },
-        _ => new(error.Message, error) { State = InvalidParameterValue },
+        DivideByZeroException => new("division by zero", error) { State = SqlError.DivisionByZero },
+        RegexMatchTimeoutException => new("regular expression takes too long to match", error) { State = SqlError.InvalidRegularExpression },
+        ArithmeticException => new($"value out of range: {error.Message}", error) { State = SqlError.NumericValueOutOfRange },
+        FormatException => new(error.Message, error) { State = SqlError.InvalidTextRepresentation },
+        _ => new(error.Message, error) { State = SqlError.InvalidParameterValue },
     };
 }

@@ -81,7 +81,7 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw PgErrors.Of("57014", $"The records from which the columns of topics are guessed did not arrive in {Patience.TotalSeconds} s.");
+            throw SqlError.Of("57014", $"The records from which the columns of topics are guessed did not arrive in {Patience.TotalSeconds} s.");
         }
 
         return guesses;

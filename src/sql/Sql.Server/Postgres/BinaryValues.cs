@@ -77,7 +77,7 @@ internal static class BinaryValues
     }
 
     private static SqlException Invalid(SqlType type) =>
-        PgErrors.Of(States.InvalidBinary, $"incorrect binary data format for type {PgTypes.Display(type)}");
+        SqlError.Of(States.InvalidBinary, $"incorrect binary data format for type {PgTypes.Display(type)}");
 
     /// <summary>The ends of the range stand for infinity, and stay.</summary>
     private static T Shifted<T>(T value, T by)
@@ -110,7 +110,7 @@ internal static class BinaryValues
         var (count, firstIndex) = dimensions == 0 ? (0, 1) : (bytes.Int32(), bytes.Int32());
         if (dimensions is not (0 or 1) || firstIndex != 1)
         {
-            throw PgErrors.Of(PgErrors.FeatureNotSupported, "arrays must have one dimension, and begin at the index 1");
+            throw SqlError.Of(SqlError.FeatureNotSupported, "arrays must have one dimension, and begin at the index 1");
         }
 
         var items = new List<object?>();

@@ -91,19 +91,19 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     public void Wake() => TransactionStart = IsInBlock ? TransactionStart : DateTimeOffset.UtcNow;
 
     public Prepared StatementOf(string name) =>
-        _statements.GetValueOrDefault(name) ?? throw PgErrors.Of(States.UnknownStatement, $"prepared statement \"{name}\" does not exist");
+        _statements.GetValueOrDefault(name) ?? throw SqlError.Of(States.UnknownStatement, $"prepared statement \"{name}\" does not exist");
 
     public void Add(string name, Prepared statement)
     {
         if (_statements.Count >= MaxStatements || _statementBytes + statement.Length > MaxBytes)
         {
-            throw PgErrors.Of(
-                PgErrors.ProgramLimitExceeded, $"a session may have {MaxStatements} prepared statements of {MaxBytes} characters together");
+            throw SqlError.Of(
+                SqlError.ProgramLimitExceeded, $"a session may have {MaxStatements} prepared statements of {MaxBytes} characters together");
         }
 
         if (_statements.ContainsKey(name))
         {
-            throw PgErrors.Of(States.DuplicateStatement, $"prepared statement \"{name}\" already exists");
+            throw SqlError.Of(States.DuplicateStatement, $"prepared statement \"{name}\" already exists");
         }
 
         _memory.Take(statement.Length);
@@ -123,7 +123,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     }
 
     public Portal PortalOf(string name) =>
-        _portals.GetValueOrDefault(name) ?? throw PgErrors.Of(States.UnknownCursor, $"cursor \"{name}\" does not exist");
+        _portals.GetValueOrDefault(name) ?? throw SqlError.Of(States.UnknownCursor, $"cursor \"{name}\" does not exist");
 
     /// <summary>Opens a portal. One without a name replaces the previous one.</summary>
     public async Task<Portal> AddAsync(string name, Func<Task<Portal>> open)
@@ -133,9 +133,9 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
             await CloseAsync(name);
         }
 
-        return _portals.ContainsKey(name) ? throw PgErrors.Of(States.DuplicateCursor, $"cursor \"{name}\" already exists")
+        return _portals.ContainsKey(name) ? throw SqlError.Of(States.DuplicateCursor, $"cursor \"{name}\" already exists")
             : _portals.Count >= MaxPortals && name.Length > 0
-                ? throw PgErrors.Of(PgErrors.ProgramLimitExceeded, $"a session may have {MaxPortals} open cursors")
+                ? throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a session may have {MaxPortals} open cursors")
             : _portals[name] = await open();
     }
 
@@ -156,7 +156,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     {
         if (_settings[SessionSettings.ReadOnly] == "on")
         {
-            throw PgErrors.Of(States.ReadOnly, $"{what} writes, and this transaction is read-only");
+            throw SqlError.Of(States.ReadOnly, $"{what} writes, and this transaction is read-only");
         }
     }
 
@@ -166,7 +166,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         RecordSize.Check("row", SizeOf(row) - RowOverhead);
         if (_rowBytes + SizeOf(row) > MaxBytes)
         {
-            throw PgErrors.Of(PgErrors.ProgramLimitExceeded, $"a transaction may insert {MaxBytes >> 20} MiB. Commit more often.");
+            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a transaction may insert {MaxBytes >> 20} MiB. Commit more often.");
         }
 
         _memory.Take(SizeOf(row));
@@ -234,15 +234,15 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     public void Save(string name) => _savepoints.Add(
         _savepoints.Count < MaxSavepoints && name.Length <= MaxSavepointName
             ? (name, _rows.Count, _settings)
-            : throw PgErrors.Of(
-                PgErrors.ProgramLimitExceeded, $"a transaction may have {MaxSavepoints} savepoints, with names of {MaxSavepointName} characters"));
+            : throw SqlError.Of(
+                SqlError.ProgramLimitExceeded, $"a transaction may have {MaxSavepoints} savepoints, with names of {MaxSavepointName} characters"));
 
     /// <summary>Drops the savepoints after this one. With a rollback, this one stays.</summary>
     public void Leave(string savepoint, bool rollsBack)
     {
         var index = _savepoints.FindLastIndex(one => one.Name == savepoint) is >= 0 and var found
             ? found
-            : throw PgErrors.Of(States.UnknownSavepoint, $"savepoint \"{savepoint}\" does not exist");
+            : throw SqlError.Of(States.UnknownSavepoint, $"savepoint \"{savepoint}\" does not exist");
         if (rollsBack)
         {
             Forget(_savepoints[index].Rows);

@@ -157,7 +157,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         var (major, minor) = (version >>> 16, version & 0xFFFF);
         if (major != MajorVersion)
         {
-            throw new FatalException(PgErrors.FeatureNotSupported, $"unsupported frontend protocol {major}.{minor}: server supports 3.0");
+            throw new FatalException(SqlError.FeatureNotSupported, $"unsupported frontend protocol {major}.{minor}: server supports 3.0");
         }
 
         if (listener.Security.Tls is not null && _stream is not SslStream)

@@ -93,7 +93,7 @@ internal sealed class Conversation(ClientSession session, Output output, Func<Va
         'E' => CancelableAsync(token => ExecuteAsync(session.PortalOf(message.Text()), message.Int32(), token, closing), closing),
         'C' => CloseAsync(message),
         'S' => session.IsInBlock ? Task.CompletedTask : session.FinishAsync(commits: true, closing),
-        'F' => throw PgErrors.Of(PgErrors.FeatureNotSupported, "function calls of the fast path are not supported"),
+        'F' => throw SqlError.Of(SqlError.FeatureNotSupported, "function calls of the fast path are not supported"),
         // Flush, and what a client still sends for a COPY FROM that was refused.
         'H' or 'd' or 'c' or 'f' => Task.CompletedTask,
         _ => throw new FatalException(States.ProtocolViolation, $"invalid frontend message type {(int)message.Type}"),
@@ -155,7 +155,7 @@ internal sealed class Conversation(ClientSession session, Output output, Func<Va
         var (name, text) = (message.Text(), message.Text());
         var types = message.List(message.Int32).Select(oid => oid is 0 or UnknownOid
             ? null
-            : PgOids.TypeOf(oid) ?? throw PgErrors.Of(PgErrors.UndefinedObject, $"type with OID {(uint)oid} is not supported")).ToList();
+            : PgOids.TypeOf(oid) ?? throw SqlError.Of(SqlError.UndefinedObject, $"type with OID {(uint)oid} is not supported")).ToList();
         if (name.Length == 0)
         {
             session.Deallocate(name);
@@ -163,7 +163,7 @@ internal sealed class Conversation(ClientSession session, Output output, Func<Va
 
         var statement = Read(text) is [var (only, _)]
             ? only
-            : throw PgErrors.Of(PgErrors.SyntaxError, "a prepared statement holds one statement; prepare each by itself");
+            : throw SqlError.Of(SqlError.SyntaxError, "a prepared statement holds one statement; prepare each by itself");
         session.Add(name, await _planning.PrepareAsync(statement, types, name.Length + text.Length, cancellation));
         output.Send('1');
     }
@@ -174,13 +174,13 @@ internal sealed class Conversation(ClientSession session, Output output, Func<Va
         var (given, bytes, formats) = (message.List(message.Count), message.List(message.Value), message.List(message.Count));
         if (bytes.Length != prepared.Types.Count)
         {
-            throw PgErrors.Of(
+            throw SqlError.Of(
                 States.ProtocolViolation, $"the statement has {prepared.Types.Count} parameters, and Bind brings values for {bytes.Length}");
         }
 
         if (!Fit(given, bytes.Length))
         {
-            throw PgErrors.Of(States.ProtocolViolation, "bind message has invalid parameter formats");
+            throw SqlError.Of(States.ProtocolViolation, "bind message has invalid parameter formats");
         }
 
         var context = _planning.ContextOf(parameters: null, cancellation);
@@ -192,9 +192,9 @@ internal sealed class Conversation(ClientSession session, Output output, Func<Va
         // The client may read the rows by the description that it got earlier. Active Record matches on this text, and prepares again.
         var refusal = portal.Rows?.Columns is not { } columns ? null
             : prepared.Columns?.Select(IdentityOf).SequenceEqual(columns.Select(IdentityOf)) != true
-                ? PgErrors.Of(PgErrors.FeatureNotSupported, "cached plan must not change result type")
+                ? SqlError.Of(SqlError.FeatureNotSupported, "cached plan must not change result type")
             : Fit(formats, columns.Count) ? null
-            : PgErrors.Of(States.ProtocolViolation, "bind message has invalid result formats");
+            : SqlError.Of(States.ProtocolViolation, "bind message has invalid result formats");
         if (refusal is not null)
         {
             await session.CloseAsync(name);
@@ -251,7 +251,7 @@ internal sealed class Conversation(ClientSession session, Output output, Func<Va
     {
         'S' => true,
         'P' => false,
-        _ => throw PgErrors.Of(States.ProtocolViolation, "a message names neither a statement nor a portal"),
+        _ => throw SqlError.Of(States.ProtocolViolation, "a message names neither a statement nor a portal"),
     };
 
     /// <param name="tag">As <see cref="Execution.RunAsync"/> returns it.</param>
@@ -290,7 +290,7 @@ internal sealed class Conversation(ClientSession session, Output output, Func<Va
             var isLate = running.IsCancellationRequested && !_isCanceled;
 
             // One SQLSTATE stands for both causes, so applications on psycopg and other drivers tell them apart by this text.
-            throw PgErrors.Of(States.Canceled, $"canceling statement due to {(isLate ? "statement timeout" : "user request")}");
+            throw SqlError.Of(States.Canceled, $"canceling statement due to {(isLate ? "statement timeout" : "user request")}");
         }
         finally
         {

@@ -24,15 +24,15 @@ internal sealed class CopyFormat
         var format = One("format")?.ToLowerInvariant() ?? "text";
         (_isBinary, _isCsv) = format is "text" or "csv" or "binary"
             ? (format == "binary", format == "csv")
-            : throw PgErrors.Of(PgErrors.InvalidParameterValue, $"COPY format \"{format}\" not recognized");
+            : throw SqlError.Of(SqlError.InvalidParameterValue, $"COPY format \"{format}\" not recognized");
         if (options.Keys.Except(Options[..(_isBinary ? 1 : _isCsv ? ^1 : 4)].Append("encoding")).FirstOrDefault() is { } other)
         {
-            throw PgErrors.Of(PgErrors.FeatureNotSupported, $"COPY has no option \"{other}\" for the format {format}");
+            throw SqlError.Of(SqlError.FeatureNotSupported, $"COPY has no option \"{other}\" for the format {format}");
         }
 
         if (One("encoding")?.ToUpperInvariant() is not (null or "UTF8" or "UTF-8"))
         {
-            throw PgErrors.Of(PgErrors.FeatureNotSupported, "COPY writes only the encoding UTF8");
+            throw SqlError.Of(SqlError.FeatureNotSupported, "COPY writes only the encoding UTF8");
         }
 
         _hasHeader = One("header") is { } header && SessionSettings.FlagOf("header", header);
@@ -42,7 +42,7 @@ internal sealed class CopyFormat
         if (_null.AsSpan().ContainsAny(_delimiter, '\r', '\n')
             || (_isCsv ? _delimiter == _quote || _null.Contains(_quote) : _delimiter is '\\' or '.' or (>= 'a' and <= 'z') or (>= '0' and <= '9')))
         {
-            throw PgErrors.Of(PgErrors.InvalidParameterValue, "the delimiter, the quote and the null string of COPY do not fit each other");
+            throw SqlError.Of(SqlError.InvalidParameterValue, "the delimiter, the quote and the null string of COPY do not fit each other");
         }
 
         string? One(string name) => options.GetValueOrDefault(name) is [var value, ..] ? value : null;
@@ -51,7 +51,7 @@ internal sealed class CopyFormat
         {
             null => usual,
             [var letter and < '\u0080' and not ('\r' or '\n')] => letter,
-            _ => throw PgErrors.Of(PgErrors.FeatureNotSupported, $"the {name} of COPY takes one ASCII character other than a line break"),
+            _ => throw SqlError.Of(SqlError.FeatureNotSupported, $"the {name} of COPY takes one ASCII character other than a line break"),
         };
     }
 
@@ -62,7 +62,7 @@ internal sealed class CopyFormat
         var columns = rows.Columns;
         if (_quoted.FirstOrDefault(name => name != "*" && !columns.Any(column => column.Name == name)) is { } unknown)
         {
-            throw PgErrors.Of(PgErrors.UndefinedColumn, $"column \"{unknown}\" does not exist");
+            throw SqlError.Of(SqlError.UndefinedColumn, $"column \"{unknown}\" does not exist");
         }
 
         var format = _isBinary ? 1 : 0;

@@ -27,7 +27,7 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
     /// <summary>Begins to compute the next row, unless that has begun.</summary>
     /// <returns>False at the end.</returns>
     public Task<bool> HasNextAsync() => _isClosed
-        ? throw PgErrors.Of(States.UnknownCursor, "the cursor is closed")
+        ? throw SqlError.Of(States.UnknownCursor, "the cursor is closed")
         : _next ??= _rows.MoveNextAsync().AsTask();
 
     /// <summary>The row that <see cref="HasNextAsync"/> has found.</summary>

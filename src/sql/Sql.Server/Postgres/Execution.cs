@@ -30,7 +30,7 @@ internal sealed class Execution(ClientSession session, Planning planning, Output
                 : Tag(portal.Statement is Fetch ? "FETCH" : "SELECT", count);
         }
 
-        portal.IsDone = !portal.IsDone || portal.Statement is Empty ? true : throw PgErrors.Of(States.WrongState, "the portal has run already");
+        portal.IsDone = !portal.IsDone || portal.Statement is Empty ? true : throw SqlError.Of(States.WrongState, "the portal has run already");
         return portal.Statement switch
         {
             Empty => "",
@@ -117,7 +117,7 @@ internal sealed class Execution(ClientSession session, Planning planning, Output
         session.CheckWritable(define.Tag);
         var statement = session.Node.Engine.Parse(define.Text) is [var only] && CommandId.Of(only) is not null
             ? only
-            : throw PgErrors.Of(PgErrors.FeatureNotSupported, $"{define.Tag} is not supported here. Use 'milena sql'.");
+            : throw SqlError.Of(SqlError.FeatureNotSupported, $"{define.Tag} is not supported here. Use 'milena sql'.");
         await session.WriteRowsAsync(closing);
         var outcome = await session.Node.SubmitAsync(statement, session.Settings.OfQueries, session.Rights, cancellation);
         output.Report("NOTICE", States.Success, outcome.Status == Outcome.Error ? throw new SqlException(outcome.Message) : outcome.Message);
@@ -198,7 +198,7 @@ internal sealed class Execution(ClientSession session, Planning planning, Output
     {
         if (!session.IsInBlock)
         {
-            throw PgErrors.Of(States.NoTransaction, $"{what} needs an open transaction; run BEGIN first");
+            throw SqlError.Of(States.NoTransaction, $"{what} needs an open transaction; run BEGIN first");
         }
     }
 
@@ -206,7 +206,7 @@ internal sealed class Execution(ClientSession session, Planning planning, Output
     {
         if (session.IsInBlock)
         {
-            throw PgErrors.Of(States.InTransaction, $"{what} is not possible while a transaction is open; run COMMIT or ROLLBACK first");
+            throw SqlError.Of(States.InTransaction, $"{what} is not possible while a transaction is open; run COMMIT or ROLLBACK first");
         }
     }
 }

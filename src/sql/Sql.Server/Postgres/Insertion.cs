@@ -89,7 +89,7 @@ internal sealed class Insertion(ClientSession session, Planning planning, PgStat
     {
         var sink = insert.Target.Schema is null or "public"
             ? context.FindSource(insert.Target with { Schema = "public" })
-            : throw PgErrors.Of(PgErrors.FeatureNotSupported, "INSERT writes only to the streams and tables of the schema public");
+            : throw SqlError.Of(SqlError.FeatureNotSupported, "INSERT writes only to the streams and tables of the schema public");
         session.Rights.Require(Operation.Write, sink.Topic);
         return sink;
     }
@@ -101,18 +101,18 @@ internal sealed class Insertion(ClientSession session, Planning planning, PgStat
         var columns = insert.Columns.Count == 0 ? all.Take(values).ToList() : insert.Columns.Select(Find).ToList();
         if (columns.Count != values)
         {
-            throw PgErrors.Of(
-                PgErrors.SyntaxError,
+            throw SqlError.Of(
+                SqlError.SyntaxError,
                 values > columns.Count ? "the INSERT gives more values than it has columns" : "the INSERT gives fewer values than it has columns");
         }
 
         return insert.Columns.CountBy(name => name).FirstOrDefault(same => same.Value > 1).Key is { } twice
-            ? throw PgErrors.Of(States.DuplicateColumn, $"column \"{twice}\" specified more than once")
+            ? throw SqlError.Of(States.DuplicateColumn, $"column \"{twice}\" specified more than once")
             : columns;
 
         Column Find(string name) => all.Append(new Column("ROWTIME", PgTypes.TimestampTz))
                 .FirstOrDefault(column => PgNames.Shown(column.Name) == name)
-            ?? throw PgErrors.Of(PgErrors.UndefinedColumn, $"column \"{name}\" of relation \"{insert.Target.Name}\" does not exist");
+            ?? throw SqlError.Of(SqlError.UndefinedColumn, $"column \"{name}\" of relation \"{insert.Target.Name}\" does not exist");
     }
 
     private List<Compiled[]> Compile(List<Column> columns, PgContext context)
@@ -122,7 +122,7 @@ internal sealed class Insertion(ClientSession session, Planning planning, PgStat
         [
             .. insert.Rows.Select(row => row.Count == columns.Count
                 ? row.Zip(columns, (value, column) => compiler.Assign(compiler.Compile(value), column.Type)).ToArray()
-                : throw PgErrors.Of(PgErrors.SyntaxError, "the rows of VALUES differ in their number of values")),
+                : throw SqlError.Of(SqlError.SyntaxError, "the rows of VALUES differ in their number of values")),
         ];
     }
 }

@@ -48,7 +48,7 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body)
         }
         catch (DecoderFallbackException)
         {
-            throw PgErrors.Of(PgErrors.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"");
+            throw SqlError.Of(SqlError.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"");
         }
     }
 
@@ -78,7 +78,7 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body)
     {
         if (count < 0 || count > _rest.Length)
         {
-            throw PgErrors.Of(States.ProtocolViolation, "invalid message format");
+            throw SqlError.Of(States.ProtocolViolation, "invalid message format");
         }
 
         var bytes = _rest[..count];

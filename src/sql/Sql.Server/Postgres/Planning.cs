@@ -19,11 +19,11 @@ internal sealed class Planning(ClientSession session)
     {
         if (session.HasFailed && statement is not (Finish or RollbackTo or Empty))
         {
-            throw PgErrors.Of(States.FailedTransaction, "an earlier statement of this transaction failed; run ROLLBACK before any other statement");
+            throw SqlError.Of(States.FailedTransaction, "an earlier statement of this transaction failed; run ROLLBACK before any other statement");
         }
     }
 
-    public Cursor CursorOf(string name) => session.PortalOf(name).Rows ?? throw PgErrors.Of(States.WrongState, $"portal \"{name}\" has no rows");
+    public Cursor CursorOf(string name) => session.PortalOf(name).Rows ?? throw SqlError.Of(States.WrongState, $"portal \"{name}\" has no rows");
 
     /// <param name="types">The types that the client has given its parameters.</param>
     /// <param name="length">Of the statement's text.</param>
@@ -133,7 +133,7 @@ internal sealed class Planning(ClientSession session)
     {
         var engine = session.Node.Engine;
         var catalog = engine.Catalog;
-        var query = engine.Parse(text) is [Select one] ? one.Query : throw PgErrors.Of(PgErrors.SyntaxError, "EMIT belongs to a SELECT");
+        var query = engine.Parse(text) is [Select one] ? one.Query : throw SqlError.Of(SqlError.SyntaxError, "EMIT belongs to a SELECT");
         session.Rights.CheckReads(query, catalog);
         var planned = new Planner(catalog.Find, engine.Settings.With(session.Settings.OfQueries).Functions).Plan(query, isForReader: true);
         return [.. planned.Values.Select((column, index) => Shown(new ResultColumn(planned.Names[index], column.Type)))];
@@ -158,9 +158,9 @@ internal sealed class Planning(ClientSession session)
 
     private Prepared TargetOf(Execute execute) => session.StatementOf(execute.Name) switch
     {
-        { Statement: Execute } => throw PgErrors.Of(PgErrors.FeatureNotSupported, "EXECUTE cannot run another EXECUTE"),
+        { Statement: Execute } => throw SqlError.Of(SqlError.FeatureNotSupported, "EXECUTE cannot run another EXECUTE"),
         var prepared when prepared.Types.Count == execute.Values.Count => prepared,
-        _ => throw PgErrors.Of(PgErrors.SyntaxError, $"EXECUTE needs one value for each parameter of \"{execute.Name}\""),
+        _ => throw SqlError.Of(SqlError.SyntaxError, $"EXECUTE needs one value for each parameter of \"{execute.Name}\""),
     };
 
     private List<Compiled> ValuesOf(Execute execute, PgContext context)

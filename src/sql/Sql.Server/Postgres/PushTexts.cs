@@ -22,7 +22,7 @@ internal static class PushTexts
         // The dialects differ in quotes and comments. A value within one of these could end it, and be read as SQL.
         if (!Lexer.Read(new string(marked)).Where(token => token.Is("?")).Select(token => token.Start).SequenceEqual(places.Select(one => one.Start)))
         {
-            throw PgErrors.Of(PgErrors.SyntaxError, "the parameters of a query with EMIT must be $1, $2 and so on, outside of quotes");
+            throw SqlError.Of(SqlError.SyntaxError, "the parameters of a query with EMIT must be $1, $2 and so on, outside of quotes");
         }
 
         var (bound, end) = (new StringBuilder(), 0);
@@ -30,13 +30,13 @@ internal static class PushTexts
         {
             var number = ushort.TryParse(place.Text, CultureInfo.InvariantCulture, out var read) && read > 0
                 ? read
-                : throw PgErrors.Of(PgErrors.UndefinedParameter, $"there is no parameter ${place.Text}");
+                : throw SqlError.Of(SqlError.UndefinedParameter, $"there is no parameter ${place.Text}");
             var type = parameters.TypeOf(number) ?? parameters.Infer(number, SqlType.String);
             bound.Append(text, end, place.Start - end).Append(' ').Append(LiteralOf(parameters.ValueOf(number), type)).Append(' ');
             end = bound.Length <= PostgresListener.Limits.MaxBodyBytes
                 ? place.End
-                : throw PgErrors.Of(
-                    PgErrors.ProgramLimitExceeded, $"with its parameters, a query may have {PostgresListener.Limits.MaxBodyBytes} characters");
+                : throw SqlError.Of(
+                    SqlError.ProgramLimitExceeded, $"with its parameters, a query may have {PostgresListener.Limits.MaxBodyBytes} characters");
         }
 
         return bound.Append(text, end, text.Length - end).ToString();
@@ -51,9 +51,9 @@ internal static class PushTexts
             "float4" => SqlType.Double,
             "timestamptz" => SqlType.Timestamp,
             "int4" or "int8" or "float8" or "bool" or "date" or "timestamp" => type,
-            _ => throw PgErrors.Of(PgErrors.FeatureNotSupported, $"a query with EMIT takes no parameter of type {PgTypes.Display(type)}"),
+            _ => throw SqlError.Of(SqlError.FeatureNotSupported, $"a query with EMIT takes no parameter of type {PgTypes.Display(type)}"),
         };
-        var text = value is FineTime ? throw PgErrors.Of(PgErrors.FeatureNotSupported, "a query with EMIT takes times in whole milliseconds")
+        var text = value is FineTime ? throw SqlError.Of(SqlError.FeatureNotSupported, "a query with EMIT takes times in whole milliseconds")
             : value is null ? "NULL"
             : $"'{Values.TextOf(value, cast).Replace("'", "''", StringComparison.Ordinal)}'";
         return $"CAST({text} AS {cast})";

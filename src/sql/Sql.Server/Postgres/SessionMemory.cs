@@ -11,8 +11,8 @@ internal sealed class SessionMemory(long maxBytes)
         if (Interlocked.Add(ref _bytes, bytes) > maxBytes)
         {
             Return(bytes);
-            throw PgErrors.Of(
-                PgErrors.OutOfMemory, $"the sessions of this node keep {maxBytes >> 20} MiB of uncommitted rows and prepared statements. Try again.");
+            throw SqlError.Of(
+                SqlError.OutOfMemory, $"the sessions of this node keep {maxBytes >> 20} MiB of uncommitted rows and prepared statements. Try again.");
         }
     }
 

@@ -63,7 +63,7 @@ internal sealed partial record SessionSettings(
     {
         if (startup.GetValueOrDefault("replication") is not (null or "false" or "off" or "no" or "0"))
         {
-            throw PgErrors.Of(PgErrors.FeatureNotSupported, "replication is not supported");
+            throw SqlError.Of(SqlError.FeatureNotSupported, "replication is not supported");
         }
 
         var all = Facts.AddRange(Fixed).AddRange(Free).Add("session_authorization", user);
@@ -98,7 +98,7 @@ internal sealed partial record SessionSettings(
         _ => throw Invalid(name, text),
     };
 
-    public static SqlException Unknown(string name) => PgErrors.Of(PgErrors.UndefinedObject, $"unrecognized configuration parameter \"{name}\"");
+    public static SqlException Unknown(string name) => SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\"");
 
     /// <param name="value">Null for the initial one.</param>
     /// <exception cref="SqlException">The setting is unknown, or cannot have the value.</exception>
@@ -112,7 +112,7 @@ internal sealed partial record SessionSettings(
 
         if (Current.Count >= MaxNames && !Current.ContainsKey(name) || name.Length + value?.Length > MaxLength)
         {
-            throw PgErrors.Of(PgErrors.ProgramLimitExceeded, $"a session may have {MaxNames} settings of {MaxLength} characters each");
+            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a session may have {MaxNames} settings of {MaxLength} characters each");
         }
 
         value = value is null ? Initial.GetValueOrDefault(known) : Checked(known, value);
@@ -134,7 +134,7 @@ internal sealed partial record SessionSettings(
     {
         if (Facts.ContainsKey(name))
         {
-            throw PgErrors.Of(States.FixedSetting, $"parameter \"{name}\" cannot be changed");
+            throw SqlError.Of(States.FixedSetting, $"parameter \"{name}\" cannot be changed");
         }
 
         switch (name)
@@ -150,11 +150,11 @@ internal sealed partial record SessionSettings(
             case "session_authorization":
                 return value == Current[name]
                     ? value
-                    : throw PgErrors.Of(PgErrors.InsufficientPrivilege, "a session cannot change its user; connect again as that user");
+                    : throw SqlError.Of(SqlError.InsufficientPrivilege, "a session cannot change its user; connect again as that user");
             case var _ when Fixed.TryGetValue(name, out var only):
                 return Plain(value) == Plain(only) || (name, Plain(value)) is ("DateStyle", "ISO") or ("client_encoding", "UNICODE" or "SQLASCII")
                     ? only
-                    : throw PgErrors.Of(PgErrors.FeatureNotSupported, $"parameter \"{name}\" can only be \"{only}\"");
+                    : throw SqlError.Of(SqlError.FeatureNotSupported, $"parameter \"{name}\" can only be \"{only}\"");
             default:
                 return value;
         }
@@ -163,7 +163,7 @@ internal sealed partial record SessionSettings(
     }
 
     private static SqlException Invalid(string name, string value) =>
-        PgErrors.Of(PgErrors.InvalidParameterValue, $"invalid value for parameter \"{name}\": \"{value}\"");
+        SqlError.Of(SqlError.InvalidParameterValue, $"invalid value for parameter \"{name}\": \"{value}\"");
 
     private static ImmutableDictionary<string, string> Table(params string[] settings) =>
         settings.Select(one => one.Split('=', 2)).ToImmutableDictionary(one => one[0], one => one[1], StringComparer.OrdinalIgnoreCase);

@@ -45,8 +45,8 @@ internal sealed class StatementReader : PgParser
 
         if (Current.Is("DESCRIBE") || Current.Is("LIST") || (Current.Is("SHOW") && Array.Exists(Lists, list => Peek(1).Is(list))))
         {
-            throw PgErrors.Of(
-                PgErrors.FeatureNotSupported,
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported,
                 "this statement of ksqlDB needs 'milena sql'. Here, information_schema.tables and information_schema.columns describe streams, "
                     + @"tables and topics; psql has \d, \d NAME and \dv topics.*");
         }
@@ -174,7 +174,7 @@ internal sealed class StatementReader : PgParser
         }
 
         return options.CountBy(option => option.Name).Any(same => same.Value > 1)
-            ? throw Refused(PgErrors.SyntaxError, "conflicting or redundant options")
+            ? throw Refused(SqlError.SyntaxError, "conflicting or redundant options")
             : new Copy(query, new CopyFormat(options.ToDictionary(option => option.Name, option => (IReadOnlyList<string>)option.Values)));
 
         List<string> CopyValues() => TryTake("*") ? ["*"] : Current.Is("(") ? ListInParentheses(Name) : [PlainValue()];

@@ -46,16 +46,16 @@ internal static class States
     /// <returns>Null if neither the statement nor the cluster caused the error.</returns>
     public static string? Of(Exception error) => error switch
     {
-        _ when Causes.IsLackOfMemory(error) => PgErrors.OutOfMemory,
+        _ when Causes.IsLackOfMemory(error) => SqlError.OutOfMemory,
         SqlException wrong => wrong.State ?? Refused,
-        OverflowException => PgErrors.NumericValueOutOfRange,
+        OverflowException => SqlError.NumericValueOutOfRange,
         ApiException { InnerException: SqlException wrong } => Of(wrong),
         ApiException { Code: ApiException.TooManyReaders } => ConfiguredLimit,
         _ => (SqlRoutes.ErrorOf(error)?.Code / 100) switch
         {
             null => null,
-            StatusCodes.Status403Forbidden => PgErrors.InsufficientPrivilege,
-            StatusCodes.Status413PayloadTooLarge => PgErrors.ProgramLimitExceeded,
+            StatusCodes.Status403Forbidden => SqlError.InsufficientPrivilege,
+            StatusCodes.Status413PayloadTooLarge => SqlError.ProgramLimitExceeded,
             _ => SystemError,
         },
     };

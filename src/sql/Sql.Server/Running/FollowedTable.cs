@@ -179,8 +179,8 @@ internal sealed class FollowedTable : IAsyncDisposable
     {
         if (_isTooLarge)
         {
-            throw PgErrors.Of(
-                PgErrors.OutOfMemory,
+            throw SqlError.Of(
+                SqlError.OutOfMemory,
                 $"To be queried, the table in the topic {_topic} must be in memory, and this node has {_memory.MaxBytes} bytes for all such tables.");
         }
     }

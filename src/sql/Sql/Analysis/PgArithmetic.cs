@@ -26,7 +26,7 @@ internal static class PgArithmetic
     /// <exception cref="SqlException">Finite numbers gave an infinite result.</exception>
     public static double Checked(double result, double left, double right = 0) =>
         double.IsInfinity(result) && double.IsFinite(left) && double.IsFinite(right)
-            ? throw PgErrors.Of(PgErrors.NumericValueOutOfRange, "value out of range: overflow")
+            ? throw SqlError.Of(SqlError.NumericValueOutOfRange, "value out of range: overflow")
             : result;
 
     private static Func<object, object, object?> OfIntegers(char sign, SqlType type)

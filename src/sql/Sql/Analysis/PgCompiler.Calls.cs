@@ -16,29 +16,29 @@ internal sealed partial class PgCompiler
 
     /// <summary>The error for a call that fits no function.</summary>
     public static SqlException NoFunction(string name, IEnumerable<Compiled> arguments) =>
-        PgErrors.Of(PgErrors.UndefinedFunction, $"function {name.ToLowerInvariant()}({string.Join(", ", arguments.Select(Shown))}) does not exist");
+        SqlError.Of(SqlError.UndefinedFunction, $"function {name.ToLowerInvariant()}({string.Join(", ", arguments.Select(Shown))}) does not exist");
 
     private Compiled Call(Call call)
     {
         var name = call.Name.ToLowerInvariant();
         if (call.Over is not null)
         {
-            throw PgErrors.Of(PgErrors.WindowingError, "window functions are not allowed here");
+            throw SqlError.Of(SqlError.WindowingError, "window functions are not allowed here");
         }
 
         if (others?.IsAggregate(call) is true)
         {
-            throw PgErrors.Of(PgErrors.GroupingError, "aggregate functions are not allowed here");
+            throw SqlError.Of(SqlError.GroupingError, "aggregate functions are not allowed here");
         }
 
         if (call is not { IsDistinct: false, Filter: null, OrderBy: [], Arguments: not [Star] })
         {
-            throw PgErrors.Of(PgErrors.WrongObjectType, $"{name} is not an aggregate function");
+            throw SqlError.Of(SqlError.WrongObjectType, $"{name} is not an aggregate function");
         }
 
         if (PgFunctions.All.IsTable(call.Name))
         {
-            throw PgErrors.Of(PgErrors.FeatureNotSupported, $"the set-returning function {name} is not allowed here");
+            throw SqlError.Of(SqlError.FeatureNotSupported, $"the set-returning function {name} is not allowed here");
         }
 
         Compiled[] arguments = [.. call.Arguments.Select(Compile)];

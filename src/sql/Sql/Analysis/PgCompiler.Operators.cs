@@ -42,8 +42,8 @@ internal sealed partial class PgCompiler
         return PgCasts.Common(one, other) is var type && type == PgTypes.Real && one != other ? SqlType.Double : type;
     }
 
-    private static SqlException NoOperator(string sign, Compiled? left, Compiled right) => PgErrors.Of(
-        PgErrors.UndefinedFunction,
+    private static SqlException NoOperator(string sign, Compiled? left, Compiled right) => SqlError.Of(
+        SqlError.UndefinedFunction,
         $"operator does not exist: {(left is null ? "" : Shown(left) + " ")}{(sign == NotDistinct ? "=" : sign)} {Shown(right)}");
 
     private static string Shown(Compiled value) => PgTypes.Display(value.IsUntyped ? null : value.Type);
@@ -185,7 +185,7 @@ internal sealed partial class PgCompiler
     {
         if (left != right)
         {
-            throw PgErrors.Of(PgErrors.SyntaxError, "the two rows differ in length; compare rows with the same number of values");
+            throw SqlError.Of(SqlError.SyntaxError, "the two rows differ in length; compare rows with the same number of values");
         }
     }
 
@@ -266,12 +266,12 @@ internal sealed partial class PgCompiler
         var (value, array) = (Compile(any.Value), Compile(any.Array));
         array = array.IsUntyped ? Cast(array, new ArrayType(PgTypes.Unlimited(Settled(value).Type!))) : array;
         var item = Slot(
-            PgTypes.ItemOf(array.Type) ?? throw PgErrors.Of(PgErrors.WrongObjectType,
+            PgTypes.ItemOf(array.Type) ?? throw SqlError.Of(SqlError.WrongObjectType,
                 "ANY and ALL take an array or a subquery in their parentheses"), 1);
         var test = Operator(any.Operator, SlotFor(value, 0), item);
         if (test.Type != SqlType.Boolean)
         {
-            throw PgErrors.Of(PgErrors.WrongObjectType, "ANY and ALL need a comparison before them, such as = or <");
+            throw SqlError.Of(SqlError.WrongObjectType, "ANY and ALL need a comparison before them, such as = or <");
         }
 
         if (array.IsConstant && any.Operator == (any.IsAll ? "<>" : "=") && value.Type is not StructType

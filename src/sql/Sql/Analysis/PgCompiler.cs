@@ -22,7 +22,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     {
         if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
         {
-            throw PgErrors.Of(PgErrors.StatementTooComplex, "stack depth limit exceeded");
+            throw SqlError.Of(SqlError.StatementTooComplex, "stack depth limit exceeded");
         }
 
         return expression switch
@@ -48,7 +48,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
             Call call => Call(call),
             Computed computed => computed.Compile([.. computed.Arguments.Select(Compile)]),
             Star => Literal(1),
-            _ => throw PgErrors.Of(PgErrors.FeatureNotSupported, "a subquery is not supported here"),
+            _ => throw SqlError.Of(SqlError.FeatureNotSupported, "a subquery is not supported here"),
         };
     }
 
@@ -56,7 +56,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     public Compiled Condition(Expression expression, string place) =>
         Compile(expression) is var value && (value.IsUntyped || value.Type == SqlType.Boolean)
             ? Cast(value, SqlType.Boolean)
-            : throw PgErrors.Of(PgErrors.DatatypeMismatch, $"{place} needs a boolean, and this value has the type {PgTypes.Display(value.Type)}");
+            : throw SqlError.Of(SqlError.DatatypeMismatch, $"{place} needs a boolean, and this value has the type {PgTypes.Display(value.Type)}");
 
     /// <summary>Casts as <c>::</c> does.</summary>
     /// <exception cref="SqlException">There is no such cast, or a literal is no value of the type.</exception>
@@ -64,7 +64,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     {
         value = value.Typed?.Invoke(PgTypes.Unlimited(type)) ?? value;
         var cast = value.Type is null ? PgCasts.Same : PgCasts.Find(value.Type, type, context)
-            ?? throw PgErrors.Of(PgErrors.CannotCoerce, $"cannot cast type {PgTypes.Display(value.Type)} to {PgTypes.Display(type)}");
+            ?? throw SqlError.Of(SqlError.CannotCoerce, $"cannot cast type {PgTypes.Display(value.Type)} to {PgTypes.Display(type)}");
         return cast == PgCasts.Same ? value with { Type = type } : Strict(type, value, cast);
     }
 
@@ -72,16 +72,16 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     /// <exception cref="SqlException">The cast has to be written out.</exception>
     public Compiled Assign(Compiled value, SqlType type) => value.IsUntyped || value.Type is null || PgCasts.IsAssignable(value.Type, type)
         ? Cast(value, type)
-        : throw PgErrors.Of(
-            PgErrors.DatatypeMismatch, $"type {PgTypes.Display(type)} is needed, but the expression is of type {PgTypes.Display(value.Type)}");
+        : throw SqlError.Of(
+            SqlError.DatatypeMismatch, $"type {PgTypes.Display(type)} is needed, but the expression is of type {PgTypes.Display(value.Type)}");
 
     /// <summary>Casts values to the one type that they need as the branches of a CASE or UNION.</summary>
     /// <param name="place">What needs the type, for the error.</param>
     public (SqlType Type, Compiled[] Values) Unify(IReadOnlyList<Compiled> values, string place)
     {
         var type = values.Where(value => !value.IsUntyped).Select(value => value.Type).OfType<SqlType>().DefaultIfEmpty(SqlType.String).Aggregate(
-            (one, other) => PgCasts.Common(one, other) ?? throw PgErrors.Of(
-                PgErrors.DatatypeMismatch, $"{place} needs one type, and has {PgTypes.Display(one)} and {PgTypes.Display(other)}; cast one of them"));
+            (one, other) => PgCasts.Common(one, other) ?? throw SqlError.Of(
+                SqlError.DatatypeMismatch, $"{place} needs one type, and has {PgTypes.Display(one)} and {PgTypes.Display(other)}; cast one of them"));
         // A literal keeps its digits. NULL has none to keep.
         type = values.Any(value => value is { IsUntyped: true, Type: not null }) ? PgTypes.Unlimited(type) : type;
         return (type, [.. values.Select(value => Cast(value, type))]);
@@ -184,11 +184,11 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         var columns = scope.Columns.Where(column => reference.Source is null || column.Source == reference.Source).ToList();
         var similar = columns.Find(column => column.Name.Equals(reference.Name, StringComparison.OrdinalIgnoreCase));
         return columns.Exists(column => column.Name == reference.Name)
-                ? PgErrors.Of(PgErrors.AmbiguousColumn, $"column reference \"{reference}\" is ambiguous")
+                ? SqlError.Of(SqlError.AmbiguousColumn, $"column reference \"{reference}\" is ambiguous")
             : reference.Source is not null && columns.Count == 0
-                ? PgErrors.Of(PgErrors.UndefinedTable, $"\"{reference.Source}\" is not a table or alias of this query; add it to FROM")
-            : PgErrors.Of(
-                PgErrors.UndefinedColumn,
+                ? SqlError.Of(SqlError.UndefinedTable, $"\"{reference.Source}\" is not a table or alias of this query; add it to FROM")
+            : SqlError.Of(
+                SqlError.UndefinedColumn,
                 $"column {(reference.Source is null ? $"\"{reference}\"" : reference)} does not exist"
                     + (similar is null ? "" : $"; perhaps you meant {PgNames.Quoted(similar.Name)}"));
     }
@@ -239,7 +239,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     {
         var (type, values) = items.Length > 0
             ? Unify(items, "ARRAY")
-            : throw PgErrors.Of(PgErrors.IndeterminateDatatype, "an empty array has no type; cast it, as in ARRAY[]::integer[]");
+            : throw SqlError.Of(SqlError.IndeterminateDatatype, "an empty array has no type; cast it, as in ARRAY[]::integer[]");
         return Array(values, type);
     }
 
@@ -262,8 +262,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
     private static Compiled Field(Compiled value, string name) => value.Type is StructType row
         ? Field(value, PgJson.FieldOf(row, name))
-        : throw PgErrors.Of(
-            PgErrors.WrongObjectType, $"a value of type {PgTypes.Display(value.Type)} has no fields, so .{name} cannot be read");
+        : throw SqlError.Of(
+            SqlError.WrongObjectType, $"a value of type {PgTypes.Display(value.Type)} has no fields, so .{name} cannot be read");
 
     private static Compiled Field(Compiled value, int index) =>
         Strict(((StructType)value.Type!).Fields[index].Type, value, row => ((object?[])row)[index]);
@@ -302,6 +302,6 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     }
 
     private static SqlType ItemOf(Compiled array) => PgTypes.ItemOf(array.Type)
-        ?? throw PgErrors.Of(
-            PgErrors.DatatypeMismatch, $"[] reads from an array, and this value has the type {PgTypes.Display(array.Type)}");
+        ?? throw SqlError.Of(
+            SqlError.DatatypeMismatch, $"[] reads from an array, and this value has the type {PgTypes.Display(array.Type)}");
 }

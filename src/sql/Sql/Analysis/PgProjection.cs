@@ -21,12 +21,12 @@ internal static class PgProjection
         }).Take(MaxColumns + 1).ToList();
         return results.Count <= MaxColumns
             ? results
-            : throw PgErrors.Of(PgErrors.ProgramLimitExceeded, $"a select list may have {MaxColumns} columns");
+            : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a select list may have {MaxColumns} columns");
     }
 
     private static IEnumerable<ResultItem> FieldsOf(Expression row, SqlType? type) => type is StructType fields
         ? fields.Fields.Select(field => new ResultItem(PgNames.Shown(field.Name), new Field(row, field.Name)))
-        : throw PgErrors.Of(PgErrors.WrongObjectType, $"type {PgTypes.Display(type)} is not composite");
+        : throw SqlError.Of(SqlError.WrongObjectType, $"type {PgTypes.Display(type)} is not composite");
 
     /// <summary>Behind the name of a source, a star also stands for those of its columns that USING has merged.</summary>
     private static List<ResultItem> ColumnsOf(string? source, Scope scope, IReadOnlyList<ScopeColumn> all)
@@ -35,7 +35,7 @@ internal static class PgProjection
             .Select(column => new ResultItem(column.Label ?? column.Name, new ColumnReference(column.Source, column.Name)))
             .ToList();
         return results.Count > 0 ? results
-            : source is null ? throw PgErrors.Of(PgErrors.SyntaxError, "* stands for the columns of FROM, and this query has no FROM")
-            : throw PgErrors.Of(PgErrors.UndefinedTable, $"\"{source}\" is not a table or alias of this query; add it to FROM");
+            : source is null ? throw SqlError.Of(SqlError.SyntaxError, "* stands for the columns of FROM, and this query has no FROM")
+            : throw SqlError.Of(SqlError.UndefinedTable, $"\"{source}\" is not a table or alias of this query; add it to FROM");
     }
 }

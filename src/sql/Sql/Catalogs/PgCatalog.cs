@@ -96,10 +96,10 @@ internal sealed class PgCatalog : IPgCatalog
         .FirstOrDefault(source => source is not null);
 
     public long OidOf(SqlType regType, string name) => FindOid(regType, name) ?? throw (
-        regType == PgTypes.RegClass ? PgErrors.Of("42P01", $"relation \"{string.Join('.', PgSchemas.Split(name, '.'))}\" does not exist")
-        : regType == PgTypes.RegNamespace ? PgErrors.Of("3F000", $"schema \"{name}\" does not exist")
-        : regType == PgTypes.RegProc ? PgErrors.Of("42883", $"function \"{name}\" does not exist")
-        : PgErrors.Of("42704", $"{(regType == PgTypes.RegRole ? "role" : "type")} \"{name}\" does not exist"));
+        regType == PgTypes.RegClass ? SqlError.Of("42P01", $"relation \"{string.Join('.', PgSchemas.Split(name, '.'))}\" does not exist")
+        : regType == PgTypes.RegNamespace ? SqlError.Of("3F000", $"schema \"{name}\" does not exist")
+        : regType == PgTypes.RegProc ? SqlError.Of("42883", $"function \"{name}\" does not exist")
+        : SqlError.Of("42704", $"{(regType == PgTypes.RegRole ? "role" : "type")} \"{name}\" does not exist"));
 
     /// <returns>Null if nothing has this name.</returns>
     public long? FindOid(SqlType regType, string text)

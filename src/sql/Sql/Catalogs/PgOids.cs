@@ -73,7 +73,7 @@ internal static class PgOids
     private static Dictionary<long, PgTypeEntry> ByOid { get; } = All.ToDictionary(type => (long)type.Oid);
 
     public static PgTypeEntry Of(SqlType type) => ByName.GetValueOrDefault(PgTypes.NameOf(type))
-        ?? throw PgErrors.Of("42704", $"type {PgTypes.Display(type)} does not exist");
+        ?? throw SqlError.Of("42704", $"type {PgTypes.Display(type)} does not exist");
 
     public static PgTypeEntry? Find(long oid) => ByOid.GetValueOrDefault(oid);
 

@@ -32,7 +32,7 @@ internal static class Privileges
         Add("column", "int2, ", OnRelation);
         Add("schema", "", (catalog, schema, privilege) =>
             PgSchemas.All.Any(one => schema.Equals(one.Name) || schema.Equals(one.Oid)) ? privilege == "USAGE"
-            : schema is string name ? throw PgErrors.Of("3F000", $"schema \"{name}\" does not exist")
+            : schema is string name ? throw SqlError.Of("3F000", $"schema \"{name}\" does not exist")
             : null);
         Add("database", "", (_, _, privilege) => privilege == "CONNECT");
         Add("type", "", (_, _, privilege) => privilege == "USAGE");
@@ -55,7 +55,7 @@ internal static class Privileges
     /// <summary>The rows of <c>aclexplode</c> for such a list: grantor, grantee, privilege, and whether it may be passed on.</summary>
     public static IEnumerable<object?> Explode(PgCatalog catalog, List<object?> items) => items
         .SelectMany(item => Array.Find(["a", "r", "ar"], letters => ItemOf(catalog, letters).Equals(item))
-            ?? throw PgErrors.Of("0A000", $"aclexplode takes only the rights that the catalogue shows, and not {item}"))
+            ?? throw SqlError.Of("0A000", $"aclexplode takes only the rights that the catalogue shows, and not {item}"))
         .Select(object? (letter) => new object?[] { PgCatalog.OwnerOid, catalog.Roles[^1].Oid, letter == 'a' ? "INSERT" : "SELECT", false });
 
     private static string ItemOf(PgCatalog catalog, string letters) => $"{PgNames.Quoted(catalog.Session.User)}={letters}/{PgCatalog.Owner}";
@@ -73,6 +73,6 @@ internal static class Privileges
         ((string)list).ToUpperInvariant().Split(',', StringSplitOptions.TrimEntries)
             .Select(privilege => Known.Contains(privilege.Replace(" WITH GRANT OPTION", "", StringComparison.Ordinal))
                 ? holds(privilege)
-                : throw PgErrors.Of("22023", $"unrecognized privilege type: \"{privilege}\""))
+                : throw SqlError.Of("22023", $"unrecognized privilege type: \"{privilege}\""))
             .Aggregate((one, other) => one | other);
 }

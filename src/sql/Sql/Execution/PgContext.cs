@@ -72,7 +72,7 @@ internal sealed class PgContext(IPgSession session, IPgCatalog catalog, PgParame
 
         var name = reference.Schema is null ? reference.Name : $"{reference.Schema}.{reference.Name}";
         var hint = catalog.FindSource(PgSchemas.Topics, name) is null ? "" : $"; perhaps you meant {PgSchemas.Topics}.{PgNames.Quoted(name)}";
-        throw PgErrors.Of(PgErrors.UndefinedTable, $"relation \"{name}\" does not exist{hint}");
+        throw SqlError.Of(SqlError.UndefinedTable, $"relation \"{name}\" does not exist{hint}");
     }
 
     /// <summary>Counts the value of a constant expression, which is kept until the statement ends.</summary>
@@ -97,7 +97,7 @@ internal sealed class PgContext(IPgSession session, IPgCatalog catalog, PgParame
         var compiler = new PgCompiler(new Scope([]), this);
         return compiler.Assign(compiler.Compile(rows), SqlType.Bigint).Evaluate([]) switch
         {
-            long and < 0 => throw PgErrors.Of(PgErrors.InvalidRowCountInLimit, "LIMIT and OFFSET must not be negative"),
+            long and < 0 => throw SqlError.Of(SqlError.InvalidRowCountInLimit, "LIMIT and OFFSET must not be negative"),
             long count => (int)Math.Min(count, int.MaxValue),
             _ => null,
         };
@@ -120,7 +120,7 @@ internal sealed class PgParameters(IEnumerable<SqlType?> types, IReadOnlyList<ob
     {
         if (number > values?.Count)
         {
-            throw PgErrors.Of(PgErrors.UndefinedParameter, $"there is no parameter ${number}");
+            throw SqlError.Of(SqlError.UndefinedParameter, $"there is no parameter ${number}");
         }
 
         _types.AddRange(new SqlType?[Math.Max(0, number - _types.Count)]);

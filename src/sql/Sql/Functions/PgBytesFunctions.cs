@@ -21,7 +21,7 @@ internal static class PgBytesFunctions
         all.Add("position(bytea, bytea) int4", (byte[] bytes, byte[] wanted) => bytes.AsSpan().IndexOf(wanted) + 1);
         all.Add("get_byte(bytea, int4) int4", (byte[] bytes, int index) => index >= 0 && index < bytes.Length
             ? (int)bytes[index]
-            : throw PgErrors.Of("2202E", $"index {index} out of valid range, 0..{bytes.Length - 1}"));
+            : throw SqlError.Of("2202E", $"index {index} out of valid range, 0..{bytes.Length - 1}"));
         all.Add("md5(text) text", (string text) => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(text))));
         all.Add("md5(bytea) text", (byte[] bytes) => Convert.ToHexStringLower(MD5.HashData(bytes)));
         all.Add("sha256(bytea) bytea", (byte[] bytes) => SHA256.HashData(bytes));
@@ -30,7 +30,7 @@ internal static class PgBytesFunctions
             IsUtf8(encoding) ? PgText.OfUtf8(bytes) : Encoding.Latin1.GetString(bytes));
         all.Add("convert_to(text, name) bytea", (string text, string encoding) => IsUtf8(encoding) ? Encoding.UTF8.GetBytes(text)
             : text.All(letter => letter <= '\xFF') ? Encoding.Latin1.GetBytes(text)
-            : throw PgErrors.Of("22P05", "a character has no equivalent in encoding \"LATIN1\""));
+            : throw SqlError.Of("22P05", "a character has no equivalent in encoding \"LATIN1\""));
         all.Add<byte[], string>("encode(bytea, text) text", Encode);
         all.Define("decode(text, text) bytea", (call, values) => ((string)values[1]!).ToLowerInvariant() switch
         {
@@ -38,7 +38,7 @@ internal static class PgBytesFunctions
             "escape" => PgText.Parse((string)values[0]!, SqlType.Bytes, call.Context),
             "base64" => System.Buffers.Text.Base64.IsValid((string)values[0]!)
                 ? Convert.FromBase64String((string)values[0]!)
-                : throw PgErrors.Of(PgErrors.InvalidParameterValue, "invalid base64 sequence"),
+                : throw SqlError.Of(SqlError.InvalidParameterValue, "invalid base64 sequence"),
             var other => throw Unknown(other),
         });
     }
@@ -66,5 +66,5 @@ internal static class PgBytesFunctions
         };
     }
 
-    private static SqlException Unknown(string encoding) => PgErrors.Of(PgErrors.InvalidParameterValue, $"unrecognized encoding: \"{encoding}\"");
+    private static SqlException Unknown(string encoding) => SqlError.Of(SqlError.InvalidParameterValue, $"unrecognized encoding: \"{encoding}\"");
 }

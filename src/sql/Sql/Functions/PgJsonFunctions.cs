@@ -78,13 +78,13 @@ internal static class PgJsonFunctions
     {
         if (values.Length % 2 == 1)
         {
-            throw PgErrors.Of(PgErrors.InvalidParameterValue, "the arguments are pairs of a key and a value, and the last key has no value");
+            throw SqlError.Of(SqlError.InvalidParameterValue, "the arguments are pairs of a key and a value, and the last key has no value");
         }
 
         var fields = Enumerable.Range(0, values.Length / 2).Select(pair => (
             Name: values[2 * pair] switch
             {
-                null => throw PgErrors.Of(PgErrors.InvalidParameterValue, "object keys must not be null"),
+                null => throw SqlError.Of(SqlError.InvalidParameterValue, "object keys must not be null"),
                 bool flag => flag ? "true" : "false",
                 var key => PgText.Format(key, call.Types[2 * pair], call.Context),
             },
@@ -111,11 +111,11 @@ internal static class PgJsonFunctions
 
     private static IEnumerable<JsonElement> ItemsOf(string json) => PgJson.Parse(json) is { ValueKind: JsonValueKind.Array } array
         ? array.EnumerateArray()
-        : throw PgErrors.Of(PgErrors.InvalidParameterValue, "the function needs a JSON array");
+        : throw SqlError.Of(SqlError.InvalidParameterValue, "the function needs a JSON array");
 
     private static List<(string Name, JsonElement Value)> FieldsOf(string json) => PgJson.Parse(json) is { ValueKind: JsonValueKind.Object } value
         ? PgJson.FieldsOf(value)
-        : throw PgErrors.Of(PgErrors.InvalidParameterValue, "the function needs a JSON object");
+        : throw SqlError.Of(SqlError.InvalidParameterValue, "the function needs a JSON object");
 
     private static IEnumerable<JsonElement> AsItems(JsonElement value) => value.ValueKind == JsonValueKind.Array ? value.EnumerateArray() : [value];
 

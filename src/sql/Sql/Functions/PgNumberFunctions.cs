@@ -66,7 +66,7 @@ internal static class PgNumberFunctions
         {
             all.Add($"{names}(float8) float8", (double x) => double.IsNaN(x) ? names == "sign" ? 0 : x
                 : map(x) is var result && !double.IsNaN(result) ? PgArithmetic.Checked(result, x)
-                : throw PgErrors.Of(PgErrors.NumericValueOutOfRange, "input is out of range"));
+                : throw SqlError.Of(SqlError.NumericValueOutOfRange, "input is out of range"));
         }
 
         all.Add("-(float4) float4", (double x) => -x);
@@ -120,18 +120,18 @@ internal static class PgNumberFunctions
 
     private static double Root(double number) => number >= 0 ? Math.Sqrt(number) : throw NoRoot();
 
-    private static SqlException NoRoot() => PgErrors.Of(PgErrors.InvalidArgumentForPower, "a number below zero has no square root");
+    private static SqlException NoRoot() => SqlError.Of(SqlError.InvalidArgumentForPower, "a number below zero has no square root");
 
     private static T Positive<T>(T number, int sign) => sign > 0
         ? number
-        : throw PgErrors.Of(PgErrors.InvalidArgumentForLogarithm, $"cannot take logarithm of {(sign == 0 ? "zero" : "a negative number")}");
+        : throw SqlError.Of(SqlError.InvalidArgumentForLogarithm, $"cannot take logarithm of {(sign == 0 ? "zero" : "a negative number")}");
 
     private static void CheckPower(int sign, bool isNegativePower, bool isWhole)
     {
         if ((sign == 0 && isNegativePower) || (sign < 0 && !isWhole))
         {
-            throw PgErrors.Of(
-                PgErrors.InvalidArgumentForPower,
+            throw SqlError.Of(
+                SqlError.InvalidArgumentForPower,
                 sign == 0
                     ? "a negative power of zero divides by zero"
                     : "a number below zero can only be raised to a whole power");
@@ -142,7 +142,7 @@ internal static class PgNumberFunctions
     {
         if (count <= 0 || Decimals.Compare(low, high) == 0)
         {
-            throw PgErrors.Of("2201G", "width_bucket needs at least one bucket, and two different bounds");
+            throw SqlError.Of("2201G", "width_bucket needs at least one bucket, and two different bounds");
         }
 
         var before = PgNumbers.Quotient(PgNumbers.Multiply(PgNumbers.Subtract(value, low), count), PgNumbers.Subtract(high, low), 0, Rounding.Floor);

@@ -15,7 +15,7 @@ internal static partial class PgNumberPattern
             .Select(match => match.Groups["word"].Success ? match.Value.ToUpperInvariant() : $"\"{match.Value.Trim('"')}").ToList();
         if (parts.Find(part => part is "EEEE" or "PR" or "PL" or "SG" or "RN" or "TH" or "V" or "L" or "B" or "C") is { } missing)
         {
-            throw PgErrors.Of(PgErrors.FeatureNotSupported, $"\"{missing}\" is not supported in a pattern for numbers");
+            throw SqlError.Of(SqlError.FeatureNotSupported, $"\"{missing}\" is not supported in a pattern for numbers");
         }
 
         var isFilled = parts.RemoveAll(part => part == "FM") == 0;

@@ -41,7 +41,7 @@ internal static class PgPatterns
         }
         catch (FormatException e)
         {
-            throw new SqlException($"invalid regular expression: {e.Message}", e) { State = PgErrors.InvalidRegularExpression };
+            throw new SqlException($"invalid regular expression: {e.Message}", e) { State = SqlError.InvalidRegularExpression };
         }
     });
 
@@ -61,7 +61,7 @@ internal static class PgPatterns
                 'i' or 'c' => (flag, lines),
                 'n' or 'm' => (letters, 'n'),
                 's' or 'p' or 'w' => (letters, flag),
-                _ => throw PgErrors.Of(PgErrors.InvalidParameterValue, $"invalid regular expression option: \"{flag}\""),
+                _ => throw SqlError.Of(SqlError.InvalidParameterValue, $"invalid regular expression option: \"{flag}\""),
             };
         }
 
@@ -141,11 +141,11 @@ internal static class PgPatterns
         return result.Append(")$").ToString();
     }
 
-    private static SqlException EndsWithEscape() => PgErrors.Of(PgErrors.InvalidEscapeSequence,
+    private static SqlException EndsWithEscape() => SqlError.Of(SqlError.InvalidEscapeSequence,
         "the last character of the LIKE pattern escapes nothing; double it to match the character itself");
 
     private static char? EscapeOf(string escape) =>
-        escape switch { [] => null, [var sign] => sign, _ => throw PgErrors.Of(PgErrors.InvalidEscapeSequence, "invalid escape string") };
+        escape switch { [] => null, [var sign] => sign, _ => throw SqlError.Of(SqlError.InvalidEscapeSequence, "invalid escape string") };
 
     /// <summary>Rewrites what PostgreSQL writes differently from Java: classes, the ends of words and texts, and sets.</summary>
     /// <param name="lines">With n or p, a negated set takes no line break. With n or w, anchors also match at line breaks.</param>

@@ -33,7 +33,7 @@ internal static class PgSessionFunctions
     private static long Rounded(long micros, object?[] digits) => PgTimes.Round(micros, Math.Clamp((int)digits[0]!, 0, 6));
 
     private static string? Setting(PgCall call, string name, bool mayLack) => call.Context.Session.Setting(name)
-        ?? (mayLack ? null : throw PgErrors.Of(PgErrors.UndefinedObject, $"unrecognized configuration parameter \"{name}\""));
+        ?? (mayLack ? null : throw SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\""));
 
     private static string? Set(PgCall call, object?[] values)
     {
@@ -49,7 +49,7 @@ internal static class PgSessionFunctions
         const int MaxSeconds = 600;
         var seconds = (double)values[0]! is <= MaxSeconds and var wanted
             ? Math.Max(wanted, 0)
-            : throw PgErrors.Of(PgErrors.ProgramLimitExceeded, $"pg_sleep waits for at most {MaxSeconds} seconds");
+            : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"pg_sleep waits for at most {MaxSeconds} seconds");
         Task.Delay(TimeSpan.FromSeconds(seconds), call.Context.Cancellation).GetAwaiter().GetResult();
         return "";
     }

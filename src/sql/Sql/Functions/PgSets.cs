@@ -28,7 +28,7 @@ internal static class PgSets
             result: types => new StructType([("x", PgTypes.ItemOf(types[0])!), ("n", SqlType.Integer)]));
     }
 
-    private static SqlException NoStep() => PgErrors.Of(PgErrors.InvalidParameterValue, "a series with the step 0 would never end");
+    private static SqlException NoStep() => SqlError.Of(SqlError.InvalidParameterValue, "a series with the step 0 would never end");
 
     private static IEnumerable<long> Whole(object?[] values)
     {
@@ -55,8 +55,8 @@ internal static class PgSets
     {
         var items = PgTypes.ItemOf(call.Types[0]) is not null
             ? (IList?)values[0]
-            : throw PgErrors.Of(
-                PgErrors.UndefinedFunction, $"function generate_subscripts({PgTypes.Display(call.Types[0])}, integer) does not exist");
+            : throw SqlError.Of(
+                SqlError.UndefinedFunction, $"function generate_subscripts({PgTypes.Display(call.Types[0])}, integer) does not exist");
         for (var dimension = (int)values[1]!; dimension != 1 && items is not null; dimension--)
         {
             items = dimension > 1 && items.Count > 0 ? items[0] as List<object?> : null;

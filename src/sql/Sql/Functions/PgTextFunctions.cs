@@ -30,7 +30,7 @@ internal static partial class PgTextFunctions
         all.Add("ascii(text) int4", (string text) => text.EnumerateRunes().FirstOrDefault().Value);
         all.Add("chr(int4) text", (int point) => point > 0 && Rune.IsValid(point)
             ? char.ConvertFromUtf32(point)
-            : throw PgErrors.Of(PgErrors.ProgramLimitExceeded, $"{point} is not the code point of a character that a text can hold"));
+            : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"{point} is not the code point of a character that a text can hold"));
         all.Add("substring|substr(text, int4) text", (string text, int from) => CodePoints.Part(text, from - 1L, long.MaxValue));
         all.Add("substring|substr(text, int4, int4) text", (string text, int from, int count) =>
             CodePoints.Part(text, from - 1L, EndOf(from, count)));
@@ -63,7 +63,7 @@ internal static partial class PgTextFunctions
         all.Add("replace(text, text, text) text", (string text, string old, string with) => old.Length == 0 ? text : Join(with, text.Split(old)));
         all.Add<string, string, string>("translate(text, text, text) text", Translate);
         all.Add("split_part(text, text, int4) text", (string text, string sign, int number) => number == 0
-            ? throw PgErrors.Of(PgErrors.InvalidParameterValue, "fields are counted from 1, or from -1 at the end; there is no field 0")
+            ? throw SqlError.Of(SqlError.InvalidParameterValue, "fields are counted from 1, or from -1 at the end; there is no field 0")
             : text.Split(sign) is var parts ? parts.ElementAtOrDefault(number > 0 ? number - 1 : parts.Length + number) ?? "" : "");
         foreach (var (name, result) in new[] { ("string_to_array", "text[]"), ("string_to_table", "setof text") })
         {
@@ -83,7 +83,7 @@ internal static partial class PgTextFunctions
 
     /// <summary>The index from 0 behind a part that begins at a position from 1.</summary>
     public static long EndOf(int from, int count) =>
-        count >= 0 ? from - 1L + count : throw PgErrors.Of(PgErrors.SubstringError, "the length of a substring is 0 or more");
+        count >= 0 ? from - 1L + count : throw SqlError.Of(SqlError.SubstringError, "the length of a substring is 0 or more");
 
     /// <summary>Joins texts, unless the result would be too long.</summary>
     public static string Join(string sign, IReadOnlyList<string> parts)
@@ -178,7 +178,7 @@ internal static partial class PgTextFunctions
             && tokens.Index().All(one => one.Index % 2 == 1 ? one.Item.Is(".") : one.Item.Kind is TokenKind.Word or TokenKind.QuotedName)
             ? [.. tokens.Where(token => !token.Is(".")).Select(
                 token => token.Kind == TokenKind.Word ? text[token.Start..token.End].ToLowerInvariant() : token.Text)]
-            : throw PgErrors.Of(PgErrors.InvalidParameterValue, $"\"{text}\" cannot be read as a name, or as names with dots between them");
+            : throw SqlError.Of(SqlError.InvalidParameterValue, $"\"{text}\" cannot be read as a name, or as names with dots between them");
     }
 
     private static string Format(string form, PgCall call, object?[] values)
@@ -192,7 +192,7 @@ internal static partial class PgTextFunctions
             }
 
             index = match.Groups["index"].Success ? int.Parse(match.Groups["index"].ValueSpan, CultureInfo.InvariantCulture) : index + 1;
-            var text = index < 1 || index >= values.Length ? throw PgErrors.Of(PgErrors.InvalidParameterValue,
+            var text = index < 1 || index >= values.Length ? throw SqlError.Of(SqlError.InvalidParameterValue,
                 "the pattern of format() has more placeholders than there are values")
                 : values[index] is { } value ? PgText.Format(value, call.Types[index], call.Context)
                 : null;
@@ -201,8 +201,8 @@ internal static partial class PgTextFunctions
                 "s" => text ?? "",
                 "L" => Literal(text),
                 "I" =>
-                    PgNames.Quoted(text ?? throw PgErrors.Of(PgErrors.NullValueNotAllowed, "%I needs a name, and its argument is null")),
-                var other => throw PgErrors.Of(PgErrors.InvalidParameterValue, $"unrecognized format() type specifier \"{other}\""),
+                    PgNames.Quoted(text ?? throw SqlError.Of(SqlError.NullValueNotAllowed, "%I needs a name, and its argument is null")),
+                var other => throw SqlError.Of(SqlError.InvalidParameterValue, $"unrecognized format() type specifier \"{other}\""),
             };
             var width = int.Parse("0" + match.Groups["width"].Value, CultureInfo.InvariantCulture);
             text = Pad(text, Math.Max(width, CodePoints.Count(text)), " ", isLeft: !match.Groups["left"].Success);

@@ -20,7 +20,7 @@ internal static class PgTimeFields
         if (PgTimes.IsInfinite(micros))
         {
             return unit is "epoch" or "year" or "isoyear" or "decade" or "century" or "millennium"
-                ? throw PgErrors.Of(PgErrors.FeatureNotSupported, $"the {unit} of an infinite time is not supported")
+                ? throw SqlError.Of(SqlError.FeatureNotSupported, $"the {unit} of an infinite time is not supported")
                 : null;
         }
 
@@ -139,6 +139,6 @@ internal static class PgTimeFields
     private static SqlException Unknown(string field, SqlType type) =>
         Units.Get(field) is var unit
             && (SizeOf(unit) is not null || OfDate(unit, 0) is not null || unit.StartsWith("timezone", StringComparison.Ordinal))
-            ? PgErrors.Of(PgErrors.FeatureNotSupported, $"unit \"{field}\" not supported for type {PgTypes.Display(type)}")
-            : PgErrors.Of(PgErrors.InvalidParameterValue, $"unit \"{field}\" not recognized for type {PgTypes.Display(type)}");
+            ? SqlError.Of(SqlError.FeatureNotSupported, $"unit \"{field}\" not supported for type {PgTypes.Display(type)}")
+            : SqlError.Of(SqlError.InvalidParameterValue, $"unit \"{field}\" not recognized for type {PgTypes.Display(type)}");
 }

@@ -72,7 +72,7 @@ internal static class PgTimeFunctions
 
     private static Interval Offset(Interval east) => east is { Months: 0, Days: 0 }
         ? east
-        : throw PgErrors.Of(PgErrors.InvalidParameterValue,
+        : throw SqlError.Of(SqlError.InvalidParameterValue,
             $"the offset \"{east}\" has days or months; a time zone takes hours, minutes and seconds");
 
     private static object OfEpoch(double seconds) => double.IsInfinity(seconds) ? PgTimes.Timestamp(seconds > 0 ? long.MaxValue : long.MinValue)
@@ -94,9 +94,9 @@ internal static class PgTimeFunctions
     private static object Bin(Interval stride, object time, object origin)
     {
         var size = stride.Months != 0
-            ? throw PgErrors.Of(PgErrors.FeatureNotSupported, "date_bin needs a stride of fixed length; for months and years use date_trunc")
+            ? throw SqlError.Of(SqlError.FeatureNotSupported, "date_bin needs a stride of fixed length; for months and years use date_trunc")
             : stride.Span > 0 ? checked((long)stride.Span)
-            : throw PgErrors.Of(PgErrors.DatetimeFieldOverflow, "date_bin needs a positive stride");
+            : throw SqlError.Of(SqlError.DatetimeFieldOverflow, "date_bin needs a positive stride");
         var (micros, start) = (PgTimes.MicrosOf(time), PgTimes.MicrosOf(origin));
         return PgTimes.IsInfinite(micros) ? time
             : PgTimes.IsInfinite(start) ? throw PgTimes.OutOfRange("origin")

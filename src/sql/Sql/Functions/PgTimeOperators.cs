@@ -27,7 +27,7 @@ internal static class PgTimeOperators
         Sum("date", "time", "timestamp", (_, date, time) => PgTimes.Add(Midnight(date), new Interval(0, 0, PgTimes.MicrosOf(time)), null));
         all.Add("-(date, int4) date", (int date, int days) => Later(date, -(long)days));
         all.Add("-(date, date) int4", (int later, int earlier) => PgTimes.IsInfiniteDate(later) || PgTimes.IsInfiniteDate(earlier)
-            ? throw PgErrors.Of(PgErrors.DatetimeFieldOverflow, "cannot subtract infinite dates")
+            ? throw SqlError.Of(SqlError.DatetimeFieldOverflow, "cannot subtract infinite dates")
             : later - earlier);
         all.Add<object, object>("-(timestamptz, timestamptz) interval", Difference);
         all.Add<object, object>("-(timestamp, timestamp) interval", Difference);
@@ -52,7 +52,7 @@ internal static class PgTimeOperators
     private static Interval Difference(object later, object earlier) => (PgTimes.MicrosOf(later), PgTimes.MicrosOf(earlier)) is var (to, from)
         && !PgTimes.IsInfinite(to) && !PgTimes.IsInfinite(from)
             ? Justified(new Interval(0, 0, checked(to - from)), hasMonths: false)
-            : throw PgErrors.Of(PgErrors.DatetimeFieldOverflow, "cannot subtract infinite timestamps");
+            : throw SqlError.Of(SqlError.DatetimeFieldOverflow, "cannot subtract infinite timestamps");
 
     /// <summary>The same span with less than a day in its time, and if it has months, with less than 30 days.</summary>
     private static Interval Justified(Interval span, bool hasMonths)

@@ -73,12 +73,12 @@ internal static partial class PgTimePattern
         var hour = fields.ContainsKey("HH12") || fields.ContainsKey("PM") ? (Field("HH12", Field("HH24")) % 12) + Field("PM") : Field("HH24");
         if (Field("HH12", 1) is < 1 or > 12)
         {
-            throw PgErrors.Of(PgErrors.InvalidDatetimeFormat, $"HH12 reads the hours 1 to 12, and not \"{Field("HH12")}\"; HH24 reads all hours");
+            throw SqlError.Of(SqlError.InvalidDatetimeFormat, $"HH12 reads the hours 1 to 12, and not \"{Field("HH12")}\"; HH24 reads all hours");
         }
 
         if (hour > 23 || Field("MI") > 59 || Field("SS") > 59 || Field("DDD") > 366 || Field("US") >= PgTimes.Second)
         {
-            throw PgErrors.Of(PgErrors.DatetimeFieldOverflow, $"\"{text}\" names a date or time that does not exist");
+            throw SqlError.Of(SqlError.DatetimeFieldOverflow, $"\"{text}\" names a date or time that does not exist");
         }
 
         var days = PgTimes.DateOf(Field("YYYY"), Field("MM", 1), Field("DD", 1)) + (fields.ContainsKey("DD") ? 0 : Field("DDD", 1) - 1);
@@ -94,7 +94,7 @@ internal static partial class PgTimePattern
     /// <returns>How many characters were read.</returns>
     private static int Read(string key, string text, int at, bool isTight, Dictionary<string, int> fields)
     {
-        var invalid = PgErrors.Of(PgErrors.InvalidDatetimeFormat, $"invalid value \"{text[at..]}\" for \"{key}\"");
+        var invalid = SqlError.Of(SqlError.InvalidDatetimeFormat, $"invalid value \"{text[at..]}\" for \"{key}\"");
         if (key is "MONTH" or "MON" or "DAY" or "DY" or "AM" or "PM")
         {
             var names = key[0] == 'M' ? DateTimeFormatInfo.InvariantInfo.MonthNames[..12]
@@ -113,7 +113,7 @@ internal static partial class PgTimePattern
             "DDD" or "MS" => 3,
             "US" => 6,
             "YY" or "MM" or "DD" or "HH24" or "HH12" or "HH" or "MI" or "SS" or "TZH" or "TZM" => 2,
-            _ => throw PgErrors.Of(PgErrors.FeatureNotSupported, $"the pattern \"{key}\" can be written by to_char, but not read"),
+            _ => throw SqlError.Of(SqlError.FeatureNotSupported, $"the pattern \"{key}\" can be written by to_char, but not read"),
         };
         var digits = string.Concat(text.Skip(at + signs).Take(isTight ? width : 9).TakeWhile(char.IsAsciiDigit));
         var number = digits.Length > 0
@@ -151,7 +151,7 @@ internal static partial class PgTimePattern
                 .ToString("D6", CultureInfo.InvariantCulture)[..(part.Key == "MS" ? 3 : part.Key == "US" ? 6 : part.Key[2] - '0')],
         "AM" or "PM" => part.Cased(time % PgTimes.Day < 12 * PgTimes.Hour ? "AM" : "PM"),
         "A.M." or "P.M." => part.Cased(time % PgTimes.Day < 12 * PgTimes.Hour ? "A.M." : "P.M."),
-        _ => throw PgErrors.Of(PgErrors.InvalidDatetimeFormat, $"the field \"{part.Text}\" is not supported for this value"),
+        _ => throw SqlError.Of(SqlError.InvalidDatetimeFormat, $"the field \"{part.Text}\" is not supported for this value"),
     };
 
     [GeneratedRegex(

@@ -140,7 +140,7 @@ internal sealed class PgLexer(string text)
         {
             return Utf8.IsValid([.. bytes]) && !bytes.Contains(0)
                 ? Encoding.UTF8.GetString([.. bytes])
-                : throw PgErrors.Of(PgErrors.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"");
+                : throw SqlError.Of(SqlError.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"");
         }
 
         var sign = Ahead(1);
@@ -174,7 +174,7 @@ internal sealed class PgLexer(string text)
         _at += digits;
         return _at <= text.Length && int.TryParse(text.AsSpan(_at - digits, digits), NumberStyles.AllowHexSpecifier, null, out var number)
             ? number
-            : throw PgErrors.Of(PgErrors.InvalidEscapeSequence, "invalid Unicode escape");
+            : throw SqlError.Of(SqlError.InvalidEscapeSequence, "invalid Unicode escape");
     }
 
     private string DollarQuoted()
@@ -258,5 +258,5 @@ internal sealed class PgLexer(string text)
         return _at == start ? throw Wrong($"syntax error at or near \"{Ahead()}\"") : text[start.._at] is var sign and not "!=" ? sign : "<>";
     }
 
-    private SqlException Wrong(string message) => new(message) { State = PgErrors.SyntaxError, Position = Math.Min(_at, text.Length) + 1 };
+    private SqlException Wrong(string message) => new(message) { State = SqlError.SyntaxError, Position = Math.Min(_at, text.Length) + 1 };
 }

@@ -50,16 +50,16 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
 
     /// <summary>PostgreSQL's syntax errors name only the token, so <paramref name="problem"/> is left out.</summary>
     protected override SqlException Wrong(string problem) => problem.StartsWith("more than", StringComparison.Ordinal)
-        ? Refused(PgErrors.StatementTooComplex, problem)
+        ? Refused(SqlError.StatementTooComplex, problem)
         : Wrong();
 
     protected SqlException Wrong() => Refused(
-        PgErrors.SyntaxError,
+        SqlError.SyntaxError,
         Current.Kind == TokenKind.End ? "syntax error at end of input" : $"syntax error at or near \"{Text[Current.Start..Current.End]}\"");
 
     protected SqlException Refused(string state, string message) => new(message) { State = state, Position = Current.Start + 1 };
 
-    protected SqlException Missing(string what) => Refused(PgErrors.FeatureNotSupported, $"{what} is not supported");
+    protected SqlException Missing(string what) => Refused(SqlError.FeatureNotSupported, $"{what} is not supported");
 
     protected void ExpectEnd()
     {
@@ -124,7 +124,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         {
             _ = schema is "pg_catalog" or "information_schema"
                 ? Take()
-                : throw Refused(PgErrors.UndefinedObject, $"schema \"{schema}\" has no types");
+                : throw Refused(SqlError.UndefinedObject, $"schema \"{schema}\" has no types");
         }
 
         var (start, isWord) = (Current.Start, Current.Kind == TokenKind.Word && !Before.Is("."));
@@ -140,7 +140,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         }
 
         var type = PgTypes.Find(name)
-            ?? throw new SqlException($"type \"{name}\" does not exist") { State = PgErrors.UndefinedObject, Position = start + 1 };
+            ?? throw new SqlException($"type \"{name}\" does not exist") { State = SqlError.UndefinedObject, Position = start + 1 };
         return sizes switch
         {
             [] => (type, name == "character" ? 1 : null),
@@ -149,7 +149,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
             [>= 1 and <= 53 and var bits] when name == "float" => (bits <= 24 ? PgTypes.Real : type, null),
             [>= 1 and <= 10_485_760 and var length] when type == PgTypes.Varchar || type == PgTypes.Bpchar => (type, length),
             [var digits] when PgTypes.IsTimestamp(type) || type == SqlType.Time || type == PgTypes.Interval => (type, Math.Min(digits, 6)),
-            _ => throw Refused(PgErrors.InvalidParameterValue, $"invalid type modifier for type {PgTypes.Display(type)}"),
+            _ => throw Refused(SqlError.InvalidParameterValue, $"invalid type modifier for type {PgTypes.Display(type)}"),
         };
     }
 }

@@ -19,7 +19,7 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
     {
         if (call.Parts.SelectMany(part => part.All).Any(functions.IsAggregate))
         {
-            throw PgErrors.Of(PgErrors.GroupingError,
+            throw SqlError.Of(SqlError.GroupingError,
                 $"The aggregate {call.Name} is inside another aggregate. Compute the inner one in a query of its own.");
         }
 
@@ -56,7 +56,7 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         var texts = call.Arguments.Select(scope.TextOf).ToList();
         if (call.IsDistinct && call.OrderBy.Any(one => !texts.Contains(scope.TextOf(one.Value))))
         {
-            throw PgErrors.Of(PgErrors.InvalidColumnReference, "with DISTINCT, an aggregate can be ordered only by its own arguments");
+            throw SqlError.Of(SqlError.InvalidColumnReference, "with DISTINCT, an aggregate can be ordered only by its own arguments");
         }
 
         var count = Arguments.Length;

@@ -129,7 +129,7 @@ internal sealed class FromPlanner(QueryPlanner queries, Surroundings around, Fun
         var name = (isNamed ? reference.Known : reference.Alias) ?? (functions.Postgres is null ? null : Unnamed());
         if (name is not null && !_sources.Add(name))
         {
-            throw PgErrors.Of(PgErrors.DuplicateAlias, $"{name} is joined to itself: give one of them another name with AS.");
+            throw SqlError.Of(SqlError.DuplicateAlias, $"{name} is joined to itself: give one of them another name with AS.");
         }
 
         if (isNamed && reference.Function is null)

@@ -81,8 +81,8 @@ internal sealed class Grouping
                 ? throw PgCompiler.Unresolved(_input.Scope, reference)
                 : _input.Scope.Find(reference);
             CheckScalarCalls(expression);
-            throw PgErrors.Of(
-                PgErrors.GroupingError,
+            throw SqlError.Of(
+                SqlError.GroupingError,
                 _isPostgres
                     ? $"\"{reference}\" may differ between the rows of a group; name it in GROUP BY, or put it into an aggregate"
                     : $"{reference} may differ between the rows of a group. Name it in GROUP BY, or put it into an aggregate such as "
@@ -121,7 +121,7 @@ internal sealed class Grouping
         var groups = call.Arguments.Select(argument => _texts.IndexOf(_input.Scope.TextOf(argument))).ToList();
         if (groups.Count is 0 or > 31 || groups.Contains(-1))
         {
-            throw PgErrors.Of(PgErrors.GroupingError, "GROUPING takes 1 to 31 expressions from the GROUP BY of its own query");
+            throw SqlError.Of(SqlError.GroupingError, "GROUPING takes 1 to 31 expressions from the GROUP BY of its own query");
         }
 
         var masks = _sets?.Select(set => groups.Aggregate(0, (mask, group) => (mask * 2) + (set[group] ? 0 : 1))).ToArray() ?? [0];

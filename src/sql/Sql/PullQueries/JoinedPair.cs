@@ -33,7 +33,7 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
 
         var rows = right.Lateral is not { } outer ? new Joining(left.Filter(ofLeft), right.Filter(ofRight), clause, ofJoin, functions, run).Rows
             : keepsRight
-                ? throw PgErrors.Of(PgErrors.InvalidColumnReference,
+                ? throw SqlError.Of(SqlError.InvalidColumnReference,
                     "a LATERAL query that reads the left side cannot be in a RIGHT or FULL join; use JOIN or LEFT JOIN")
             : Joining.Lateral(left.Filter(ofLeft), right.Filter(ofRight), outer, keepsLeft, ofJoin, functions);
         return Where(rows, after, functions);

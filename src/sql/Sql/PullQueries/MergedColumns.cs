@@ -61,7 +61,7 @@ internal sealed class MergedColumns : FromNode
     private static ScopeColumn Find(FromNode side, string name, string which) => side.Selectable.Where(column => column.Name == name).ToList() switch
     {
         [var only] => only,
-        [] => throw PgErrors.Of(PgErrors.UndefinedColumn, $"USING names \"{name}\", and the {which} table has no such column"),
-        _ => throw PgErrors.Of(PgErrors.AmbiguousColumn, $"the {which} table has several columns \"{name}\" to join by; use ON"),
+        [] => throw SqlError.Of(SqlError.UndefinedColumn, $"USING names \"{name}\", and the {which} table has no such column"),
+        _ => throw SqlError.Of(SqlError.AmbiguousColumn, $"the {which} table has several columns \"{name}\" to join by; use ON"),
     };
 }

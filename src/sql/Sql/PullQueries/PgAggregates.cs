@@ -72,7 +72,7 @@ internal sealed class PgAggregates
         {
             throw call.IsWithinGroup
                 ? NoOrderedSet(call)
-                : PgErrors.Of(PgErrors.WrongObjectType, $"{call.Name.ToLowerInvariant()} works on sorted values; add WITHIN GROUP (ORDER BY …)");
+                : SqlError.Of(SqlError.WrongObjectType, $"{call.Name.ToLowerInvariant()} works on sorted values; add WITHIN GROUP (ORDER BY …)");
         }
 
         var bound = new PgAggregates(call, compiler, context);
@@ -80,7 +80,7 @@ internal sealed class PgAggregates
     }
 
     public static SqlException NoOrderedSet(Call call) =>
-        PgErrors.Of(PgErrors.WrongObjectType, $"{call.Name.ToLowerInvariant()} takes no WITHIN GROUP; an ORDER BY goes inside its parentheses");
+        SqlError.Of(SqlError.WrongObjectType, $"{call.Name.ToLowerInvariant()} takes no WITHIN GROUP; an ORDER BY goes inside its parentheses");
 
     private static bool IsWhole(SqlType? type) => type is not null && PgTypes.IsInteger(type);
 
@@ -92,7 +92,7 @@ internal sealed class PgAggregates
 
     private static object AddDoubles(object one, object other) => (double)one + (double)other is var sum
         && double.IsInfinity(sum) && double.IsFinite((double)one) && double.IsFinite((double)other)
-        ? throw PgErrors.Of(PgErrors.NumericValueOutOfRange, "value out of range: overflow")
+        ? throw SqlError.Of(SqlError.NumericValueOutOfRange, "value out of range: overflow")
         : sum;
 
     private static Aggregation Collect(SqlType result, Compiled[] arguments, Func<IReadOnlyCollection<object?[]>, object?> finish)
@@ -110,7 +110,7 @@ internal sealed class PgAggregates
     {
         var type when type == SqlType.Bigint => Whole(PgTypes.Numeric, (sum, _) => Numeric(sum)),
         var type when IsWhole(type) => Whole(
-            SqlType.Bigint, (sum, _) => sum == (long)sum ? (long)sum : throw PgErrors.Of(PgErrors.NumericValueOutOfRange, "bigint out of range")),
+            SqlType.Bigint, (sum, _) => sum == (long)sum ? (long)sum : throw SqlError.Of(SqlError.NumericValueOutOfRange, "bigint out of range")),
         DecimalType => Fold(PgTypes.Numeric, PgNumbers.Add),
         var type when type == SqlType.Double => Fold(type, AddDoubles),
         var type when type == PgTypes.Real => Fold(type, (one, other) => (double)((float)(double)one + (float)(double)other)),
@@ -172,7 +172,7 @@ internal sealed class PgAggregates
         type,
         [JsonOf(_compiler.Cast(_arguments[0], SqlType.String)), JsonOf(_arguments[1])],
         rows => rows.Any(row => row[0] is null)
-            ? throw PgErrors.Of(PgErrors.NullValueNotAllowed, "a key of the JSON object is null; filter such rows out")
+            ? throw SqlError.Of(SqlError.NullValueNotAllowed, "a key of the JSON object is null; filter such rows out")
             : AsJson($"{{ {string.Join(", ", rows.Select(row => $"{row[0]} : {row[1] ?? "null"}"))} }}", type));
 
     private Aggregation? Spread(bool isSample, bool isRoot)
@@ -224,7 +224,7 @@ internal sealed class PgAggregates
 
         if (Names.ColumnsOf(_call.Arguments[0]).Count > 0)
         {
-            throw PgErrors.Of(PgErrors.FeatureNotSupported, "the fraction of a percentile must be the same for all groups");
+            throw SqlError.Of(SqlError.FeatureNotSupported, "the fraction of a percentile must be the same for all groups");
         }
 
         value = isContinuous && type != PgTypes.Interval ? _compiler.Cast(value, SqlType.Double) : value;
@@ -244,8 +244,8 @@ internal sealed class PgAggregates
 
             if (fraction is not (>= 0 and <= 1))
             {
-                throw PgErrors.Of(
-                    PgErrors.NumericValueOutOfRange, FormattableString.Invariant($"a percentile is a fraction from 0 to 1, and not {fraction}"));
+                throw SqlError.Of(
+                    SqlError.NumericValueOutOfRange, FormattableString.Invariant($"a percentile is a fraction from 0 to 1, and not {fraction}"));
             }
 
             var place = isContinuous ? fraction * (sorted.Count - 1) : Math.Max(0, Math.Ceiling(fraction * sorted.Count) - 1);

@@ -35,7 +35,7 @@ internal static class Recursion
         var (first, next) = SetOperation.OfOneType(work.Uses > 0 ? start with { Untyped = null } : start, step, last.Operator, functions);
         if (work.Uses > 0 && !first.Selectable.Zip(start.Selectable).All(pair => AreAlike(pair.First, pair.Second)))
         {
-            throw PgErrors.Of(PgErrors.DatatypeMismatch, $"recursive query \"{name}\" has other column types in its non-recursive term than overall");
+            throw SqlError.Of(SqlError.DatatypeMismatch, $"recursive query \"{name}\" has other column types in its non-recursive term than overall");
         }
 
         return Relation.Of(first.Selectable, ReadAsync);

@@ -56,7 +56,7 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
     {
         if (names.Count > Selectable.Count)
         {
-            throw PgErrors.Of(PgErrors.InvalidColumnReference, $"the alias names {names.Count} columns, and its table has only {Selectable.Count}");
+            throw SqlError.Of(SqlError.InvalidColumnReference, $"the alias names {names.Count} columns, and its table has only {Selectable.Count}");
         }
 
         var labels = Selectable.Select((column, index) => index < names.Count ? names[index] : column.Label ?? column.Name).ToList();

@@ -62,8 +62,8 @@ internal sealed class Results
             .FirstOrDefault(call => call.Over is not null || functions.IsAggregate(call)) is { } wrong)
         {
             throw wrong.Over is null
-                ? PgErrors.Of(PgErrors.GroupingError, $"{clause} cannot hold an aggregate; compute it in a subquery, or filter with HAVING")
-                : PgErrors.Of(PgErrors.WindowingError, $"{clause} cannot hold a window function; compute it in a subquery");
+                ? SqlError.Of(SqlError.GroupingError, $"{clause} cannot hold an aggregate; compute it in a subquery, or filter with HAVING")
+                : SqlError.Of(SqlError.WindowingError, $"{clause} cannot hold a window function; compute it in a subquery");
         }
     }
 
@@ -76,7 +76,7 @@ internal sealed class Results
         {
             Literal { Value: int position } => position >= 1 && position <= Items.Count
                 ? position - 1
-                : throw PgErrors.Of(PgErrors.InvalidColumnReference, $"ORDER BY {position} names none of the {Items.Count} columns."),
+                : throw SqlError.Of(SqlError.InvalidColumnReference, $"ORDER BY {position} names none of the {Items.Count} columns."),
             ColumnReference { Source: null } reference => Items.FindIndex(item => item.Name == reference.Name),
             _ => -1,
         };
@@ -88,8 +88,8 @@ internal sealed class Results
             if (column < 0)
             {
                 column = _isDistinct
-                    ? throw PgErrors.Of(
-                        PgErrors.InvalidColumnReference,
+                    ? throw SqlError.Of(
+                        SqlError.InvalidColumnReference,
                         $"With SELECT DISTINCT, ORDER BY can only name columns of the result, and not {ExpressionText.Of(ordering.Value)}.")
                     : Items.Count + Extra.Count;
                 Extra.Add(value);
@@ -138,7 +138,7 @@ internal sealed class Results
     {
         Literal { Value: int position } => position >= 1 && position <= Items.Count
             ? Items[position - 1].Value
-            : throw PgErrors.Of(PgErrors.InvalidColumnReference, $"GROUP BY {position} names none of the {Items.Count} columns."),
+            : throw SqlError.Of(SqlError.InvalidColumnReference, $"GROUP BY {position} names none of the {Items.Count} columns."),
         ColumnReference { Source: null } column when !_scope.Has(column) && _named.TryGetValue(column.Name, out var value) => value,
         _ => _resolve(group),
     };

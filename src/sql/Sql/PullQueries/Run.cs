@@ -59,8 +59,8 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Shar
         : long.TryParse(text, CultureInfo.InvariantCulture, out var number) && number > 0 ? number
         : throw new SqlException($"Invalid value {text} for {name}: it takes a whole number of at least 1.");
 
-    private static SqlException TooMuch(string what, string setting) => PgErrors.Of(
-        PgErrors.OutOfMemory,
+    private static SqlException TooMuch(string what, string setting) => SqlError.Of(
+        SqlError.OutOfMemory,
         $"To sort, group or join its rows, the query needs more than {what}. Let WHERE choose fewer, or set '{setting}' to a larger number.");
 
     private void Add(long rows, long bytes)
@@ -78,8 +78,8 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Shar
 
         if (bytes > 0 && !fits)
         {
-            throw PgErrors.Of(
-                PgErrors.OutOfMemory,
+            throw SqlError.Of(
+                SqlError.OutOfMemory,
                 $"The queries on this node need more than the {shared.MaxBytes} bytes of memory that they may have together. "
                     + "Let WHERE choose fewer rows, or ask again when other queries have ended.");
         }

@@ -64,7 +64,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, Surroundings around, F
         var missing = on.FindAll(one => !leading.Exists(sort => sort.Column == one.Column));
         if (missing.Count > 0 && leading.Count < sorts.Count)
         {
-            throw PgErrors.Of(PgErrors.InvalidColumnReference, "ORDER BY has to begin with the expressions of DISTINCT ON");
+            throw SqlError.Of(SqlError.InvalidColumnReference, "ORDER BY has to begin with the expressions of DISTINCT ON");
         }
 
         sorts.AddRange(missing);

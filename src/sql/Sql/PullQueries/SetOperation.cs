@@ -28,8 +28,8 @@ internal static class SetOperation
         var name = operation.ToString().ToUpperInvariant().Replace("ALL", "", StringComparison.Ordinal);
         if (first.Selectable.Count != next.Selectable.Count)
         {
-            throw PgErrors.Of(
-                PgErrors.SyntaxError,
+            throw SqlError.Of(
+                SqlError.SyntaxError,
                 $"{name} needs as many columns on both sides, and there are {first.Selectable.Count} and {next.Selectable.Count}.");
         }
 

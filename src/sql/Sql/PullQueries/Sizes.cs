@@ -25,7 +25,7 @@ internal static class Sizes
     /// <exception cref="SqlException">Together they are too large.</exception>
     public static object? Counted(object? value, ref long bytes) => (bytes += Of(value)) <= MaxComputed
         ? value
-        : throw PgErrors.Of(PgErrors.ProgramLimitExceeded, $"values that are computed together may take {MaxComputed >> 20} MiB");
+        : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"values that are computed together may take {MaxComputed >> 20} MiB");
 
     public static long Of(object? value) => value switch
     {

@@ -50,7 +50,7 @@ internal static class Sorting
         }
         else if (type is ArrayType or MapType or StructType)
         {
-            throw PgErrors.Of(PgErrors.UndefinedFunction, $"ORDER BY needs values that have an order, and {type} has none.");
+            throw SqlError.Of(SqlError.UndefinedFunction, $"ORDER BY needs values that have an order, and {type} has none.");
         }
     }
 

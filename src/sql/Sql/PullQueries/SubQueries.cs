@@ -43,8 +43,8 @@ internal sealed class SubQueries
     {
         if (query.Kind != SubQueryKind.Exists && rows.Selectable.Count != 1)
         {
-            throw PgErrors.Of(
-                PgErrors.SyntaxError, $"A query in the place of a value needs one column, and this has {rows.Selectable.Count}: {query.Text}");
+            throw SqlError.Of(
+                SqlError.SyntaxError, $"A query in the place of a value needs one column, and this has {rows.Selectable.Count}: {query.Text}");
         }
 
         var answers = new SubQueries(query.Kind, rows, outer, functions, run);
@@ -118,7 +118,7 @@ internal sealed class SubQueries
         {
             return Depth.Value++ < Unchecked || HasStack(Blocks)
                 ? FindAsync(held).GetAwaiter().GetResult()
-                : throw PgErrors.Of(PgErrors.StatementTooComplex, "stack depth limit exceeded");
+                : throw SqlError.Of(SqlError.StatementTooComplex, "stack depth limit exceeded");
         }
         finally
         {
@@ -152,7 +152,7 @@ internal sealed class SubQueries
 
             if (values.Count > 0 && _kind == SubQueryKind.Value)
             {
-                throw PgErrors.Of(PgErrors.CardinalityViolation, "A query in the place of a value has more than one row.");
+                throw SqlError.Of(SqlError.CardinalityViolation, "A query in the place of a value has more than one row.");
             }
 
             held.Add(row);

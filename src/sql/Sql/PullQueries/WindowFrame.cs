@@ -21,7 +21,7 @@ internal sealed class WindowFrame
         var frame = over.Frame ?? Usual;
         if (frame.Unit == FrameUnit.Groups && over.OrderBy.Count == 0)
         {
-            throw PgErrors.Of(PgErrors.WindowingError, "a GROUPS frame counts rows that sort alike; add ORDER BY to the window");
+            throw SqlError.Of(SqlError.WindowingError, "a GROUPS frame counts rows that sort alike; add ORDER BY to the window");
         }
 
         (_start, _end) = (Bound(over, frame.Unit, frame.Start, 0, compiler), Bound(over, frame.Unit, frame.End, 1, compiler));
@@ -44,7 +44,7 @@ internal sealed class WindowFrame
 
         if (bound.Offset is not null && Names.ColumnsOf(bound.Offset).Count > 0)
         {
-            throw PgErrors.Of(PgErrors.InvalidColumnReference,
+            throw SqlError.Of(SqlError.InvalidColumnReference,
                 $"the offset of a {unit.ToString().ToUpperInvariant()} frame is the same for all rows, so it cannot name a column");
         }
 
@@ -66,7 +66,7 @@ internal sealed class WindowFrame
     {
         if (over.OrderBy is not [var by])
         {
-            throw PgErrors.Of(PgErrors.WindowingError, "a RANGE frame measures its offset along one column; order the window by exactly one");
+            throw SqlError.Of(SqlError.WindowingError, "a RANGE frame measures its offset along one column; order the window by exactly one");
         }
 
         // As numerics, whole numbers cannot overflow.
@@ -75,8 +75,8 @@ internal sealed class WindowFrame
         var isTime = key.Type == SqlType.Date || key.Type == SqlType.Timestamp || key.Type == PgTypes.TimestampTz || key.Type == PgTypes.Interval;
         if (!isWhole && !isTime && key.Type is not DecimalType && key.Type != SqlType.Double && key.Type != PgTypes.Real)
         {
-            throw PgErrors.Of(
-                PgErrors.FeatureNotSupported,
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported,
                 $"a RANGE frame cannot measure an offset in values of type {PgTypes.Display(key.Type ?? SqlType.String)}; use ROWS or GROUPS");
         }
 
@@ -102,10 +102,10 @@ internal sealed class WindowFrame
 
     private static object Checked(object? offset) => offset switch
     {
-        null => throw PgErrors.Of(PgErrors.NullValueNotAllowed, "frame offset must not be null"),
+        null => throw SqlError.Of(SqlError.NullValueNotAllowed, "frame offset must not be null"),
         long and >= 0 or double and >= 0 => offset,
         Interval span when span.CompareTo(new Interval(0, 0, 0)) >= 0 => offset,
         decimal or WideDecimal when Decimals.Compare(offset, 0m) >= 0 => offset,
-        _ => throw PgErrors.Of(InvalidOffset, "frame offset must not be negative"),
+        _ => throw SqlError.Of(InvalidOffset, "frame offset must not be negative"),
     };
 }

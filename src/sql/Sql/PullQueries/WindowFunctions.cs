@@ -18,7 +18,7 @@ internal static class WindowFunctions
         var frame = new WindowFrame(call.Over!, compiler);
         if (call.IsDistinct || call.OrderBy.Count > 0)
         {
-            throw PgErrors.Of(PgErrors.FeatureNotSupported, "DISTINCT, ORDER BY and WITHIN GROUP are not implemented for window functions");
+            throw SqlError.Of(SqlError.FeatureNotSupported, "DISTINCT, ORDER BY and WITHIN GROUP are not implemented for window functions");
         }
 
         if (call with { Over = null } is var plain && functions.IsAggregate(plain))
@@ -28,7 +28,7 @@ internal static class WindowFunctions
 
         if (call.Filter is not null)
         {
-            throw PgErrors.Of(PgErrors.FeatureNotSupported, "FILTER works with aggregates only; remove it from this window function");
+            throw SqlError.Of(SqlError.FeatureNotSupported, "FILTER works with aggregates only; remove it from this window function");
         }
 
         var arguments = call.Arguments.Where(argument => argument is not Star).Select(compiler.Compile).ToList();
@@ -49,8 +49,8 @@ internal static class WindowFunctions
             ("LAST_VALUE", 1) => InFrame(arguments[0], frame, (_, end, _) => end - 1),
             ("NTH_VALUE", 2) when Number(1) is var nth =>
                 InFrame(arguments[0], frame, (start, _, row) => start + Positive(nth, row, "nth_value", "22016") - 1L),
-            _ when PgFunctions.All.Has(call.Name) => throw PgErrors.Of(
-                PgErrors.WrongObjectType, $"{call.Name.ToLowerInvariant()} works on a single row, so it takes no OVER"),
+            _ when PgFunctions.All.Has(call.Name) => throw SqlError.Of(
+                SqlError.WrongObjectType, $"{call.Name.ToLowerInvariant()} works on a single row, so it takes no OVER"),
             _ => throw PgCompiler.NoFunction(call.Name, arguments),
         };
     }
@@ -60,7 +60,7 @@ internal static class WindowFunctions
 
     private static int? Positive(Compiled number, object?[] row, string function, string state) =>
         (int?)number.Evaluate(row) is var value && value <= 0
-            ? throw PgErrors.Of(state, $"argument of {function} must be greater than zero")
+            ? throw SqlError.Of(state, $"argument of {function} must be greater than zero")
             : value;
 
     /// <summary>The first tiles get one more row each where the rows do not divide evenly.</summary>

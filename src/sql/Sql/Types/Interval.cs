@@ -92,7 +92,7 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
     public Interval Times(double factor) => Scaled(part => part * factor);
 
     public Interval DividedBy(double divisor) =>
-        divisor == 0 ? throw PgErrors.Of(PgErrors.DivisionByZero, "division by zero") : Scaled(part => part / divisor);
+        divisor == 0 ? throw SqlError.Of(SqlError.DivisionByZero, "division by zero") : Scaled(part => part / divisor);
 
     public int CompareTo(object? obj) => Span.CompareTo(((Interval)obj!).Span);
 
@@ -122,7 +122,7 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
     }
 
     private static SqlException Invalid(string text) =>
-        PgErrors.Of(PgErrors.InvalidDatetimeFormat, $"invalid input syntax for type interval: \"{text}\"");
+        SqlError.Of(SqlError.InvalidDatetimeFormat, $"invalid input syntax for type interval: \"{text}\"");
 
     private static Interval Of(decimal months, decimal days, decimal micros) =>
         months is >= int.MinValue and <= int.MaxValue && days is >= int.MinValue and <= int.MaxValue && Math.Abs(micros) <= long.MaxValue

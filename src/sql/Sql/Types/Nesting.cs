@@ -36,8 +36,8 @@ internal static class Nesting
     public static SqlType Computed(SqlType type)
     {
         var parts = 0;
-        return Fits(type, MaxComputedDepth) ? type : throw PgErrors.Of(
-            PgErrors.StatementTooComplex, $"a computed value may have {MaxComputedDepth} levels of arrays and rows, and {MaxComputedParts} fields");
+        return Fits(type, MaxComputedDepth) ? type : throw SqlError.Of(
+            SqlError.StatementTooComplex, $"a computed value may have {MaxComputedDepth} levels of arrays and rows, and {MaxComputedParts} fields");
 
         bool Fits(SqlType part, int room) => room >= 0 && ++parts <= MaxComputedParts && part switch
         {

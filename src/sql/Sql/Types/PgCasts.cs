@@ -79,7 +79,7 @@ internal static class PgCasts
 
     public static long Long(object value) => value is int number ? number : (long)value;
 
-    public static SqlException OutOfRange(SqlType type) => PgErrors.Of(PgErrors.NumericValueOutOfRange, $"{PgTypes.Display(type)} out of range");
+    public static SqlException OutOfRange(SqlType type) => SqlError.Of(SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} out of range");
 
     /// <exception cref="SqlException">The number has more digits before the point than the type.</exception>
     public static object Fit(object number, DecimalType type)
@@ -90,14 +90,14 @@ internal static class PgCasts
         }
         catch (ArithmeticException e)
         {
-            throw new SqlException("numeric field overflow", e) { State = PgErrors.NumericValueOutOfRange };
+            throw new SqlException("numeric field overflow", e) { State = SqlError.NumericValueOutOfRange };
         }
     }
 
     /// <summary>Rounds a double to a real.</summary>
     public static double Real(double number) => (float)number is var single && (float.IsFinite(single) || !double.IsFinite(number))
         ? single
-        : throw PgErrors.Of(PgErrors.NumericValueOutOfRange, "value out of range: overflow");
+        : throw SqlError.Of(SqlError.NumericValueOutOfRange, "value out of range: overflow");
 
     private static Func<object, object?> OfNumbers(SqlType from, SqlType to) => (PgTypes.RankOf(from), to) switch
     {
@@ -149,7 +149,7 @@ internal static class PgCasts
         {
             JsonValueKind.Number when ofNumber is not null => ofNumber(Decimals.Parse((string)value)),
             JsonValueKind.True or JsonValueKind.False when ofNumber is null => (string)value == "true",
-            _ => throw PgErrors.Of(PgErrors.InvalidParameterValue, $"cannot cast jsonb {value} to type {PgTypes.Display(to)}"),
+            _ => throw SqlError.Of(SqlError.InvalidParameterValue, $"cannot cast jsonb {value} to type {PgTypes.Display(to)}"),
         };
     }
 

@@ -23,7 +23,7 @@ internal static class PgJson
         }
         catch (JsonException e)
         {
-            throw new SqlException($"invalid input syntax for type json: {e.Message}", e) { State = PgErrors.InvalidTextRepresentation };
+            throw new SqlException($"invalid input syntax for type json: {e.Message}", e) { State = SqlError.InvalidTextRepresentation };
         }
     }
 
@@ -92,7 +92,7 @@ internal static class PgJson
 
                 return values;
             case (_, ArrayType or MapType or StructType):
-                throw PgErrors.Of(PgErrors.InvalidTextRepresentation, $"invalid input syntax for type {type}: {json.GetRawText()}");
+                throw SqlError.Of(SqlError.InvalidTextRepresentation, $"invalid input syntax for type {type}: {json.GetRawText()}");
             default:
                 return PgText.Parse(PgTypes.IsJson(type) ? json.GetRawText() : TextOf(json)!, type, context);
         }
@@ -105,7 +105,7 @@ internal static class PgJson
         var names = row.Fields.Select(field => field.Name).ToList();
         return (names.Contains(name) ? names.IndexOf(name) : names.FindIndex(one => PgNames.Shown(one) == name)) is >= 0 and var index
             ? index
-            : throw PgErrors.Of(PgErrors.UndefinedColumn, $"the record has no field \"{name}\"");
+            : throw SqlError.Of(SqlError.UndefinedColumn, $"the record has no field \"{name}\"");
     }
 
     /// <param name="items">As JSON.</param>
@@ -142,7 +142,7 @@ internal static class PgJson
         }
         catch (InvalidOperationException e)
         {
-            throw new SqlException($"invalid input syntax for type json: {e.Message}", e) { State = PgErrors.InvalidTextRepresentation };
+            throw new SqlException($"invalid input syntax for type json: {e.Message}", e) { State = SqlError.InvalidTextRepresentation };
         }
     }
 }

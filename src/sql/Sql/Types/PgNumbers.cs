@@ -68,12 +68,12 @@ internal static class PgNumbers
     public static object Of(BigInteger unscaled, int scale) =>
         scale <= Decimals.MaxDigits && unscaled.GetBitLength() < (Decimals.MaxDigits + scale) * 3.32
             ? Decimals.Of(unscaled, scale)
-            : throw PgErrors.Of(PgErrors.NumericValueOutOfRange, "value overflows numeric format");
+            : throw SqlError.Of(SqlError.NumericValueOutOfRange, "value overflows numeric format");
 
     /// <param name="digits">How many significant digits are kept.</param>
     public static object Of(double value, int digits) => double.IsFinite(value)
         ? Decimals.Parse(value == 0 ? "0" : value.ToString($"G{digits}", CultureInfo.InvariantCulture))
-        : throw PgErrors.Of(PgErrors.FeatureNotSupported, "a numeric cannot be NaN or infinite");
+        : throw SqlError.Of(SqlError.FeatureNotSupported, "a numeric cannot be NaN or infinite");
 
     /// <summary>The first group of four digits that is not zero, and its place from the point. PostgreSQL chooses scales by these.</summary>
     public static (int Weight, int Group) LeadOf(object value)
@@ -93,7 +93,7 @@ internal static class PgNumbers
     {
         scale = Math.Max(ScaleOf(left), ScaleOf(right));
         return SignOf(right) == 0
-            ? throw PgErrors.Of(PgErrors.DivisionByZero, "division by zero")
+            ? throw SqlError.Of(SqlError.DivisionByZero, "division by zero")
             : (Decimals.Unscaled(left, scale), Decimals.Unscaled(right, scale));
     }
 }

@@ -58,7 +58,7 @@ internal static class PgPowers
         Math.Clamp(Math.Max(16 - digits, values.Max(PgNumbers.ScaleOf)), 0, Decimals.MaxDigits);
 
     private static int DigitsOf(double log10) =>
-        Math.Abs(log10) < Decimals.MaxDigits ? (int)log10 : throw PgErrors.Of(PgErrors.NumericValueOutOfRange, "value overflows numeric format");
+        Math.Abs(log10) < Decimals.MaxDigits ? (int)log10 : throw SqlError.Of(SqlError.NumericValueOutOfRange, "value overflows numeric format");
 
     /// <summary>The place of the logarithm's first digit. Near 1, the logarithm is about the distance from 1.</summary>
     private static int DigitsOfLn(object value)

@@ -55,21 +55,21 @@ internal static class PgText
     };
 
     public static SqlException Invalid(string text, SqlType type) =>
-        PgErrors.Of(PgErrors.InvalidTextRepresentation, $"invalid input syntax for type {PgTypes.Display(type)}: \"{text}\"");
+        SqlError.Of(SqlError.InvalidTextRepresentation, $"invalid input syntax for type {PgTypes.Display(type)}: \"{text}\"");
 
     /// <exception cref="SqlException">A text of this length must not be made.</exception>
     public static void CheckLength(long length)
     {
         if (length > MaxLength)
         {
-            throw PgErrors.Of(PgErrors.ProgramLimitExceeded, $"requested length too large: a value has at most {MaxLength} characters or items");
+            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"requested length too large: a value has at most {MaxLength} characters or items");
         }
     }
 
     /// <exception cref="SqlException">The bytes are no UTF-8.</exception>
     public static string OfUtf8(byte[] bytes) => System.Text.Unicode.Utf8.IsValid(bytes)
         ? Strict.GetString(bytes)
-        : throw PgErrors.Of(PgErrors.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"");
+        : throw SqlError.Of(SqlError.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"");
 
     /// <summary>The shortest digits that read back as the same number.</summary>
     private static string Format(double value, bool isSingle)
@@ -108,7 +108,7 @@ internal static class PgText
         }
 
         throw BigInteger.TryParse(digits[..Math.Min(digits.Length, 100)], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _)
-            ? PgErrors.Of(PgErrors.NumericValueOutOfRange, $"{PgTypes.Display(type)} cannot hold \"{text}\": it is out of range")
+            ? SqlError.Of(SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} cannot hold \"{text}\": it is out of range")
             : Invalid(text, type);
     }
 
@@ -124,7 +124,7 @@ internal static class PgText
         }
         catch (OverflowException)
         {
-            throw PgErrors.Of(PgErrors.NumericValueOutOfRange, "value overflows numeric format");
+            throw SqlError.Of(SqlError.NumericValueOutOfRange, "value overflows numeric format");
         }
     }
 
@@ -147,7 +147,7 @@ internal static class PgText
         number = type == PgTypes.Real ? (float)number : number;
         return double.IsFinite(number) && (number != 0 || !text.Split('e', 'E')[0].AsSpan().ContainsAnyInRange('1', '9'))
             ? number
-            : throw PgErrors.Of(PgErrors.NumericValueOutOfRange, $"{PgTypes.Display(type)} cannot hold \"{text}\": it is out of range");
+            : throw SqlError.Of(SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} cannot hold \"{text}\": it is out of range");
     }
 
     private static byte[] Bytes(string text)
@@ -157,7 +157,7 @@ internal static class PgText
             var digits = string.Concat(text[2..].Split());
             return digits.Length % 2 == 0 && digits.All(char.IsAsciiHexDigit)
                 ? Convert.FromHexString(digits)
-                : throw PgErrors.Of(PgErrors.InvalidParameterValue, "invalid hexadecimal data");
+                : throw SqlError.Of(SqlError.InvalidParameterValue, "invalid hexadecimal data");
         }
 
         var (source, bytes) = (Encoding.UTF8.GetBytes(text), new List<byte>());
@@ -181,7 +181,7 @@ internal static class PgText
     /// <summary>Splits an array such as <c>{a,"b c",NULL}</c>.</summary>
     private static List<string?> Items(string text)
     {
-        var malformed = PgErrors.Of(PgErrors.InvalidTextRepresentation, $"malformed array literal: \"{text}\"");
+        var malformed = SqlError.Of(SqlError.InvalidTextRepresentation, $"malformed array literal: \"{text}\"");
         var rest = text.AsSpan().Trim() is ['{', .. var inner, '}'] ? inner.TrimStart() : throw malformed;
         var items = new List<string?>();
         while (!rest.IsEmpty)
@@ -194,7 +194,7 @@ internal static class PgText
                 item.Append(
                     isEscaped ? rest[++at]
                     : isQuoted || rest[at] is not ('{' or '}' or '"') ? rest[at]
-                    : throw (rest[0] == '{' ? PgErrors.Of(PgErrors.FeatureNotSupported, "an array literal has only one dimension") : malformed));
+                    : throw (rest[0] == '{' ? SqlError.Of(SqlError.FeatureNotSupported, "an array literal has only one dimension") : malformed));
                 kept = isEscaped || isQuoted ? item.Length : kept;
             }
 

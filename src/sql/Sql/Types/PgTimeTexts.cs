@@ -69,7 +69,7 @@ internal static partial class PgTimeTexts
         if (time > PgTimes.Day || Number(parts, "minute") > 59 || second >= 61 || (half.Length > 0 && hour > 12)
             || (parts.Groups["year"].Success && Number(parts, "year") == 0))
         {
-            throw PgErrors.Of(PgErrors.DatetimeFieldOverflow, $"\"{text}\" names a date or time that does not exist");
+            throw SqlError.Of(SqlError.DatetimeFieldOverflow, $"\"{text}\" names a date or time that does not exist");
         }
 
         zone = parts.Groups["zone"].Success ? ZoneOf(parts.Groups["zone"].Value, text, type) : zone;
@@ -89,7 +89,7 @@ internal static partial class PgTimeTexts
 
         var east = parts.Groups["east"].Captures.Zip([PgTimes.Hour, PgTimes.Minute, PgTimes.Second])
             .Sum(part => int.Parse(part.First.ValueSpan, CultureInfo.InvariantCulture) * part.Second);
-        return east >= 16 * PgTimes.Hour ? throw PgErrors.Of("22009", $"the offset in \"{text}\" is 16 hours or more from UTC")
+        return east >= 16 * PgTimes.Hour ? throw SqlError.Of("22009", $"the offset in \"{text}\" is 16 hours or more from UTC")
             : PgTimes.Timestamp(parts.Groups["sign"].Value switch { "+" => local - east, "-" => local + east, _ => PgZones.ToUtc(local, zone) });
     }
 
@@ -145,8 +145,8 @@ internal static partial class PgTimeTexts
     private static int Number(Match parts, string name) =>
         parts.Groups[name].Success ? int.Parse(parts.Groups[name].ValueSpan, CultureInfo.InvariantCulture) : 0;
 
-    private static SqlException Invalid(string text, SqlType type) => PgErrors.Of(
-        PgErrors.InvalidDatetimeFormat,
+    private static SqlException Invalid(string text, SqlType type) => SqlError.Of(
+        SqlError.InvalidDatetimeFormat,
         $"invalid input syntax for type {(type == PgTypes.TimestampTz ? PgTypes.Display(type) : PgTypes.NameOf(type))}: \"{text}\"");
 
     [GeneratedRegex($@"^{Calendar}(?:\s+(?<bc>bc))?(?:(?:t|\s+){Clock})?{Zone}(?:\s+(?:(?<bc>bc)|ad))?$", RegexOptions.IgnoreCase)]

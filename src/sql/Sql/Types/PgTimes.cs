@@ -77,7 +77,7 @@ internal static class PgTimes
     {
         if (month is < 1 or > 12 || day < 1 || day > DaysIn(year, month))
         {
-            throw PgErrors.Of(PgErrors.DatetimeFieldOverflow, $"the calendar has no day {year}-{month:00}-{day:00}");
+            throw SqlError.Of(SqlError.DatetimeFieldOverflow, $"the calendar has no day {year}-{month:00}-{day:00}");
         }
 
         var (eras, rest) = Math.DivRem(year - 2000, EraYears);
@@ -114,7 +114,7 @@ internal static class PgTimes
         return IsInfinite(micros) ? micros : checked((long)Decimals.Divide(micros, unit, Rounding.HalfAway) * unit);
     }
 
-    public static SqlException OutOfRange(string type) => PgErrors.Of(PgErrors.DatetimeFieldOverflow, $"{type} out of range");
+    public static SqlException OutOfRange(string type) => SqlError.Of(SqlError.DatetimeFieldOverflow, $"{type} out of range");
 
     private static object Timestamp(Int128 micros) => micros < FirstDay * Day || micros >= LastDay * Day ? throw OutOfRange("timestamp")
         : (long)micros % 1000 == 0 ? (long)micros / 1000

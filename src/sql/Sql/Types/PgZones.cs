@@ -20,7 +20,7 @@ internal static partial class PgZones
     /// <summary>Finds the zone of a session. As in POSIX, <c>UTC+2</c> and <c>+02:00</c> are west of Greenwich.</summary>
     /// <exception cref="SqlException">There is no such zone.</exception>
     public static TimeZoneInfo Find(string name) => Known.Get(name) ?? OfAbbreviation(name)
-        ?? throw PgErrors.Of(PgErrors.InvalidParameterValue, $"time zone \"{name}\" not recognized");
+        ?? throw SqlError.Of(SqlError.InvalidParameterValue, $"time zone \"{name}\" not recognized");
 
     /// <summary>Finds a zone that stands beside a time. There, CET is an offset and has no summer time.</summary>
     public static TimeZoneInfo OfTime(string name) => OfAbbreviation(name) ?? Find(name);

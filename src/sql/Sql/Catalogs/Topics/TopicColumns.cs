@@ -122,7 +122,7 @@ internal sealed class TopicColumns
             }
             catch (RuleException e)
             {
-                throw PgErrors.Of("22000", $"{Place(record)} cannot be read: {e.Message}");
+                throw SqlError.Of("22000", $"{Place(record)} cannot be read: {e.Message}");
             }
 
             row[parts + 2] = _needed[parts + 2] ? HeadersOf(record) : null;
@@ -139,7 +139,7 @@ internal sealed class TopicColumns
         {
             _of._guess.Learn(record, new Payloads(_registry));
             var (name, type) = _of.Columns[column];
-            return PgErrors.Of(
+            return SqlError.Of(
                 "42804",
                 $"{Place(record)} has a value that does not fit the column {PgNames.Quoted(name)}, which was guessed to be {PgTypes.Display(type)}. "
                     + "The column has a wider type now: run the query again.");
