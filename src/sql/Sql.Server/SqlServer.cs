@@ -6,7 +6,6 @@ using Milena.Client;
 using Milena.Http;
 using Milena.Schemas;
 using Milena.Sql.Server.Api;
-using Milena.Sql.Server.Postgres;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server;
@@ -16,23 +15,22 @@ public sealed class SqlServer : IAsyncDisposable
 {
     private readonly TaskCompletionSource<SqlNode> _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SqlOptions _options;
-    private readonly ILoggerFactory _logs;
-    private readonly HttpSecurity? _security;
+    private readonly List<IAsyncDisposable> _listeners = [];
     private HttpHost _host = null!;
-    private PostgresListener? _postgres;
 
-    private SqlServer(SqlOptions options, ILoggerFactory logs, HttpSecurity? security) => (_options, _logs, _security) = (options, logs, security);
+    private SqlServer(SqlOptions options, ILoggerFactory logs, HttpSecurity? security) => (_options, Logs, Security) = (options, logs, security);
 
     public Uri Address => _host.Address;
-
-    /// <summary>Null until <see cref="ListenForPostgres"/> has succeeded.</summary>
-    public IPEndPoint? PostgresAddress => _postgres?.Address;
 
     /// <summary>The topic that is created with the first statement that changes something.</summary>
     public string CommandTopic => _options.CommandTopic;
 
     /// <inheritdoc cref="HttpHost.Routes"/>
     public IEnumerable<string> Routes => _host.Routes;
+
+    internal ILoggerFactory Logs { get; }
+
+    internal HttpSecurity? Security { get; }
 
     /// <summary>Binds the address. Requests are refused until <see cref="Open"/> was called and the statements are read.</summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
@@ -43,7 +41,7 @@ public sealed class SqlServer : IAsyncDisposable
         options = security?.Logins is null ? options : options with { NodeSecret = Convert.ToHexString(RandomNumberGenerator.GetBytes(32)) };
         var server = new SqlServer(options with { HasTls = security?.Tls is not null }, logs ?? NullLoggerFactory.Instance, security);
         var api = new HttpApi("SQL", [], routes => SqlRoutes.Map(routes, server.NodeAsync)) { HasHttp2 = true, NeedsClusterRights = true };
-        server._host = await HttpHost.StartAsync(listen, api, server._logs, security: security);
+        server._host = await HttpHost.StartAsync(listen, api, server.Logs, security: security);
         return server;
     }
 
@@ -52,27 +50,15 @@ public sealed class SqlServer : IAsyncDisposable
     /// <param name="schemas">The schema registry, for the formats that have schemas.</param>
     /// <param name="schemasOf">Returns the schema registry with the rights of a logged-in client; null if every client may use all schemas.</param>
     public void Open(MilenaClient client, ISchemaRegistry schemas, Func<HttpCaller, ISchemaRegistry>? schemasOf = null) =>
-        _opened.SetResult(new SqlNode(client, schemas, schemasOf, _options, AddressOf(_host.Address), _logs));
+        _opened.SetResult(new SqlNode(client, schemas, schemasOf, _options, AddressOf(_host.Address), Logs));
 
-    /// <summary>Also serves PostgreSQL's protocol, with the TLS and the audit of the HTTP interface. Call it at most once.</summary>
-    /// <param name="logins">Null only if the HTTP interface lets in every client.</param>
-    /// <returns>The actual address.</returns>
-    /// <exception cref="IOException">The address cannot be listened on.</exception>
-    public IPEndPoint ListenForPostgres(IPEndPoint listen, PostgresLogins? logins = null)
-    {
-        if (_security?.Logins is not null)
-        {
-            ArgumentNullException.ThrowIfNull(logins);
-        }
-
-        _postgres = new PostgresListener(listen, NodeAsync, _security ?? new HttpSecurity(), logins, _logs.CreateLogger("Milena.Sql.Postgres"));
-        return _postgres.Address;
-    }
+    /// <summary>Adds the listener of another protocol. The server stops it together with the HTTP interface, before the queries.</summary>
+    internal void AddListener(IAsyncDisposable listener) => _listeners.Add(listener);
 
     /// <summary>Stops this server's part of the queries. The other servers continue to run them.</summary>
     public async ValueTask DisposeAsync()
     {
-        await Task.WhenAll(_host.DisposeAsync().AsTask(), _postgres?.DisposeAsync().AsTask() ?? Task.CompletedTask);
+        await Task.WhenAll(_listeners.Prepend(_host).Select(listener => listener.DisposeAsync().AsTask()));
         if (_opened.Task.IsCompletedSuccessfully)
         {
             await (await _opened.Task).DisposeAsync();
@@ -88,7 +74,7 @@ public sealed class SqlServer : IAsyncDisposable
     /// <summary>
     /// Waits for the node to be ready, up to the response timeout. A node that has just started usually reads its statements in less time.
     /// </summary>
-    private async Task<SqlNode> NodeAsync(CancellationToken cancellation)
+    internal async Task<SqlNode> NodeAsync(CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(_options.ResponseTimeout);

@@ -186,7 +186,7 @@ public sealed class Long_histories(MilenaFixture milena) : IClassFixture<MilenaF
     private static async Task<List<string>> AskAsync(Engine engine, string query, ITopicReader topics)
     {
         var context = PlainSession.Of(engine.Catalog, now: DateTimeOffset.FromUnixTimeMilliseconds(BeginMs + 300_000));
-        var rows = await engine.Ask(PgParser.ParseSelect(query), topics, context).Rows
+        var rows = await engine.Ask(PgParser.ParseSelect(query), topics, new PgDialect(context)).Rows
             .Select(row => string.Join(' ', row.Select(value => value is List<object?> items ? string.Join(',', items) : value)))
             .ToListAsync();
         return query.Contains("ORDER BY", StringComparison.Ordinal) ? rows : [.. rows.Order(StringComparer.Ordinal)];

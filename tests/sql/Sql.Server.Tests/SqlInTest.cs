@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.SchemaRegistry;
 using Milena.Schemas;
+using Milena.Sql.Server.Postgres;
 using Milena.Support;
 using Milena.Testing;
 using Milena.Wire;

@@ -1,5 +1,6 @@
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
+using Milena.Sql.Server.Catalogs;
 using Milena.Sql.Server.Running;
 using Milena.Sql.Types;
 
@@ -31,15 +32,18 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     private long _statementBytes;
 
     /// <param name="startup">The parameters of the startup message.</param>
-    public ClientSession(SqlNode node, UserRights rights, int id, string user, IReadOnlyDictionary<string, string> startup, SessionMemory memory)
+    public ClientSession(
+        SqlNode node, UserRights rights, int id, string user, IReadOnlyDictionary<string, string> startup, PostgresListener listener)
     {
-        (Node, Rights, ProcessId, User, _memory) = (node, rights, id, user, memory);
+        (Node, Rights, ProcessId, User, _memory, Sampler) = (node, rights, id, user, listener.Memory, listener.SamplerOf(node));
         Database = startup.GetValueOrDefault("database") is { Length: > 0 } database ? database : user;
         _settings = _committed = SessionSettings.Of(user, startup);
         Zone = PgZones.Find(_settings[SessionSettings.TimeZone]!);
     }
 
     public SqlNode Node { get; }
+
+    public TopicSampler Sampler { get; }
 
     public UserRights Rights { get; }
 

@@ -2,6 +2,7 @@ using Milena.Sql.Analysis;
 using Milena.Sql.Catalogs;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
+using Milena.Sql.Server.Catalogs;
 using Milena.Sql.Server.Running;
 using Milena.Sql.Types;
 using static Milena.Sql.Server.Postgres.PgStatement;
@@ -11,8 +12,13 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>Finds the parameters and columns of statements, and opens their rows, with the rights of the session's user.</summary>
 internal sealed class Planning(ClientSession session)
 {
-    public PgContext ContextOf(PgParameters? parameters, CancellationToken cancellation) =>
-        new(session, session.Node.CatalogOf(session, session.Rights, cancellation), parameters) { Cancellation = cancellation };
+    public PgContext ContextOf(PgParameters? parameters, CancellationToken cancellation)
+    {
+        var engine = session.Node.Engine;
+        var topics = new UserTopics(session.Sampler, session.Rights, engine.Settings, cancellation);
+        var catalog = new PgCatalog(session.Rights.SeenOf(engine.Catalog), session, topics);
+        return new PgContext(session, catalog, parameters) { Cancellation = cancellation };
+    }
 
     /// <exception cref="SqlException">The transaction has failed, and the statement does not end that state.</exception>
     public void CheckAccepted(PgStatement statement)
@@ -125,7 +131,8 @@ internal sealed class Planning(ClientSession session)
         using var thread = SpareThread.Add();
         await ((PgCatalog)context.Catalog).LoadAsync(select);
         // Planning may block on a lookup in the schema registry.
-        var answer = await Task.Run(() => session.Node.Ask(select, context, session.Settings.OfQueries, session.Rights), context.Cancellation);
+        var answer = await Task.Run(
+            () => session.Node.Ask(select, new PgDialect(context), session.Settings.OfQueries, session.Rights), context.Cancellation);
         return ([.. answer.Columns.Select(column => new ResultColumn(column.Name, column.Type))], answer.Rows);
     }
 

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Milena.Http;
 using Milena.Model;
+using Milena.Sql.Server.Catalogs;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres;
@@ -17,6 +18,7 @@ internal sealed partial class PostgresListener : IAsyncDisposable
     private readonly ConcurrentDictionary<int, Connection> _connections = [];
     private readonly ConcurrentDictionary<Task, bool> _serving = [];
     private readonly Task _accepting;
+    private TopicSampler? _sampler;
     private int _lastId;
 
     /// <param name="node">Returns the node once it is ready.</param>
@@ -46,6 +48,9 @@ internal sealed partial class PostgresListener : IAsyncDisposable
     public SessionMemory Memory { get; } = new(maxBytes: 256 << 20);
 
     public bool IsFull => _connections.Count > Limits.MaxConnections;
+
+    /// <summary>The one sampler that all sessions share.</summary>
+    public TopicSampler SamplerOf(SqlNode node) => LazyInitializer.EnsureInitialized(ref _sampler, () => new TopicSampler(node.Client, node.Schemas));
 
     /// <summary>Cancels the running statement of a connection, if the secret is that connection's.</summary>
     public void Cancel(int id, int secret) => _connections.GetValueOrDefault(id)?.Cancel(secret);

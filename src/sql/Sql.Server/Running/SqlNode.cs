@@ -6,12 +6,11 @@ using Milena.Client;
 using Milena.Http;
 using Milena.Model;
 using Milena.Schemas;
-using Milena.Sql.Catalogs;
+using Milena.Sql.Dialects;
 using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Functions.Extensions;
 using Milena.Sql.Parsing;
-using Milena.Sql.Server.Catalogs;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Entities;
 
@@ -36,7 +35,6 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly ClusterHost _host;
     private readonly ProcessingLog? _log;
     private readonly PullQueryReader _reader;
-    private readonly Lazy<TopicSampler> _sampler;
     private readonly ConnectWorker _connect;
     private readonly QueryView _queries;
     private readonly ClusterTopics _topics;
@@ -80,7 +78,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         Engine = new Engine(_host, options.Settings, FunctionsOf(options, _logger));
         Readers = new ReaderQueries(client, _log, logs);
         _reader = new PullQueryReader(client);
-        _sampler = new(() => new TopicSampler(client, schemas));
+        Schemas = schemas;
         _connect = new ConnectWorker(options.ConnectUrl, handler: options.ConnectHandler);
         Others = new OtherNodes(client, address, options);
         Address = address;
@@ -101,6 +99,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public Engine Engine { get; }
 
     public MilenaClient Client => _client;
+
+    /// <summary>The schema registry with the rights of the node.</summary>
+    public ISchemaRegistry Schemas { get; }
 
     public ReaderQueries Readers { get; }
 
@@ -163,16 +164,12 @@ internal sealed partial class SqlNode : IAsyncDisposable
             answer.Rows.Select(row => new ResultRow(row)));
     }
 
-    /// <summary>What one statement in PostgreSQL's dialect can name, for one user.</summary>
-    public PgCatalog CatalogOf(IPgSession session, UserRights rights, CancellationToken cancellation) =>
-        new(rights.SeenOf(Engine.Catalog), session, new UserTopics(_sampler.Value, rights, Engine.Settings, cancellation));
-
-    /// <summary>Answers a pull query in PostgreSQL's dialect.</summary>
+    /// <summary>Answers a pull query in another dialect.</summary>
     /// <inheritdoc cref="AskAsync"/>
-    public PullQueries.Answer Ask(Select select, PgContext context, IReadOnlyDictionary<string, string> settings, UserRights rights)
+    public PullQueries.Answer Ask(Select select, IDialect dialect, IReadOnlyDictionary<string, string> settings, UserRights rights)
     {
         QueryOptions.CheckGiven(settings, Engine.Settings);
-        return Engine.Ask(select, _reader, context, Engine.Settings.With(settings), rights.CreateReadCheck());
+        return Engine.Ask(select, _reader, dialect, Engine.Settings.With(settings), rights.CreateReadCheck());
     }
 
     /// <summary>Sends a row. Rows of one partition are written in the order of the calls.</summary>

@@ -7,7 +7,7 @@ namespace Milena.Sql.Analysis;
 /// <param name="Evaluate">Gets the values of the scope's columns.</param>
 internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate)
 {
-    /// <summary>Whether the value is the same for all rows, so that it can be evaluated without one. Only PostgreSQL's dialect sets it.</summary>
+    /// <summary>Whether the value is the same for all rows, so that it can be evaluated without one. ksqlDB's dialect never sets it.</summary>
     public bool IsConstant { get; init; }
 
     /// <summary>Gives a type to a quoted literal, NULL or parameter of PostgreSQL's dialect, which takes the type that its place needs.</summary>

@@ -6,24 +6,18 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>Compiles expressions to delegates, and infers their types.</summary>
+/// <summary>Compiles expressions of ksqlDB's dialect to delegates, and infers their types.</summary>
 /// <param name="isLambda">
 /// Whether the expression is the body of a lambda. Arithmetic on null then throws, so that the whole call that received the lambda returns null.
 /// </param>
-internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions, bool isLambda = false)
+internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions, bool isLambda = false) : IExpressionCompiler
 {
     /// <summary>IN uses a hash set if it has more values than this and all are literals.</summary>
     private const int FewValues = 8;
 
-    /// <summary>The compiler that does the work in PostgreSQL's dialect; null in ksqlDB's.</summary>
-    public PgCompiler? Postgres { get; } = functions.Postgres is { } context ? new PgCompiler(scope, context, functions) : null;
+    public Compiled Condition(Expression expression) => Boolean(expression, "WHERE expression");
 
-    /// <exception cref="SqlException">The expression is invalid for these columns.</exception>
-    public Compiled Compile(Expression expression) => Postgres?.Compile(expression) ?? CompileKsql(expression);
-
-    public Compiled Condition(Expression expression) => Postgres?.Condition(expression, "WHERE") ?? Boolean(expression, "WHERE expression");
-
-    private Compiled CompileKsql(Expression expression) => expression switch
+    public Compiled Compile(Expression expression) => expression switch
     {
         Literal literal => new Compiled(TypeOf(literal.Value), _ => literal.Value),
         ColumnReference reference => Column(scope.Find(reference)),

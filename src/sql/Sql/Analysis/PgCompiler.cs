@@ -13,7 +13,7 @@ namespace Milena.Sql.Analysis;
 /// Several threads may evaluate a compiled expression at once. It throws only <see cref="SqlException"/>, and never hides an error as null.
 /// </remarks>
 /// <param name="others">Functions of ksqlDB and of users, for names that PostgreSQL's do not have; null for none.</param>
-internal sealed partial class PgCompiler(Scope scope, PgContext context, FunctionCatalog? others = null)
+internal sealed partial class PgCompiler(Scope scope, PgContext context, FunctionCatalog? others = null) : IExpressionCompiler
 {
     private static readonly object True = true, False = false;
 
@@ -51,6 +51,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
             _ => throw SqlError.Of(SqlError.FeatureNotSupported, "a subquery is not supported here"),
         };
     }
+
+    public Compiled Condition(Expression expression) => Condition(expression, "WHERE");
 
     /// <param name="place">What needs the condition, for the error.</param>
     public Compiled Condition(Expression expression, string place) =>

@@ -16,7 +16,7 @@ internal static class PgProjection
         var results = items.SelectMany(item => item switch
         {
             { IsAll: false } => [new ResultItem(item.Alias ?? PgNames.Of(item.Value!), item.Value!)],
-            { Value: { } row } => FieldsOf(row, new ExpressionCompiler(scope, functions).Compile(row).Type),
+            { Value: { } row } => FieldsOf(row, functions.CreateCompiler(scope).Compile(row).Type),
             _ => ColumnsOf(item.Of, scope, all),
         }).Take(MaxColumns + 1).ToList();
         return results.Count <= MaxColumns

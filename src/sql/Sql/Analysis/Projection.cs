@@ -13,11 +13,6 @@ internal static class Projection
     /// <exception cref="SqlException">Two columns have one name.</exception>
     public static List<ResultItem> Of(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions)
     {
-        if (functions.Postgres is not null)
-        {
-            return PgProjection.Of(items, scope, all, functions);
-        }
-
         var results = new List<ResultItem>();
         var isJoin = all.Select(column => column.Source).OfType<string>().Distinct().Count() > 1;
         var clashing = scope.Columns.Where(column => column.Source is not null)

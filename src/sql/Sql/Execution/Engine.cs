@@ -1,3 +1,4 @@
+using Milena.Sql.Dialects;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.PullQueries;
@@ -46,10 +47,10 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
     public Answer Ask(Select select, ITopicReader topics, SqlSettings? settings = null, Action<Source>? check = null) =>
         Ask(select, topics, (settings ?? Settings).Functions, check);
 
-    /// <summary>Answers a pull query in PostgreSQL's dialect. The answer can be read once.</summary>
+    /// <summary>Answers a pull query in another dialect. The answer can be read once.</summary>
     /// <exception cref="SqlException">The query is invalid.</exception>
-    public Answer Ask(Select select, ITopicReader topics, PgContext context, SqlSettings? settings = null, Action<Source>? check = null) =>
-        Ask(select, topics, (settings ?? Settings).Functions.With(context), check);
+    public Answer Ask(Select select, ITopicReader topics, IDialect dialect, SqlSettings? settings = null, Action<Source>? check = null) =>
+        Ask(select, topics, (settings ?? Settings).Functions.With(dialect), check);
 
     private Answer Ask(Select select, ITopicReader topics, FunctionCatalog functions, Action<Source>? check)
     {
@@ -60,7 +61,7 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
 
         Source Find(SourceReference reference)
         {
-            var source = functions.Postgres?.FindSource(reference) ?? catalog.Find(reference.Name);
+            var source = functions.Dialect.FindSource(reference, catalog);
             check?.Invoke(source);
             return source;
         }

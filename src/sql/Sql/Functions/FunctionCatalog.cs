@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Dialects;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Types;
@@ -53,8 +54,8 @@ internal sealed class FunctionCatalog
     /// <summary>Settings such as <c>ksql.functions.collect_list.limit</c>.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; private init; } = new Dictionary<string, string>();
 
-    /// <summary>What a statement in PostgreSQL's dialect runs with; null in ksqlDB's dialect.</summary>
-    public PgContext? Postgres { get; private init; }
+    /// <summary>The dialect of the statement that calls the functions.</summary>
+    public IDialect Dialect { get; private init; } = KsqlDialect.Instance;
 
     /// <summary>All functions, including aggregate functions, ordered by name.</summary>
     public IEnumerable<FunctionDescription> Descriptions =>
@@ -68,8 +69,7 @@ internal sealed class FunctionCatalog
 
     public FunctionCatalog With(IReadOnlyDictionary<string, string> settings) => new(_byName, _aggregates) { Settings = settings };
 
-    /// <param name="postgres">Null for ksqlDB's dialect.</param>
-    public FunctionCatalog With(PgContext? postgres) => new(_byName, _aggregates) { Settings = Settings, Postgres = postgres };
+    public FunctionCatalog With(IDialect dialect) => new(_byName, _aggregates) { Settings = Settings, Dialect = dialect };
 
     /// <summary>A catalog with additional functions. Their names must be new.</summary>
     public FunctionCatalog With(IEnumerable<Definition> functions, IEnumerable<AggregateDefinition> aggregates) =>
@@ -84,6 +84,8 @@ internal sealed class FunctionCatalog
     public Definition Define(string name, string description, FunctionKind kind = FunctionKind.Scalar, string? category = null) =>
         _byName[name] = new Definition(name, description, kind, category ?? _category);
 
+    public IExpressionCompiler CreateCompiler(Scope scope) => Dialect.CreateCompiler(scope, this);
+
     public bool Has(string name) => _byName.ContainsKey(name) || HasAggregate(name);
 
     public bool HasAggregate(string name) => _aggregates.ContainsKey(name);
@@ -92,7 +94,7 @@ internal sealed class FunctionCatalog
 
     /// <summary>Whether an expression is the call of an aggregate function.</summary>
     public bool IsAggregate(Expression expression) =>
-        expression is Call { Over: null } call && (HasAggregate(call.Name) || (Postgres is not null && PullQueries.PgAggregates.Has(call.Name)));
+        expression is Call { Over: null } call && (HasAggregate(call.Name) || Dialect.HasAggregate(call.Name));
 
     /// <summary>Resolves the call of an aggregate function.</summary>
     /// <param name="arguments">The compiled arguments of the call.</param>
@@ -148,7 +150,7 @@ internal sealed class FunctionCatalog
     /// <exception cref="SqlException">An expression calls a function that does not exist.</exception>
     public void CheckNames(IEnumerable<Expression> expressions)
     {
-        if (Postgres is null
+        if (!Dialect.Rules.HasOwnFunctions
             && expressions.SelectMany(expression => expression.All).OfType<Call>().FirstOrDefault(call => !Has(call.Name)) is { } unknown)
         {
             throw Unknown(unknown.Name);

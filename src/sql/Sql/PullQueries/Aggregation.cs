@@ -23,11 +23,9 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
                 $"The aggregate {call.Name} is inside another aggregate. Compute the inner one in a query of its own.");
         }
 
-        var compiler = new ExpressionCompiler(scope, functions);
-        var plain = compiler.Postgres is { } postgres && PgAggregates.Has(call.Name)
-            ? PgAggregates.Of(call, postgres, functions.Postgres!)
-            : OfStreams(call, compiler, functions);
-        var whole = call.IsDistinct || call is { OrderBy.Count: > 0, IsWithinGroup: false } ? plain.Deferred(call, scope, compiler, run) : plain;
+        var compiler = functions.CreateCompiler(scope);
+        var plain = functions.Dialect.FindAggregate(call, scope, functions) ?? OfStreams(call, compiler, functions);
+        var whole = call.IsDistinct || call is { OrderBy.Count: > 0, IsWithinGroup: false } ? plain.Deferred(call, scope, functions, run) : plain;
         return whole with { Filter = call.Filter is null ? null : compiler.Condition(call.Filter) };
     }
 
@@ -40,19 +38,20 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         }
     }
 
-    private static Aggregation OfStreams(Call call, ExpressionCompiler compiler, FunctionCatalog functions)
+    private static Aggregation OfStreams(Call call, IExpressionCompiler compiler, FunctionCatalog functions)
     {
         var arguments = call.Arguments.Select(compiler.Compile).ToArray();
-        var aggregate = call.IsWithinGroup ? throw PgAggregates.NoOrderedSet(call) : functions.FindAggregate(call, arguments);
+        var aggregate = functions.FindAggregate(call, arguments);
 
         // The others depend on the order of all rows, or merge only as well as session windows need it.
-        var merges = call.Name is "COUNT" or "SUM" or "MIN" or "MAX" && PgTypes.IsInteger(aggregate.Result);
+        var merges = call.Name is "COUNT" or "SUM" or "MIN" or "MAX" && (aggregate.Result == SqlType.Integer || aggregate.Result == SqlType.Bigint);
         return new Aggregation(aggregate.Result, arguments, () => new StreamAggregate(aggregate)) { Merges = merges };
     }
 
     /// <summary>For DISTINCT and ORDER BY: keeps the arguments, and gives them to the function at the end.</summary>
-    private Aggregation Deferred(Call call, Scope scope, ExpressionCompiler compiler, Run run)
+    private Aggregation Deferred(Call call, Scope scope, FunctionCatalog functions, Run run)
     {
+        var (compiler, dialect) = (functions.CreateCompiler(scope), functions.Dialect);
         var texts = call.Arguments.Select(scope.TextOf).ToList();
         if (call.IsDistinct && call.OrderBy.Any(one => !texts.Contains(scope.TextOf(one.Value))))
         {
@@ -65,10 +64,10 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
 
         // PostgreSQL finds the different values by sorting, and its users rely on that order.
         sorts.AddRange(
-            Enumerable.Range(0, call.IsDistinct && compiler.Postgres is not null && call.Name != "COUNT" ? count : 0)
+            Enumerable.Range(0, call.IsDistinct && dialect.Rules.HasStandardGroups && call.Name != "COUNT" ? count : 0)
                 .Select(index => new SortColumn(index, IsDescending: false, NullsFirst: false)));
-        sorts.ForEach(sort => Sorting.Check(arguments[sort.Column].Type ?? SqlType.String, isPostgres: true));
-        var order = new RowOrder(sorts, Sorting.AsPostgres);
+        sorts.ForEach(sort => Sorting.Check(arguments[sort.Column].Type ?? SqlType.String, dialect));
+        var order = new RowOrder(sorts, dialect.Compare);
         Func<IReadOnlyCollection<object?[]>, object?> finish = rows =>
         {
             using var held = run.Hold();

@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Types;
@@ -9,17 +10,14 @@ namespace Milena.Sql.PullQueries;
 internal static class ComputedRows
 {
     /// <param name="resolve">Resolves subqueries and references to other sources.</param>
-    public static Relation Of(SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run)
-    {
-        var compiler = new ExpressionCompiler(new Scope([]), functions).Postgres!;
-        return reference.Function is { } call ? OfFunction(reference, (Call)resolve(call), compiler, run)
+    public static Relation Of(SourceReference reference, Func<Expression, Expression> resolve, PgCompiler compiler, Run run) =>
+        reference.Function is { } call ? OfFunction(reference, (Call)resolve(call), compiler, run)
             : reference.Values is { } values ? OfValues([.. values.Select(row => row.Select(resolve).Select(compiler.Compile).ToList())], compiler)
             : Relation.Of([], () => new object?[][] { [] }.ToAsyncEnumerable());
-    }
 
     /// <summary>Evaluates the functions that return sets in a select list. Each adds a column, and a row is repeated for the longest set.</summary>
     /// <param name="values">The expressions of the select list. Each such call in them is replaced by its column.</param>
-    public static Relation Expand(Relation rows, List<Expression> values, FunctionCatalog functions, Run run)
+    public static Relation Expand(Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
     {
         var calls = new List<Call>();
         Names.Extract(values, rows.Scope, call => PgFunctions.All.IsTable(call.Name), calls, "$T");
@@ -28,7 +26,7 @@ internal static class ComputedRows
             return rows;
         }
 
-        var sets = calls.ConvertAll(new ExpressionCompiler(rows.Scope, functions).Postgres!.Table);
+        var sets = calls.ConvertAll(new PgCompiler(rows.Scope, context, functions).Table);
         return rows.Map(
             [.. rows.Scope.Columns, .. sets.Select((set, index) => new ScopeColumn(null, $"$T{index}", set.Type!))],
             read => read.SelectMany(row => SideBySide(sets, row, run).Select(items => (object?[])[.. row, .. items])));

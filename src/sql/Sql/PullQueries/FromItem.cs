@@ -23,7 +23,7 @@ internal abstract class FromNode(Scope scope, IReadOnlyList<ScopeColumn> selecta
 
     protected static Relation Where(Relation rows, IEnumerable<Expression> conditions, FunctionCatalog functions)
     {
-        var compiler = new ExpressionCompiler(rows.Scope, functions);
+        var compiler = functions.CreateCompiler(rows.Scope);
         return conditions.Aggregate(rows, (result, condition) => result.Where(compiler.Condition(condition)));
     }
 }
@@ -57,7 +57,8 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions) : FromN
                 rows.Narrow?.Invoke(column.Name, () => wanted.Evaluate([]));
             }
 
-            if (Shared is not null && ReferenceEquals(read, rows) && (functions.Postgres is null || wanted.IsConstant || IsOuter(condition)))
+            if (Shared is not null && ReferenceEquals(read, rows)
+                && (!functions.Dialect.Rules.MarksConstants || wanted.IsConstant || IsOuter(condition)))
             {
                 read = Shared.Use(rows, value, wanted);
             }
@@ -76,10 +77,10 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions) : FromN
             return null;
         }
 
-        var compiler = new ExpressionCompiler(rows.Scope, functions);
+        var compiler = functions.CreateCompiler(rows.Scope);
         var (value, wanted) = Names.ColumnsOf(equal.Left).Count > 0 ? (equal.Left, equal.Right) : (equal.Right, equal.Left);
         return Names.ColumnsOf(wanted).Count == 0 && !IsOuter(value)
-            && Joining.OfOneType(compiler.Compile(value), compiler.Compile(wanted), functions) is var (one, other)
+            && functions.Dialect.AsHashKeys(compiler.Compile(value), compiler.Compile(wanted)) is var (one, other)
             ? (value, one, other)
             : null;
     }

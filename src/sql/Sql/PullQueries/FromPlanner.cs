@@ -51,7 +51,7 @@ internal sealed class FromPlanner(QueryPlanner queries, Surroundings around, Fun
     private Computed? WholeRow(ColumnReference reference, Scope scope)
     {
         var columns = scope.Columns.Where(column => column.Source == reference.Name && column.Label is not null).ToList();
-        if (functions.Postgres is null || reference.Source is not null || columns.Count == 0)
+        if (!functions.Dialect.Rules.HasStandardNames || reference.Source is not null || columns.Count == 0)
         {
             return null;
         }
@@ -66,9 +66,9 @@ internal sealed class FromPlanner(QueryPlanner queries, Surroundings around, Fun
     /// <summary>The parts of a condition. Their columns are named with their sources, so that they mean the same in any part of FROM.</summary>
     private List<Expression> Conditions(Expression? condition, Scope scope, string clause)
     {
-        var compiler = new ExpressionCompiler(scope, functions);
+        var compiler = functions.CreateCompiler(scope);
         var parts = Names.PartsOf(condition).Select(part => Resolve(part, scope, clause)).ToList();
-        if (functions.Postgres is not null)
+        if (functions.Dialect.Rules.HasStandardGroups)
         {
             Results.RefuseGroupCalls(parts, clause, functions);
         }
@@ -106,7 +106,7 @@ internal sealed class FromPlanner(QueryPlanner queries, Surroundings around, Fun
             }
             else
             {
-                left = functions.Postgres is not null && join.Kind is "INNER" or "CROSS"
+                left = functions.Dialect.Rules.ReordersJoins && join.Kind is "INNER" or "CROSS"
                     ? JoinedSet.Of([left, right], on, functions, run)
                     : new JoinedPair(left, right, join, on, functions, run);
             }
@@ -126,7 +126,7 @@ internal sealed class FromPlanner(QueryPlanner queries, Surroundings around, Fun
         }
 
         var isNamed = reference is { Query: null, Values: null, IsNone: false };
-        var name = (isNamed ? reference.Known : reference.Alias) ?? (functions.Postgres is null ? null : Unnamed());
+        var name = (isNamed ? reference.Known : reference.Alias) ?? (functions.Dialect.Rules.HasStandardNames ? Unnamed() : null);
         if (name is not null && !_sources.Add(name))
         {
             throw SqlError.Of(SqlError.DuplicateAlias, $"{name} is joined to itself: give one of them another name with AS.");
@@ -143,7 +143,7 @@ internal sealed class FromPlanner(QueryPlanner queries, Surroundings around, Fun
         var within = lateral is null ? around : around with { Outer = lateral };
         var rows = reference.Query is { } query
             ? queries.Plan(query, within)
-            : ComputedRows.Of(reference, value => Resolve(value, new Scope([]), "FROM", within), functions, run);
+            : functions.Dialect.ComputeRows(reference, value => Resolve(value, new Scope([]), "FROM", within), functions, run);
         Use(lateral?.Arguments ?? []);
         return new FromItem(Named(rows, name, reference), functions) { Lateral = lateral is { IsUsed: true } ? lateral : null };
     }
@@ -157,7 +157,7 @@ internal sealed class FromPlanner(QueryPlanner queries, Surroundings around, Fun
     }
 
     private Relation Named(Relation rows, string? name, SourceReference reference) =>
-        functions.Postgres is null ? rows.As(name) : rows.As(name).Named(reference.ColumnAliases);
+        functions.Dialect.Rules.HasStandardNames ? rows.As(name).Named(reference.ColumnAliases) : rows.As(name);
 
     private FromItem NamedItem(SourceReference reference)
     {
@@ -167,10 +167,10 @@ internal sealed class FromPlanner(QueryPlanner queries, Surroundings around, Fun
             return new FromItem(Named(named.Use(around.Outer), name, reference), functions);
         }
 
-        var rows = functions.Postgres?.Catalog.FindRelation(reference.Schema, reference.Name);
+        var rows = functions.Dialect.FindSystemTable(reference);
         var source = rows is null ? queries.Read(reference) : null;
         rows ??= source!.Rows;
-        rows = functions.Postgres is null ? rows : Named(rows, name, reference);
+        rows = functions.Dialect.Rules.HasStandardNames ? Named(rows, name, reference) : rows;
 
         // A source knows its columns by their own names only.
         if (source is not null && !source.Rows.Selectable.Select(column => column.Name).SequenceEqual(rows.Selectable.Select(column => column.Name)))

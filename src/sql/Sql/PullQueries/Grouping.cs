@@ -15,7 +15,7 @@ internal sealed class Grouping
 {
     private readonly Relation _input;
     private readonly WindowClause? _window;
-    private readonly bool _isPostgres;
+    private readonly bool _hasSets;
     private readonly FunctionCatalog _functions;
     private readonly Run _run;
     private readonly Compiled[] _groups;
@@ -30,7 +30,7 @@ internal sealed class Grouping
     /// <param name="asked">All expressions that are evaluated for a group.</param>
     public Grouping(Relation input, IReadOnlyList<Expression> groups, IEnumerable<Expression> asked, Query query, FunctionCatalog functions, Run run)
     {
-        (_input, _window, _isPostgres, _functions, _run) = (input, query.Window, functions.Postgres is not null, functions, run);
+        (_input, _window, _hasSets, _functions, _run) = (input, query.Window, functions.Dialect.Rules.HasStandardGroups, functions, run);
         if (_window is { } window
             && ((window.Size <= TimeSpan.Zero && window.Kind != "SESSION") || (window.Advance <= TimeSpan.Zero && window.Kind == "HOPPING")
                 || window.Advance > window.Size))
@@ -38,7 +38,7 @@ internal sealed class Grouping
             throw new SqlException($"A {window.Kind} window needs a size of at least a millisecond, and advances by no more than that.");
         }
 
-        _groups = [.. groups.Select(new ExpressionCompiler(input.Scope, functions).Compile)];
+        _groups = [.. groups.Select(functions.CreateCompiler(input.Scope).Compile)];
         _texts = [.. groups.Select(input.Scope.TextOf)];
         _sets = query.GroupingSets?.Select(set => _texts.Select(text => set.Any(index => _texts[index] == text)).ToArray()).ToArray();
         var calls = asked.SelectMany(expression => expression.All).Where(functions.IsAggregate).Cast<Call>().DistinctBy(input.Scope.TextOf).ToList();
@@ -48,7 +48,7 @@ internal sealed class Grouping
             [
                 .. _groups.Select((group, index) => new ScopeColumn(null, $"$G{index}", group.Type ?? SqlType.String)),
                 .. _calls.Select((call, index) => new ScopeColumn(null, $"$A{index}", call.Result)),
-                new ScopeColumn(null, _isPostgres ? "$SET" : "WINDOWSTART", SqlType.Bigint),
+                new ScopeColumn(null, _hasSets ? "$SET" : "WINDOWSTART", SqlType.Bigint),
                 new ScopeColumn(null, "WINDOWEND", SqlType.Bigint),
             ],
             _window?.Kind == "SESSION" ? SessionsAsync : ReadAsync);
@@ -76,20 +76,10 @@ internal sealed class Grouping
 
         if (part is ColumnReference reference && !IsBound(reference))
         {
-            // If the column does not exist at all, report that error instead.
-            _ = _isPostgres && _input.Scope.TryFind(reference) is null
-                ? throw PgCompiler.Unresolved(_input.Scope, reference)
-                : _input.Scope.Find(reference);
-            CheckScalarCalls(expression);
-            throw SqlError.Of(
-                SqlError.GroupingError,
-                _isPostgres
-                    ? $"\"{reference}\" may differ between the rows of a group; name it in GROUP BY, or put it into an aggregate"
-                    : $"{reference} may differ between the rows of a group. Name it in GROUP BY, or put it into an aggregate such as "
-                        + "LATEST_BY_OFFSET.");
+            throw _functions.Dialect.NotGrouped(reference, expression, _input.Scope, _functions);
         }
 
-        return _isPostgres && part is Call { Name: "GROUPING" } call ? LeftOut(call) : null;
+        return _hasSets && part is Call { Name: "GROUPING" } call ? LeftOut(call) : null;
     });
 
     /// <summary>The starts of the windows that hold a time, the earliest first. None begins before 1970.</summary>
@@ -100,19 +90,6 @@ internal sealed class Grouping
         {
             yield return start;
         }
-    }
-
-    /// <summary>An unknown aggregate function, such as <c>median</c>, looks like a scalar one whose argument is not grouped.</summary>
-    /// <exception cref="SqlException">The expression calls a function that does not exist.</exception>
-    private void CheckScalarCalls(Expression expression)
-    {
-        foreach (var call in expression.All.OfType<Call>().Where(call => _isPostgres && call.All.OfType<Call>().All(IsScalar)))
-        {
-            new ExpressionCompiler(_input.Scope, _functions).Compile(call);
-        }
-
-        bool IsScalar(Call call) =>
-            call is { Over: null, Name: not "GROUPING" } && !_functions.IsAggregate(call) && !PgFunctions.All.IsTable(call.Name);
     }
 
     /// <summary>GROUPING(…): a bit for each argument, which is set if the group's grouping set lacks it.</summary>

@@ -12,7 +12,7 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
     public override Relation Filter(IReadOnlyList<Expression> conditions)
     {
         var (keepsLeft, keepsRight) = (clause.Kind is "LEFT" or "OUTER", clause.Kind is "RIGHT" or "OUTER");
-        var isPostgres = functions.Postgres is not null;
+        var reorders = functions.Dialect.Rules.ReordersJoins;
         List<Expression> ofLeft = [], ofRight = [], ofJoin = [], after = [];
 
         // WHERE cannot filter a side whose missing rows become nulls, and ON cannot filter a side whose rows are all kept.
@@ -20,14 +20,14 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
         {
             (left.Decides(condition) && !keepsRight ? ofLeft
                 : right.Decides(condition) && !keepsLeft ? ofRight
-                : isPostgres && !keepsLeft && !keepsRight ? ofJoin
+                : reorders && !keepsLeft && !keepsRight ? ofJoin
                 : after).Add(condition);
         }
 
         foreach (var condition in on)
         {
-            (isPostgres && left.Decides(condition) && !keepsLeft ? ofLeft
-                : isPostgres && right.Decides(condition) && !keepsRight ? ofRight
+            (reorders && left.Decides(condition) && !keepsLeft ? ofLeft
+                : reorders && right.Decides(condition) && !keepsRight ? ofRight
                 : ofJoin).Add(condition);
         }
 

@@ -29,14 +29,13 @@ internal sealed class Joining
         {
             CountAsync = async () => Math.Max(await left.CountAsync(), await right.CountAsync()),
         };
-        var whole = new ExpressionCompiler(Rows.Scope, functions);
+        var whole = functions.CreateCompiler(Rows.Scope);
         foreach (var condition in on)
         {
             // Compile every condition, so that invalid ones are all reported in the same way.
             var compiled = whole.Condition(condition);
-            if (SidesOf(condition, left.Scope, right.Scope) is var (one, other) && OfOneType(
-                new ExpressionCompiler(left.Scope, functions).Compile(one), new ExpressionCompiler(right.Scope, functions).Compile(other), functions)
-                is { } sides)
+            if (SidesOf(condition, left.Scope, right.Scope) is var (one, other) && functions.Dialect.AsHashKeys(
+                functions.CreateCompiler(left.Scope).Compile(one), functions.CreateCompiler(right.Scope).Compile(other)) is { } sides)
             {
                 _equal.Add(sides);
             }
@@ -51,24 +50,6 @@ internal sealed class Joining
 
     /// <summary>The columns of both sides.</summary>
     public Relation Rows { get; }
-
-    /// <summary>Casts both operands of an equality to their common type.</summary>
-    /// <returns>Null if the operands cannot be compared as hash keys.</returns>
-    public static (Compiled, Compiled)? OfOneType(Compiled one, Compiled other, FunctionCatalog functions)
-    {
-        if (functions.Postgres is not { } context)
-        {
-            return one.Type is not null && other.Type is not null && Casts.Common(one.Type, other.Type) is { } type and not StructType
-                ? (one.As(type), other.As(type))
-                : null;
-        }
-
-        // Blanks at the end of a character(n) do not count in a comparison.
-        var compiler = new PgCompiler(new Scope([]), context);
-        return PgCompiler.TypeOf(one, other) is { } common and not StructType && common != PgTypes.Bpchar
-            ? (compiler.Cast(one, common), compiler.Cast(other, common))
-            : null;
-    }
 
     /// <returns>Null unless the condition is an equality between a value of the left side and one of the right.</returns>
     public static (Expression Left, Expression Right)? SidesOf(Expression condition, Scope left, Scope right)
@@ -88,8 +69,8 @@ internal sealed class Joining
         Relation left, Relation right, OuterColumns outer, bool keepsLeft, IEnumerable<Expression> on, FunctionCatalog functions)
     {
         var scope = new Scope([.. left.Scope.Columns, .. right.Scope.Columns]);
-        var arguments = outer.Arguments.Select(new ExpressionCompiler(left.Scope, functions).Compile).ToArray();
-        var conditions = on.Select(new ExpressionCompiler(scope, functions).Condition).ToList();
+        var arguments = outer.Arguments.Select(functions.CreateCompiler(left.Scope).Compile).ToArray();
+        var conditions = on.Select(functions.CreateCompiler(scope).Condition).ToList();
         return new Relation(scope, [.. left.Selectable, .. right.Selectable], ReadAsync) { CountAsync = left.CountAsync };
 
         async IAsyncEnumerable<object?[]> ReadAsync()
@@ -146,7 +127,7 @@ internal sealed class Joining
 
     private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(bool keepsPartitions, CancellationToken cancellation)
     {
-        var holdsLeft = _functions.Postgres is not null && await _left.CountAsync() < await _right.CountAsync();
+        var holdsLeft = _functions.Dialect.Rules.ReordersJoins && await _left.CountAsync() < await _right.CountAsync();
         var table = new HeldSide(holdsLeft, _run.Hold());
         table.Fill(await Parts.ListAsync(holdsLeft ? _left : _right, table.Held, _run), this);
         var streamed = holdsLeft ? _right : _left;

@@ -16,7 +16,7 @@ internal sealed class KeyFinder(Source table, string name, IReadOnlyList<Express
     /// <summary>For more keys, reading the table once costs less.</summary>
     private const int MaxKeys = 100;
 
-    private readonly ExpressionCompiler _compiler = new(new Scope([]), functions);
+    private readonly IExpressionCompiler _compiler = functions.CreateCompiler(new Scope([]));
 
     /// <param name="isFilledHere">Whether a query writes the table, and not another program.</param>
     /// <returns>The bytes of each key, in the order of the query; null if other keys may match too.</returns>
@@ -73,10 +73,12 @@ internal sealed class KeyFinder(Source table, string name, IReadOnlyList<Express
     private static bool IsOfRow(Expression expression) => expression.All.Any(part => part is ColumnReference or Computed or Lambda or SubQuery);
 
     /// <summary>The value as a key column has it; null unless the type is one whose equal values have equal bytes.</summary>
-    private static object? AsKey(object? value, SqlType own, SqlType type) => value switch
+    private object? AsKey(object? value, SqlType own, SqlType type) => AsRecordKey(value, functions.Dialect.RecordTypeOf(own), type);
+
+    private static object? AsRecordKey(object? value, SqlType own, SqlType type) => value switch
     {
-        string when type == SqlType.String && (own == type || own == PgTypes.Varchar) => value,
-        int or long when own != SqlType.Integer && own != SqlType.Bigint && own != PgTypes.Smallint => own == type ? value : null,
+        string when type == SqlType.String && own == type => value,
+        int or long when own != SqlType.Integer && own != SqlType.Bigint => own == type ? value : null,
         int or long when type == SqlType.Bigint => Convert.ToInt64(value, null),
         int or long when type == SqlType.Integer && Convert.ToInt64(value, null) is >= int.MinValue and <= int.MaxValue and var number => (int)number,
         bool or byte[] when own == type => value,
@@ -84,7 +86,7 @@ internal sealed class KeyFinder(Source table, string name, IReadOnlyList<Express
     };
 
     private bool IsColumn(Expression expression, Column column) => expression is ColumnReference reference
-        && reference.Name == (functions.Postgres is null ? column.Name : PgNames.Shown(column.Name))
+        && reference.Name == functions.Dialect.NameOf(column.Name)
         && (reference.Source is null || reference.Source == name);
 
     /// <returns>All values of the column that can satisfy the condition; null if they are unknown.</returns>
@@ -110,7 +112,7 @@ internal sealed class KeyFinder(Source table, string name, IReadOnlyList<Express
         }
     }
 
-    /// <summary>A constant of PostgreSQL's dialect. One without a type gets the given one.</summary>
+    /// <summary>A value that the dialect has marked as a constant. One without a type gets the given one.</summary>
     private Compiled? Constant(Expression expression, SqlType type) => _compiler.Compile(expression) switch
     {
         { IsUntyped: true } untyped => untyped.As(type),
@@ -126,7 +128,7 @@ internal sealed class KeyFinder(Source table, string name, IReadOnlyList<Express
             return null;
         }
 
-        if (functions.Postgres is not null)
+        if (functions.Dialect.Rules.MarksConstants)
         {
             // Beside a number with a fraction, a text in the list of IN need not be of the column's type.
             var canCast = type == SqlType.String || expression is not Literal { Value: string text } || long.TryParse(text, null, out _);

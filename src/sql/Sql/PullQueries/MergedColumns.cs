@@ -1,6 +1,7 @@
 using Milena.Sql.Analysis;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
+using Milena.Sql.Types;
 
 namespace Milena.Sql.PullQueries;
 
@@ -26,10 +27,9 @@ internal sealed class MergedColumns : FromNode
         var names = clause.IsNatural
             ? left.Selectable.Select(column => column.Name).Intersect(right.Selectable.Select(column => column.Name))
             : clause.Using;
-        var compiler = new PgCompiler(new Scope([]), functions.Postgres!);
         var pairs = names.Select(column => (Left: Find(left, column, "left"), Right: Find(right, column, "right")))
             .Select(pair => (pair.Left, pair.Right, Merged: new ScopeColumn(
-                name, pair.Left.Name, compiler.Unify([new(pair.Left.Type, _ => null), new(pair.Right.Type, _ => null)], "JOIN/USING").Type)))
+                name, pair.Left.Name, Unify(new(pair.Left.Type, _ => null), new(pair.Right.Type, _ => null), functions).Type)))
             .ToList();
         var on = pairs.ConvertAll(pair => new Binary("=", NameOf(pair.Left), NameOf(pair.Right)));
         return new MergedColumns(new JoinedPair(left, right, clause, on, functions, run), pairs, clause.Kind == "RIGHT", functions);
@@ -38,15 +38,17 @@ internal sealed class MergedColumns : FromNode
     public override Relation Filter(IReadOnlyList<Expression> conditions)
     {
         var rows = _join.Filter([.. conditions.Where(_join.Decides)]);
-        var compiler = new PgCompiler(rows.Scope, _functions.Postgres!);
-        var sides = _pairs.ConvertAll(pair =>
-            compiler.Unify([compiler.Compile(NameOf(pair.Left)), compiler.Compile(NameOf(pair.Right))], "JOIN/USING").Values);
+        var compiler = _functions.CreateCompiler(rows.Scope);
+        var sides = _pairs.ConvertAll(pair => Unify(compiler.Compile(NameOf(pair.Left)), compiler.Compile(NameOf(pair.Right)), _functions).Values);
         var (first, second) = _prefersRight ? (1, 0) : (0, 1);
         var merged = rows.Map(
             ScopeOf(rows.Scope, _pairs).Columns,
             read => read.Select(row => (object?[])[.. row, .. sides.Select(side => side[first].Evaluate(row) ?? side[second].Evaluate(row))]));
         return Where(merged with { Selectable = Selectable }, conditions.Where(condition => !_join.Decides(condition)), _functions);
     }
+
+    private static (SqlType Type, Compiled[] Values) Unify(Compiled left, Compiled right, FunctionCatalog functions) =>
+        functions.Dialect.Unify(left, right, "JOIN/USING") ?? throw new SqlException($"USING cannot compare {left.Type} with {right.Type}.");
 
     private static ColumnReference NameOf(ScopeColumn column) => new(column.Source, column.Name);
 

@@ -131,7 +131,7 @@ internal sealed class PgAggregates
     /// <param name="sign">1 for the largest value, -1 for the smallest.</param>
     private Aggregation? Best(int sign) => Only is MapType or StructType || Only == SqlType.Boolean || Only == PgTypes.Json || Only == PgTypes.Jsonb
         ? null
-        : Fold(Only == PgTypes.Varchar ? SqlType.String : Only, (one, other) => Math.Sign(Sorting.AsPostgres(one, other)) == sign ? one : other);
+        : Fold(Only == PgTypes.Varchar ? SqlType.String : Only, (one, other) => Math.Sign(PgOrder.Compare(one, other)) == sign ? one : other);
 
     private Aggregation? Logic(Func<bool, bool, bool> combine) => Only == SqlType.Boolean || _arguments is [{ IsUntyped: true }]
         ? Fold(SqlType.Boolean, (one, other) => combine((bool)one, (bool)other))! with { Arguments = [_arguments[0].As(SqlType.Boolean)] }
@@ -200,8 +200,8 @@ internal sealed class PgAggregates
     /// <summary>A function with WITHIN GROUP. It gets the sorted values that are not null, if there is one.</summary>
     private Aggregation OfSorted(SqlType result, Compiled value, Func<List<object>, object?> finish)
     {
-        Sorting.Check(value.Type ?? SqlType.String, isPostgres: true);
-        var order = new RowOrder([new SortColumn(0, _call.OrderBy[0].IsDescending, NullsFirst: false)], Sorting.AsPostgres);
+        Sorting.Check(value.Type ?? SqlType.String, new PgDialect(_context));
+        var order = new RowOrder([new SortColumn(0, _call.OrderBy[0].IsDescending, NullsFirst: false)], PgOrder.Compare);
         return Collect(
             result,
             [value],

@@ -43,7 +43,7 @@ internal sealed class Pruning
     private readonly Scope _scope;
     private readonly RecordColumns _columns;
     private readonly FunctionCatalog _functions;
-    private readonly ExpressionCompiler _compiler;
+    private readonly IExpressionCompiler _compiler;
     private readonly IReadOnlyList<Expression> _all;
 
     /// <summary>The conditions that need no column of the record's value.</summary>
@@ -53,7 +53,7 @@ internal sealed class Pruning
     /// <param name="conditions">Valid conditions, all of which a row must satisfy.</param>
     public Pruning(Scope scope, RecordColumns columns, IReadOnlyList<Expression> conditions, FunctionCatalog functions)
     {
-        (_scope, _columns, _functions, _compiler) = (scope, columns, functions, new ExpressionCompiler(scope, functions));
+        (_scope, _columns, _functions, _compiler) = (scope, columns, functions, functions.CreateCompiler(scope));
         _all = conditions;
         _conditions = [.. conditions.Where(condition => Names.ColumnsOf(condition).Count > 0 && NeedsNoValue(condition))];
         _compiled = [.. _conditions.Select(_compiler.Condition)];
@@ -120,13 +120,14 @@ internal sealed class Pruning
     {
         var type = _scope.Columns[column].Type;
         var isSmall = type == SqlType.Integer || type == SqlType.Date;
-        if (column == _columns.Partition || column == _columns.Offset || !(isSmall || type == SqlType.Bigint || PgTypes.IsTimestamp(type)))
+        var isLarge = type == SqlType.Bigint || type == SqlType.Timestamp || type == _functions.Dialect.TimeType;
+        if (column == _columns.Partition || column == _columns.Offset || !(isSmall || isLarge))
         {
             return null;
         }
 
         // Where clocks are put forward, a later local time can be an earlier moment.
-        var slack = type == SqlType.Timestamp && _functions.Postgres?.Session.Zone.GetAdjustmentRules() is [_, ..] ? 2 * Values.MsPerDay : 0;
+        var slack = type == SqlType.Timestamp && _functions.Dialect.Zone.GetAdjustmentRules() is [_, ..] ? 2 * Values.MsPerDay : 0;
         var (lower, upper) = (Limits(column, isLower: true), Limits(column, isLower: false));
         return lower.Count + upper.Count == 0
             ? null
@@ -182,7 +183,7 @@ internal sealed class Pruning
         Literal or Parameter => true,
         ColumnReference reference => _columns.Has(_scope.Find(reference)),
         Binary or Unary or Between or In or Like or IsNull or Cast or Quantified or ArrayOf => expression.Parts.All(NeedsNoValue),
-        _ => _functions.Postgres is not null && !expression.All.Any(part => part is ColumnReference or Computed)
+        _ => _functions.Dialect.Rules.MarksConstants && !expression.All.Any(part => part is ColumnReference or Computed)
             && _compiler.Compile(expression).IsConstant,
     };
 }

@@ -28,7 +28,7 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
     /// <exception cref="SqlException">The query is invalid, or its source cannot be queried.</exception>
     public Answer Plan(QueryExpression query)
     {
-        if (functions.Postgres is null && IsPlain(query, out var select)
+        if (!functions.Dialect.Rules.ReadsAllTables && IsPlain(query, out var select)
             && sourceOf(select!.From) is { IsTable: true, IsReadOnly: false } table && !isFilledHere(table))
         {
             throw new SqlException(
@@ -50,8 +50,8 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
     public Relation Plan(QueryExpression query, Surroundings around)
     {
         around = With(query, around);
-        var limit = query.Limit ?? functions.Postgres?.Count(query.LimitValue);
-        var offset = query.Offset ?? functions.Postgres?.Count(query.OffsetValue);
+        var limit = query.Limit ?? functions.Dialect.Count(query.LimitValue);
+        var offset = query.Offset ?? functions.Dialect.Count(query.OffsetValue);
         var selects = new SelectPlanner(this, around, functions, run);
         if (query.Branches is [{ Select: { } only }])
         {
@@ -62,7 +62,7 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
             Plan(query.Branches[0], around), (result, branch) => SetOperation.Of(result, Plan(branch, around), branch.Operator, functions, run));
         return query.OrderBy.Count == 0 && limit is null && offset is null
             ? all
-            : selects.Plan(functions.Postgres is null ? all : all.Named([]), Everything, query.OrderBy, limit, offset);
+            : selects.Plan(functions.Dialect.Rules.HasStandardNames ? all.Named([]) : all, Everything, query.OrderBy, limit, offset);
     }
 
     public Relation Plan(QueryBranch branch, Surroundings around) =>

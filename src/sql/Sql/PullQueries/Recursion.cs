@@ -31,7 +31,7 @@ internal static class Recursion
         var work = new SharedRows(Relation.Of(start.Selectable, () => previous.ToAsyncEnumerable()), run, isFixed: false, around.Outer);
         var outer = new OuterColumns(new Scope([]), around.Outer);
         var step = queries.Plan(last, new Surroundings(around.Queries.SetItem(name, work), outer));
-        var arguments = outer.Arguments.Select(new ExpressionCompiler(new Scope([]), functions).Compile).ToArray();
+        var arguments = outer.Arguments.Select(functions.CreateCompiler(new Scope([])).Compile).ToArray();
         var (first, next) = SetOperation.OfOneType(work.Uses > 0 ? start with { Untyped = null } : start, step, last.Operator, functions);
         if (work.Uses > 0 && !first.Selectable.Zip(start.Selectable).All(pair => AreAlike(pair.First, pair.Second)))
         {

@@ -18,7 +18,7 @@ internal sealed class Results
     public Results(Query query, Relation input, Func<Expression, Expression> resolve, FunctionCatalog functions)
     {
         (_scope, _isDistinct, _resolve, _functions) = (input.Scope, query.IsDistinct, resolve, functions);
-        Items = Projection.Of([.. query.Items.Select(Resolve)], input.Scope, input.Selectable, functions);
+        Items = functions.Dialect.Project([.. query.Items.Select(Resolve)], input.Scope, input.Selectable, functions);
         foreach (var alias in query.Items.Select(item => item.Alias).OfType<string>())
         {
             _named[alias] = Items.Find(item => item.Name == alias)!.Value;
@@ -27,7 +27,7 @@ internal sealed class Results
         Groups = [.. query.GroupBy.Select(GroupOf)];
         _groupTexts = [.. Groups.Select(_scope.TextOf)];
         Having = query.Having is null ? null : resolve(WithNames(query.Having, isGrouped: true));
-        if (functions.Postgres is not null)
+        if (functions.Dialect.Rules.HasStandardGroups)
         {
             RefuseGroupCalls(Groups, "GROUP BY", functions);
         }
@@ -149,7 +149,7 @@ internal sealed class Results
     /// </summary>
     private Expression WithNames(Expression expression, bool isGrouped) => expression.ReplaceColumns(part => part switch
     {
-        _ when _functions.Postgres is not null || _functions.IsAggregate(part) => part,
+        _ when _functions.Dialect.Rules.HasStandardGroups || _functions.IsAggregate(part) => part,
         ColumnReference { Source: null } column when !(isGrouped ? _groupTexts.Contains(_scope.TextOf(column)) : _scope.Has(column)) =>
             _named.GetValueOrDefault(column.Name),
         _ => null,

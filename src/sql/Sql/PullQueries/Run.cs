@@ -14,8 +14,6 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Shar
     /// <summary>The setting for the bytes that these rows may take.</summary>
     public const string MaxBytesSetting = "ksql.query.pull.max.bytes.held";
 
-    private const int DefaultMaxHeld = 1_000_000;
-
     private readonly List<Func<Task>> _first = [];
     private long _rows;
     private long _bytes;
@@ -27,7 +25,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Shar
     /// <exception cref="SqlException">A setting for a limit is invalid.</exception>
     public static Run Create(ITopicReader topics, FunctionCatalog functions) => new(
         topics,
-        Limit(functions.Settings, MaxHeldSetting) ?? (functions.Postgres is null ? DefaultMaxHeld : long.MaxValue),
+        Limit(functions.Settings, MaxHeldSetting) ?? functions.Dialect.Rules.MaxRowsHeld,
         Limit(functions.Settings, MaxBytesSetting) ?? (SharedMemory.Available / 4),
         topics.Memory);
 

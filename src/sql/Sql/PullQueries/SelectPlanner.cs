@@ -30,14 +30,14 @@ internal sealed class SelectPlanner(QueryPlanner queries, Surroundings around, F
         var distinctOn = DistinctOn(query, results, sorts);
         _from.Use(results.All.Concat(results.Groups));
         var (rows, expressions) = Compute(input, query, results);
-        var values = expressions.Select(new ExpressionCompiler(rows.Scope, functions).Compile).ToArray();
-        sorts.ForEach(sort => Sorting.Check(values[sort.Column].Type ?? SqlType.String, functions.Postgres is not null));
+        var values = expressions.Select(functions.CreateCompiler(rows.Scope).Compile).ToArray();
+        sorts.ForEach(sort => Sorting.Check(values[sort.Column].Type ?? SqlType.String, functions.Dialect));
         var count = results.Items.Count;
         var columns = results.Items.Select((item, index) => new ScopeColumn(null, item.Name, values[index].Type ?? SqlType.String)).ToList();
         columns.ForEach(column => Nesting.Computed(column.Type));
         rows = rows.Map(columns, read => read.Select(row => Parts.ValuesOf(values, row)));
 
-        var order = new RowOrder(sorts, functions.Postgres is null ? Values.Compare : Sorting.AsPostgres);
+        var order = new RowOrder(sorts, functions.Dialect.Compare);
         Then(query.IsDistinct, before => Sorting.DistinctAsync(before.Read(), run));
         Then(distinctOn.Length > 0, before => Sorting.FirstOfEachAsync(before, distinctOn, order, run));
         Then(distinctOn.Length == 0 && sorts.Count > 0, before => Sorting.SortAsync(before, order, limit + (long)(offset ?? 0), run));
@@ -78,15 +78,15 @@ internal sealed class SelectPlanner(QueryPlanner queries, Surroundings around, F
         var (rows, rewrite) = (input, new Func<Expression, Expression>(expression => expression));
         if (results.IsGrouped)
         {
-            var determined = functions.Postgres is not null && query.GroupingSets is null ? results.DeterminedByKeys() : [];
+            var determined = functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null ? results.DeterminedByKeys() : [];
             var grouping = new Grouping(input, [.. results.Groups, .. determined], results.All, query, functions, run);
             (rows, rewrite) = (grouping.Rows, grouping.Rewrite);
             if (results.Having is { } having)
             {
-                rows = rows.Where(new ExpressionCompiler(rows.Scope, functions).Condition(rewrite(having)));
+                rows = rows.Where(functions.CreateCompiler(rows.Scope).Condition(rewrite(having)));
             }
         }
-        else if (functions.Postgres is null && TableCalls.IsIn(results.Items, functions))
+        else if (!functions.Dialect.Rules.HasOwnFunctions && TableCalls.IsIn(results.Items, functions))
         {
             var calls = new TableCalls(results.Items, input.Scope, functions);
             rows = input.Map(calls.Scope.Columns, read => read.SelectMany(calls.Expand));
@@ -94,11 +94,6 @@ internal sealed class SelectPlanner(QueryPlanner queries, Surroundings around, F
         }
 
         var values = results.Items.Select(item => item.Value).Concat(results.Extra).Select(rewrite).ToList();
-        if (functions.Postgres is not null)
-        {
-            rows = ComputedRows.Expand(Windowing.Add(rows, values, functions, run), values, functions, run);
-        }
-
-        return (rows, values);
+        return (functions.Dialect.ComputeColumns(rows, values, functions, run), values);
     }
 }

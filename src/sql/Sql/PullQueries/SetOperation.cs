@@ -37,17 +37,8 @@ internal static class SetOperation
         var columns = first.Selectable.Zip(pairs, (column, pair) => column with { Type = pair.Type }).ToList();
         return (Cast(first, 0), Cast(next, 1));
 
-        (SqlType Type, Compiled[] Values) Unify(string column, Compiled one, Compiled other)
-        {
-            if (functions.Postgres is { } context)
-            {
-                return new PgCompiler(new Scope([]), context).Unify([one, other], name);
-            }
-
-            var type = Casts.Common(one.Type, other.Type)
-                ?? throw new SqlException($"{name} needs one type for each column, and {column} is {one.Type} and {other.Type}.");
-            return (type, [one.As(type), other.As(type)]);
-        }
+        (SqlType Type, Compiled[] Values) Unify(string column, Compiled one, Compiled other) => functions.Dialect.Unify(one, other, name)
+            ?? throw new SqlException($"{name} needs one type for each column, and {column} is {one.Type} and {other.Type}.");
 
         Relation Cast(Relation rows, int side)
         {

@@ -1,3 +1,4 @@
+using Milena.Sql.Dialects;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.PullQueries;
@@ -39,13 +40,13 @@ internal static class Sorting
     private const int Spare = 1000;
 
     /// <exception cref="SqlException">Values of the type have no order.</exception>
-    public static void Check(SqlType type, bool isPostgres)
+    public static void Check(SqlType type, IDialect dialect)
     {
-        if (isPostgres && type is ArrayType or StructType)
+        if (dialect.Rules.OrdersCollections && type is ArrayType or StructType)
         {
             foreach (var inner in type is StructType row ? row.Fields.Select(field => field.Type) : [((ArrayType)type).Item])
             {
-                Check(inner, isPostgres);
+                Check(inner, dialect);
             }
         }
         else if (type is ArrayType or MapType or StructType)
@@ -53,15 +54,6 @@ internal static class Sorting
             throw SqlError.Of(SqlError.UndefinedFunction, $"ORDER BY needs values that have an order, and {type} has none.");
         }
     }
-
-    /// <summary>As <see cref="Values.Compare"/>, but NaN is the largest number.</summary>
-    public static int AsPostgres(object left, object right) => (left, right) switch
-    {
-        (long one, long other) => one.CompareTo(other),
-        (int one, int other) => one.CompareTo(other),
-        (double one, double other) => double.IsNaN(one) || double.IsNaN(other) ? other.CompareTo(one) : one.CompareTo(other),
-        _ => Values.Compare(left, right),
-    };
 
     /// <summary>Sorts rows. The sort is stable.</summary>
     /// <param name="most">How many of the first rows are wanted; null for all.</param>

@@ -34,7 +34,7 @@ internal sealed class SourceRows
     public SourceRows(Source source, string name, bool isFilledHere, FunctionCatalog functions, Run run)
     {
         (_source, _name, _isFilledHere, _functions, _run, _time) = (source, name, isFilledHere, functions, run, RowTime.Of(source));
-        var time = functions.Postgres is null ? SqlType.Bigint : PgTypes.TimestampTz;
+        var time = functions.Dialect.TimeType;
         List<ScopeColumn> keys =
             [.. source.Keys.Select(ColumnOf), .. source.Window is null ? [] : Bounds.Select(bound => ColumnOf(new(bound, time)))];
         keys = keys.ConvertAll(key => key with { IsKey = source.IsTable });
@@ -44,7 +44,7 @@ internal sealed class SourceRows
         if (source.Decoder is null)
         {
             _rowTime = Hide("ROWTIME", time);
-            _ofRecord = functions.Postgres is null
+            _ofRecord = !functions.Dialect.Rules.HasRecordColumns
                 ? new RecordColumns(keys.Count, _time is null ? _rowTime : -1, -1, -1)
                 : new RecordColumns(
                     keys.Count, _time is null ? _rowTime : -1, Hide("ROWPARTITION", SqlType.Integer), Hide("ROWOFFSET", SqlType.Bigint));
@@ -66,7 +66,7 @@ internal sealed class SourceRows
         {
             // A column of the source itself may be shown with the same name.
             var hidden = ColumnOf(new Column(column, type));
-            all.Add(functions.Postgres is not null && IndexOf(hidden.Name) >= 0 ? hidden with { Name = $"${column}" } : hidden);
+            all.Add(functions.Dialect.Rules.HasRecordColumns && IndexOf(hidden.Name) >= 0 ? hidden with { Name = $"${column}" } : hidden);
             return all.Count - 1;
         }
     }
@@ -80,7 +80,7 @@ internal sealed class SourceRows
         _conditions = conditions;
 
         // Parameters have no values yet while a statement is only described.
-        _keys = _functions.Postgres is null ? new(FindKeys()) : new(FindKeys);
+        _keys = _functions.Dialect.Rules.MarksConstants ? new(FindKeys) : new(FindKeys());
     }
 
     /// <summary>Lets the columns that the query does not name be null.</summary>
@@ -90,7 +90,7 @@ internal sealed class SourceRows
     private static List<object?> AllHeaders(StoredRecord record) =>
         [.. (record.Headers ?? []).Select(header => (object?)new object?[] { header.Key, header.Value })];
 
-    private string Shown(string column) => _functions.Postgres is null || _source.Decoder is not null ? column : PgNames.Shown(column);
+    private string Shown(string column) => _source.Decoder is null ? _functions.Dialect.NameOf(column) : column;
 
     private ScopeColumn ColumnOf(Column column) => new(_name, Shown(column.Name), column.Type);
 
@@ -170,7 +170,8 @@ internal sealed class SourceRows
         }
 
         // WINDOW and WITHIN use ROWTIME without naming it.
-        int IfNamed(int column) => column >= 0 && (_functions.Postgres is null || _isNamed(Rows.Scope.Columns[column].Name)) ? column : -1;
+        int IfNamed(int column) =>
+            column >= 0 && (!_functions.Dialect.Rules.HasRecordColumns || _isNamed(Rows.Scope.Columns[column].Name)) ? column : -1;
     }
 
     /// <param name="row">May have the values of a record that was left out.</param>

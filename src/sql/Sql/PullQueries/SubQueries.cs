@@ -72,17 +72,12 @@ internal sealed class SubQueries
                 return new Compiled(new ArrayType(type), row => Answer(row).Values);
         }
 
-        var item = new Compiled(type, row => row[0]);
-        if (_functions.Postgres is { } context)
-        {
-            var both = new PgCompiler(new Scope([]), context).Unify([value!, item], "IN").Values;
-            return new Compiled(SqlType.Boolean, row => Answer(row).Contains(both[0].Evaluate(row), both[1]));
-        }
-
-        var common = Casts.Common(value!.Type, type)
-            ?? throw new SqlException($"IN cannot compare {value.Type} with the {type} that the query gives.");
-        var (operand, cast) = (value.As(common), item.As(common));
-        return new Compiled(SqlType.Boolean, row => operand.Evaluate(row) is { } wanted && Answer(row).Contains(wanted, cast) == true);
+        var both = _functions.Dialect.Unify(value!, new Compiled(type, row => row[0]), "IN")?.Values
+            ?? throw new SqlException($"IN cannot compare {value!.Type} with the {type} that the query gives.");
+        var (operand, item) = (both[0], both[1]);
+        return _functions.Dialect.Rules.HasThreeValuedLogic
+            ? new Compiled(SqlType.Boolean, row => Answer(row).Contains(operand.Evaluate(row), item))
+            : new Compiled(SqlType.Boolean, row => operand.Evaluate(row) is { } wanted && Answer(row).Contains(wanted, item) == true);
     }
 
     private Found Ask(object?[] arguments)

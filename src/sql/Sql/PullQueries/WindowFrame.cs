@@ -84,7 +84,7 @@ internal sealed class WindowFrame
         offset = compiler.Assign(offset, isTime ? PgTypes.Interval : key.Type is DecimalType ? PgTypes.Numeric : SqlType.Double);
         var sign = (bound.Kind == BoundKind.Preceding) != by.IsDescending ? "-" : "+";
         var both = compiler.Unify([key, compiler.Operator(sign, key, offset)], "RANGE").Values;
-        var order = new RowOrder([new SortColumn(0, by.IsDescending, by.NullsFirst == true)], Sorting.AsPostgres);
+        var order = new RowOrder([new SortColumn(0, by.IsDescending, by.NullsFirst == true)], PgOrder.Compare);
         return (partition, index) =>
         {
             Checked(offset.Evaluate([]));

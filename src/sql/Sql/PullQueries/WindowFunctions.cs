@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Types;
@@ -12,9 +13,9 @@ internal sealed record WindowFunction(SqlType Type, Func<WindowPartition, Run.Ho
 internal static class WindowFunctions
 {
     /// <exception cref="SqlException">There is no such function, or it does not accept these arguments.</exception>
-    public static WindowFunction Of(Call call, Scope scope, FunctionCatalog functions, Run run)
+    public static WindowFunction Of(Call call, Scope scope, PgContext context, FunctionCatalog functions, Run run)
     {
-        var compiler = new ExpressionCompiler(scope, functions).Postgres!;
+        var compiler = new PgCompiler(scope, context, functions);
         var frame = new WindowFrame(call.Over!, compiler);
         if (call.IsDistinct || call.OrderBy.Count > 0)
         {

@@ -1,4 +1,6 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Dialects;
+using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Types;
@@ -11,7 +13,7 @@ internal static class Windowing
     /// <summary>Adds a column for each window function.</summary>
     /// <param name="values">The expressions of the select list. Each such call in them is replaced by its column.</param>
     /// <exception cref="SqlException">A call is invalid.</exception>
-    public static Relation Add(Relation rows, List<Expression> values, FunctionCatalog functions, Run run)
+    public static Relation Add(Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
     {
         var calls = new List<Call>();
         Names.Extract(values, rows.Scope, call => call.Over is not null, calls, "$W");
@@ -21,11 +23,12 @@ internal static class Windowing
         }
 
         Results.RefuseGroupCalls(calls.SelectMany(call => call.Parts), "window functions and their definitions", functions);
-        var (compiler, width) = (new ExpressionCompiler(rows.Scope, functions), rows.Scope.Columns.Count);
-        var computed = calls.ConvertAll(call => WindowFunctions.Of(call, rows.Scope, functions, run));
+        var (compiler, width) = (functions.CreateCompiler(rows.Scope), rows.Scope.Columns.Count);
+        var computed = calls.ConvertAll(call => WindowFunctions.Of(call, rows.Scope, context, functions, run));
         var orders = Enumerable.Range(0, calls.Count)
             .GroupBy(index => rows.Scope.TextOf(new Call("", []) { Over = calls[index].Over! with { Frame = null } }))
-            .Select(same => new Order(calls[same.First()].Over!, compiler, [.. same.Select(index => (width + index, computed[index]))]))
+            .Select(same => new Order(
+                calls[same.First()].Over!, compiler, functions.Dialect, [.. same.Select(index => (width + index, computed[index]))]))
             .ToList();
         return Relation.Of([.. rows.Scope.Columns, .. computed.Select((one, index) => new ScopeColumn(null, $"$W{index}", one.Type))], ReadAsync) with
         {
@@ -52,13 +55,13 @@ internal static class Windowing
         private readonly RowOrder _all;
         private readonly (int Column, WindowFunction Function)[] _functions;
 
-        public Order(Over over, ExpressionCompiler compiler, (int Column, WindowFunction Function)[] functions)
+        public Order(Over over, IExpressionCompiler compiler, IDialect dialect, (int Column, WindowFunction Function)[] functions)
         {
             List<Ordering> by = [.. over.PartitionBy.Select(value => new Ordering(value, IsDescending: false, NullsFirst: false)), .. over.OrderBy];
             var sorts = by.Select((one, index) => new SortColumn(index, one.IsDescending, one.NullsFirst == true)).ToList();
             (_keys, _functions) = ([.. by.Select(one => compiler.Compile(one.Value))], functions);
-            (_partitions, _all) = (new RowOrder(sorts.Take(over.PartitionBy.Count), Sorting.AsPostgres), new RowOrder(sorts, Sorting.AsPostgres));
-            Array.ForEach(_keys, key => Sorting.Check(key.Type ?? SqlType.String, isPostgres: true));
+            (_partitions, _all) = (new RowOrder(sorts.Take(over.PartitionBy.Count), PgOrder.Compare), new RowOrder(sorts, PgOrder.Compare));
+            Array.ForEach(_keys, key => Sorting.Check(key.Type ?? SqlType.String, dialect));
         }
 
         /// <summary>Writes the results into the rows.</summary>

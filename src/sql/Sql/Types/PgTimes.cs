@@ -1,7 +1,10 @@
 namespace Milena.Sql.Types;
 
 /// <summary>A time or timestamp that is no whole number of milliseconds.</summary>
-internal sealed record FineTime(long Micros);
+internal sealed record FineTime(long Micros) : SecondForm
+{
+    public override int CompareTo(object other) => Micros.CompareTo(PgTimes.MicrosOf(other));
+}
 
 /// <summary>The calendar of PostgreSQL's dialect, whose times have microseconds.</summary>
 /// <remarks>

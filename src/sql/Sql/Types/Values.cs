@@ -108,7 +108,8 @@ internal static class Values
         (byte[] one, byte[] other) => one.AsSpan().SequenceCompareTo(other),
         (WideDecimal, _) or (_, WideDecimal) => Decimals.Compare(left, right),
         (long one, long other) => one.CompareTo(other),
-        (FineTime, _) or (_, FineTime) => PgTimes.MicrosOf(left).CompareTo(PgTimes.MicrosOf(right)),
+        (SecondForm one, _) => one.CompareTo(right),
+        (_, SecondForm other) => -other.CompareTo(left),
         (IList one, IList other) => CompareItems(one, other),
         _ => Comparer.Default.Compare(left, right),
     };

@@ -104,7 +104,7 @@ public sealed class Expressions_beside_PostgreSQL
             new ScopeColumn("t", "tags", new MapType(SqlType.String, SqlType.Integer)),
         ]);
         var value = PgParser.ParseSelect($"SELECT {expression} AS v").Query.Items[0].Value!;
-        return new ExpressionCompiler(scope, FunctionCatalog.Standard.With(context)).Compile(value);
+        return FunctionCatalog.Standard.With(new PgDialect(context)).CreateCompiler(scope).Compile(value);
     }
 
     private static string Answer(string expression, Session session)

@@ -174,7 +174,8 @@ public sealed partial class Answers_of_relations
     }
 
     private static Milena.Sql.PullQueries.Answer Ask(Engine engine, string query, Topics topics, string? maxBytes = null) =>
-        engine.Ask(PgParser.ParseSelect(query), topics, PlainSession.Of(engine.Catalog), engine.Settings.With(Run.MaxBytesSetting, maxBytes));
+        engine.Ask(
+            PgParser.ParseSelect(query), topics, new PgDialect(PlainSession.Of(engine.Catalog)), engine.Settings.With(Run.MaxBytesSetting, maxBytes));
 
     private static async Task<string[]> AskAsync(Engine engine, string query, Topics topics)
     {

@@ -1,0 +1,71 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Execution;
+using Milena.Sql.Functions;
+using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Dialects;
+
+/// <summary>What the planner of pull queries asks of a dialect. Each dialect has its own parser, and all parsers make the same syntax trees.</summary>
+/// <remarks>An instance may belong to one statement, and hold its session and parameters. Invalid SQL throws <see cref="SqlException"/>.</remarks>
+internal interface IDialect
+{
+    DialectRules Rules { get; }
+
+    /// <summary>The type of <c>ROWTIME</c> and of the bounds of windows. Its values are milliseconds since 1970.</summary>
+    SqlType TimeType { get; }
+
+    /// <summary>The zone in which a <c>TIMESTAMP</c> is compared with a point in time.</summary>
+    TimeZoneInfo Zone { get; }
+
+    /// <summary>Finds the stream, table or topic that FROM names.</summary>
+    Source FindSource(SourceReference reference, Catalog catalog);
+
+    /// <summary>Finds a system table, which hides a source of the same name; null if there is none.</summary>
+    Relation? FindSystemTable(SourceReference reference);
+
+    /// <summary>The name by which queries refer to a column of a stream or table.</summary>
+    string NameOf(string column);
+
+    IExpressionCompiler CreateCompiler(Scope scope, FunctionCatalog functions);
+
+    /// <summary>Resolves a select list to named columns.</summary>
+    /// <param name="all">The columns that a star stands for.</param>
+    List<ResultItem> Project(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions);
+
+    /// <summary>Casts two values to one type, as the branches of a UNION need it.</summary>
+    /// <param name="place">What needs the type, for an error.</param>
+    /// <returns>Null if there is no such type, and the dialect leaves the error to the caller.</returns>
+    (SqlType Type, Compiled[] Values)? Unify(Compiled one, Compiled other, string place);
+
+    /// <summary>Casts the operands of an equality to one type, whose equal values have equal hashes; null if there is no such type.</summary>
+    (Compiled, Compiled)? AsHashKeys(Compiled one, Compiled other);
+
+    /// <summary>The type of records that has the same values as a type of the dialect; the type itself if there is none.</summary>
+    SqlType RecordTypeOf(SqlType type);
+
+    /// <summary>Orders two values of one type. Neither is null.</summary>
+    int Compare(object left, object right);
+
+    /// <summary>Whether the dialect has an aggregate function of its own, which hides one of that name in the catalog.</summary>
+    bool HasAggregate(string name);
+
+    /// <summary>Compiles the call of one of the dialect's own aggregate functions; null if the catalog's function is meant.</summary>
+    Aggregation? FindAggregate(Call call, Scope scope, FunctionCatalog functions);
+
+    /// <summary>The error for a column that a grouped query neither groups by nor aggregates.</summary>
+    /// <param name="within">The whole expression that names the column.</param>
+    SqlException NotGrouped(ColumnReference column, Expression within, Scope scope, FunctionCatalog functions);
+
+    /// <summary>Plans a part of FROM that is neither a source nor a query, such as VALUES or a function.</summary>
+    /// <param name="resolve">Resolves subqueries and references to other sources.</param>
+    Relation ComputeRows(SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run);
+
+    /// <summary>Adds a column for each call in a select list that needs other rows or makes rows, such as a function with OVER.</summary>
+    /// <param name="values">The expressions of the select list. Each such call in them is replaced by its column.</param>
+    Relation ComputeColumns(Relation rows, List<Expression> values, FunctionCatalog functions, Run run);
+
+    /// <summary>Evaluates the expression of LIMIT or OFFSET; null for no limit.</summary>
+    int? Count(Expression? rows);
+}

@@ -1,0 +1,65 @@
+using System.Diagnostics;
+using Milena.Sql.Analysis;
+using Milena.Sql.Execution;
+using Milena.Sql.Functions;
+using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Dialects;
+
+/// <summary>The dialect of ksqlDB: the default, and the only one of persistent and push queries.</summary>
+internal sealed class KsqlDialect : IDialect
+{
+    public static KsqlDialect Instance { get; } = new();
+
+    public DialectRules Rules { get; } = new();
+
+    public SqlType TimeType => SqlType.Bigint;
+
+    public TimeZoneInfo Zone => TimeZoneInfo.Utc;
+
+    public Source FindSource(SourceReference reference, Catalog catalog) => catalog.Find(reference.Name);
+
+    public Relation? FindSystemTable(SourceReference reference) => null;
+
+    public string NameOf(string column) => column;
+
+    public IExpressionCompiler CreateCompiler(Scope scope, FunctionCatalog functions) => new ExpressionCompiler(scope, functions);
+
+    public List<ResultItem> Project(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions) =>
+        Projection.Of(items, scope, all, functions);
+
+    public (SqlType Type, Compiled[] Values)? Unify(Compiled one, Compiled other, string place) =>
+        Casts.Common(one.Type, other.Type) is { } type ? (type, [one.As(type), other.As(type)]) : null;
+
+    public (Compiled, Compiled)? AsHashKeys(Compiled one, Compiled other) =>
+        one.Type is not null && other.Type is not null && Casts.Common(one.Type, other.Type) is { } type and not StructType
+            ? (one.As(type), other.As(type))
+            : null;
+
+    public SqlType RecordTypeOf(SqlType type) => type;
+
+    public int Compare(object left, object right) => Values.Compare(left, right);
+
+    public bool HasAggregate(string name) => false;
+
+    public Aggregation? FindAggregate(Call call, Scope scope, FunctionCatalog functions) => null;
+
+    public SqlException NotGrouped(ColumnReference column, Expression within, Scope scope, FunctionCatalog functions)
+    {
+        // If the column does not exist at all, this reports that error instead.
+        scope.Find(column);
+        return SqlError.Of(
+            SqlError.GroupingError,
+            $"{column} may differ between the rows of a group. Name it in GROUP BY, or put it into an aggregate such as LATEST_BY_OFFSET.");
+    }
+
+    public Relation ComputeRows(SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run) =>
+        throw new UnreachableException("The parser of ksqlDB's dialect accepts only sources and queries in FROM.");
+
+    public Relation ComputeColumns(Relation rows, List<Expression> values, FunctionCatalog functions, Run run) => rows;
+
+    /// <summary>The parser accepts only numbers there, which the syntax tree holds as such.</summary>
+    public int? Count(Expression? rows) => null;
+}
