@@ -273,7 +273,7 @@ public sealed class MilenaNode : IAsyncDisposable
     public Uri? SqlAddress => _sql.Server?.Address;
 
     /// <summary>Where SQL is served in PostgreSQL's protocol; null where it is not.</summary>
-    public System.Net.IPEndPoint? PostgresAddress => _sql.Server?.PostgresAddress;
+    public System.Net.IPEndPoint? PostgresAddress => _sql.PostgresAddress;
 
     /// <summary>Where the console is served; null where it is not.</summary>
     public Uri? ConsoleAddress => _console.Server?.Address;

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Node.Configuration;
 using Milena.Sql.Server;
+using Milena.Sql.Server.Postgres;
 
 namespace Milena.Node.Services;
 
@@ -36,6 +37,9 @@ internal sealed class SqlService(
     /// <summary>Null until it runs, when it has ended, and where it is switched off.</summary>
     public SqlServer? Server { get; private set; }
 
+    /// <summary>Null unless the PostgreSQL listener runs.</summary>
+    public System.Net.IPEndPoint? PostgresAddress { get; private set; }
+
     public async Task StartAsync(CancellationToken stopping)
     {
         SqlOptions options;
@@ -58,7 +62,7 @@ internal sealed class SqlService(
         {
             _client = connect();
             Server.Open(_client, schemas.Open(), caller => schemas.Open().For(caller));
-            await postgresPort.BindAsync(address => Task.FromResult(Server.ListenForPostgres(address, http.PostgresLogins)));
+            PostgresAddress = await postgresPort.BindAsync(address => Task.FromResult(Server.ListenForPostgres(address, http.PostgresLogins)));
         }
     }
 
@@ -78,7 +82,7 @@ internal sealed class SqlService(
     {
         // Clear the property first: other services keep running for a while, and ask for the server's address.
         var server = Server;
-        Server = null;
+        (Server, PostgresAddress) = (null, null);
         await (server?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 }
