@@ -27,7 +27,7 @@ internal sealed record DialectRules
     /// <summary>Whether the planner chooses the order of joins, and filters before them. Otherwise rows keep the order of the left side.</summary>
     public bool ReordersJoins { get; init; }
 
-    /// <summary>Whether sources have the columns <c>ROWPARTITION</c> and <c>ROWOFFSET</c>. Like <c>ROWTIME</c>, they are filled only if named.</summary>
+    /// <summary>Whether sources have <c>ROWPARTITION</c> and <c>ROWOFFSET</c>. Like <c>ROWTIME</c>, they are filled only if named.</summary>
     public bool HasRecordColumns { get; init; }
 
     /// <summary>Whether a plain query may read a table that no query fills.</summary>

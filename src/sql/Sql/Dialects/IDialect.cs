@@ -7,7 +7,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Dialects;
 
-/// <summary>What the planner of pull queries asks of a dialect. Each dialect has its own parser, and all parsers make the same syntax trees.</summary>
+/// <summary>What the planner of pull queries asks of a dialect. The parsers of all dialects make the same syntax trees.</summary>
 /// <remarks>An instance may belong to one statement, and hold its session and parameters. Invalid SQL throws <see cref="SqlException"/>.</remarks>
 internal interface IDialect
 {

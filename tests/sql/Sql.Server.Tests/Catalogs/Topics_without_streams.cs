@@ -2,9 +2,9 @@ using System.Text;
 using Milena.Client;
 using Milena.Http;
 using Milena.Security;
-using Milena.Sql.Catalogs;
 using Milena.Sql.Execution;
-using Milena.Sql.Server.Catalogs;
+using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Server.Postgres.Catalogs;
 using Milena.Sql.Server.Running;
 using Npgsql;
 

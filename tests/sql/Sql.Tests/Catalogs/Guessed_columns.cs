@@ -3,11 +3,11 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Milena.Schemas;
-using Milena.Sql.Catalogs.Topics;
 using Milena.Sql.Execution;
+using Milena.Sql.Postgres.Catalogs.Topics;
+using Milena.Sql.Postgres.Types;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Testing;
-using Milena.Sql.Types;
 
 namespace Milena.Sql.Tests.Catalogs;
 

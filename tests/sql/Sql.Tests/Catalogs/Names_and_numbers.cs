@@ -1,5 +1,6 @@
-using Milena.Sql.Catalogs;
-using Milena.Sql.Functions;
+using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Postgres.Functions;
+using Milena.Sql.Postgres.Types;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.Tests.Catalogs;

@@ -1,7 +1,9 @@
 using Milena.Sql.Analysis;
 using Milena.Sql.Execution;
 using Milena.Sql.Functions;
-using Milena.Sql.Parsing;
+using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.Types;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Types;
 

@@ -4,9 +4,11 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
+using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.Types;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Testing;
-using Milena.Sql.Types;
 using Milena.Support;
 
 namespace Milena.Sql.Tests.PullQueries;

@@ -1,0 +1,311 @@
+using System.Collections;
+using System.Runtime.CompilerServices;
+using Milena.Sql.Analysis;
+using Milena.Sql.Functions;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Analysis;
+
+/// <summary>Compiles expressions with PostgreSQL's meanings. This part has values, names and types.</summary>
+/// <remarks>
+/// Several threads may evaluate a compiled expression at once. It throws only <see cref="SqlException"/>, and never hides an error as null.
+/// </remarks>
+/// <param name="others">Functions of ksqlDB and of users, for names that PostgreSQL's do not have; null for none.</param>
+internal sealed partial class PgCompiler(Scope scope, PgContext context, FunctionCatalog? others = null) : IExpressionCompiler
+{
+    private static readonly object True = true, False = false;
+
+    /// <exception cref="SqlException">The expression is invalid for these columns.</exception>
+    public Compiled Compile(Expression expression)
+    {
+        if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
+        {
+            throw SqlError.Of(SqlError.StatementTooComplex, "stack depth limit exceeded");
+        }
+
+        return expression switch
+        {
+            Literal literal => Literal(literal.Value),
+            Parameter parameter => Parameter(parameter.Number),
+            ColumnReference reference => Column(reference),
+            Unary unary => Unary(unary),
+            Binary binary => Binary(binary),
+            Between between => Between(between.Value, between.Low, between.High, isSymmetric: false),
+            In { Value: RowOf row } @in when @in.Values.All(value => value is RowOf) => RowIn(row, [.. @in.Values.Cast<RowOf>()]),
+            In @in => In(Compile(@in.Value), [.. @in.Values.Select(Compile)]),
+            Quantified any => Quantified(any),
+            IsNull isNull => IsNull(isNull.Value, isNull: true),
+            Case @case => Case(@case),
+            Cast cast => Cast(cast),
+            Subscript subscript => Subscript(subscript),
+            Slice slice => Slice(slice),
+            Field field => Field(Compile(field.Value), field.Name),
+            ArrayOf array => Array([.. array.Items.Select(Compile)]),
+            RowOf row => Row([.. row.Items.Select((item, index) => ($"f{index + 1}", item))]),
+            StructOf fields => Row(fields.Fields),
+            Call call => Call(call),
+            Computed computed => computed.Compile([.. computed.Arguments.Select(Compile)]),
+            Star => Literal(1),
+            _ => throw SqlError.Of(SqlError.FeatureNotSupported, "a subquery is not supported here"),
+        };
+    }
+
+    public Compiled Condition(Expression expression) => Condition(expression, "WHERE");
+
+    /// <param name="place">What needs the condition, for the error.</param>
+    public Compiled Condition(Expression expression, string place) =>
+        Compile(expression) is var value && (value.IsUntyped || value.Type == SqlType.Boolean)
+            ? Cast(value, SqlType.Boolean)
+            : throw SqlError.Of(SqlError.DatatypeMismatch, $"{place} needs a boolean, and this value has the type {PgTypes.Display(value.Type)}");
+
+    /// <summary>Casts as <c>::</c> does.</summary>
+    /// <exception cref="SqlException">There is no such cast, or a literal is no value of the type.</exception>
+    public Compiled Cast(Compiled value, SqlType type)
+    {
+        value = value.Typed?.Invoke(PgTypes.Unlimited(type)) ?? value;
+        var cast = value.Type is null ? PgCasts.Same : PgCasts.Find(value.Type, type, context)
+            ?? throw SqlError.Of(SqlError.CannotCoerce, $"cannot cast type {PgTypes.Display(value.Type)} to {PgTypes.Display(type)}");
+        return cast == PgCasts.Same ? value with { Type = type } : Strict(type, value, cast);
+    }
+
+    /// <summary>Casts as storing in a column does.</summary>
+    /// <exception cref="SqlException">The cast has to be written out.</exception>
+    public Compiled Assign(Compiled value, SqlType type) => value.IsUntyped || value.Type is null || PgCasts.IsAssignable(value.Type, type)
+        ? Cast(value, type)
+        : throw SqlError.Of(
+            SqlError.DatatypeMismatch, $"type {PgTypes.Display(type)} is needed, but the expression is of type {PgTypes.Display(value.Type)}");
+
+    /// <summary>Casts values to the one type that they need as the branches of a CASE or UNION.</summary>
+    /// <param name="place">What needs the type, for the error.</param>
+    public (SqlType Type, Compiled[] Values) Unify(IReadOnlyList<Compiled> values, string place)
+    {
+        var type = values.Where(value => !value.IsUntyped).Select(value => value.Type).OfType<SqlType>().DefaultIfEmpty(SqlType.String).Aggregate(
+            (one, other) => PgCasts.Common(one, other) ?? throw SqlError.Of(
+                SqlError.DatatypeMismatch, $"{place} needs one type, and has {PgTypes.Display(one)} and {PgTypes.Display(other)}; cast one of them"));
+        // A literal keeps its digits. NULL has none to keep.
+        type = values.Any(value => value is { IsUntyped: true, Type: not null }) ? PgTypes.Unlimited(type) : type;
+        return (type, [.. values.Select(value => Cast(value, type))]);
+    }
+
+    private static object Box(bool flag) => flag ? True : False;
+
+    private static Compiled Constant(SqlType? type, object? value) => new(type, _ => value) { IsConstant = true };
+
+    /// <summary>
+    /// An expression of several parts. If all are constant, it is evaluated once, and only when it is needed: a CASE may never come to its error.
+    /// </summary>
+    private static Compiled Of(SqlType type, IEnumerable<Compiled> parts, Func<object?[], object?> evaluate)
+    {
+        if (!parts.All(part => part.IsConstant))
+        {
+            return new Compiled(type, evaluate);
+        }
+
+        var value = new Lazy<object?>(() => evaluate([]));
+        return new Compiled(type, _ => value.Value) { IsConstant = true };
+    }
+
+    /// <summary>A function of one value that is null for null.</summary>
+    private static Compiled Strict(SqlType type, Compiled value, Func<object, object?> map)
+    {
+        var evaluate = value.Evaluate;
+        return Of(type, [value], row =>
+        {
+            try
+            {
+                return evaluate(row) is { } one ? map(one) : null;
+            }
+            catch (Exception e) when (PgErrors.IsAboutValue(e))
+            {
+                throw PgErrors.Of(e);
+            }
+        });
+    }
+
+    /// <summary>A function of two values that is null if one of them is.</summary>
+    private static Compiled Strict(SqlType type, Compiled left, Compiled right, Func<object, object, object?> map)
+    {
+        var (first, second) = (left.Evaluate, right.Evaluate);
+        return Of(type, [left, right], row =>
+        {
+            try
+            {
+                return first(row) is { } one && second(row) is { } other ? map(one, other) : null;
+            }
+            catch (Exception e) when (PgErrors.IsAboutValue(e))
+            {
+                throw PgErrors.Of(e);
+            }
+        });
+    }
+
+    private Compiled Literal(object? value) => value switch
+    {
+        null => Constant(null, null) with { Typed = type => Constant(type, null) },
+        string text => Constant(SqlType.String, text) with { Typed = type => Constant(type, Read(text, type)) },
+        bool => Constant(SqlType.Boolean, value),
+        int => Constant(SqlType.Integer, value),
+        long => Constant(SqlType.Bigint, value),
+        double => Constant(SqlType.Double, value),
+        _ => Constant(PgTypes.Numeric, value),
+    };
+
+    private object Read(string text, SqlType type)
+    {
+        try
+        {
+            return PgText.Parse(text, type, context);
+        }
+        catch (Exception e) when (PgErrors.IsAboutValue(e))
+        {
+            throw PgErrors.Of(e);
+        }
+    }
+
+    private Compiled Parameter(int number)
+    {
+        var (known, value) = (context.Parameters.TypeOf(number), context.Parameters.ValueOf(number));
+        return known is not null ? Constant(known, value)
+            : Constant(SqlType.String, value) with
+            {
+                Typed = type => Cast(Constant(context.Parameters.Infer(number, PgTypes.Unlimited(type)), value), type),
+            };
+    }
+
+    private Compiled Column(ColumnReference reference)
+    {
+        var found = Enumerable.Range(0, scope.Columns.Count).Where(at => scope.Columns[at].IsNamedBy(reference)).ToList();
+        return found is [var index] ? new Compiled(scope.Columns[index].Type, row => row[index]) : throw Unresolved(scope, reference);
+    }
+
+    /// <summary>The error for a name that stands for no column, or for several.</summary>
+    public static SqlException Unresolved(Scope scope, ColumnReference reference)
+    {
+        var columns = scope.Columns.Where(column => reference.Source is null || column.Source == reference.Source).ToList();
+        var similar = columns.Find(column => column.Name.Equals(reference.Name, StringComparison.OrdinalIgnoreCase));
+        return columns.Exists(column => column.Name == reference.Name)
+                ? SqlError.Of(SqlError.AmbiguousColumn, $"column reference \"{reference}\" is ambiguous")
+            : reference.Source is not null && columns.Count == 0
+                ? SqlError.Of(SqlError.UndefinedTable, $"\"{reference.Source}\" is not a table or alias of this query; add it to FROM")
+            : SqlError.Of(
+                SqlError.UndefinedColumn,
+                $"column {(reference.Source is null ? $"\"{reference}\"" : reference)} does not exist"
+                    + (similar is null ? "" : $"; perhaps you meant {PgNames.Quoted(similar.Name)}"));
+    }
+
+    private Compiled Cast(Cast cast)
+    {
+        // The items of a constructor take the type of the cast, so that an empty array has one.
+        var value = cast is { Value: ArrayOf items, Type: ArrayType array } && !items.Items.Any(item => item is ArrayOf)
+            ? Array([.. items.Items.Select(item => Cast(Compile(item), array.Item))], array.Item)
+            : Cast(Compile(cast.Value), cast.Type);
+        if (cast.Modifier is not { } size)
+        {
+            return value;
+        }
+
+        var type = PgTypes.ItemOf(cast.Type) ?? cast.Type;
+        Func<object, object?> limit = type == PgTypes.Varchar ? text => CodePoints.Part((string)text, 0, size)
+            : type == PgTypes.Bpchar ? text => CodePoints.Part((string)text + new string(' ', size), 0, size)
+            : type == PgTypes.Interval ? span => (Interval)span with { Micros = PgTimes.Round(((Interval)span).Micros, size) }
+            : type == SqlType.Time ? time => PgTimes.Time(PgTimes.Round(PgTimes.MicrosOf(time), size))
+            : time => PgTimes.Timestamp(PgTimes.Round(PgTimes.MicrosOf(time), size));
+        object LimitAll(object items) => ((IList)items).Cast<object?>().Select(one => one is null ? null : limit(one)).ToList();
+        return Strict(cast.Type, value, type == cast.Type ? limit : LimitAll);
+    }
+
+    private Compiled Case(Case @case)
+    {
+        var subject = @case.Value is null ? null : Settled(Compile(@case.Value));
+        var whens = @case.Cases.Select(one => subject is null ? Condition(one.When, "CASE/WHEN") : Compile(one.When)).ToArray();
+        var tests = subject is null ? null : System.Array.ConvertAll(whens, when => Test("=", subject, when));
+        var (type, results) = Unify([.. @case.Cases.Select(one => Compile(one.Then)), Compile(@case.Else ?? new Literal(null))], "CASE");
+        return Of(type, [.. whens, .. results, subject ?? whens[0]], row =>
+        {
+            var (value, index) = (subject?.Evaluate(row), 0);
+            while (index < whens.Length && (tests is null ? whens[index].Evaluate(row) : tests[index](value, row)) is not true)
+            {
+                index++;
+            }
+
+            return results[index].Evaluate(row);
+        });
+    }
+
+    /// <summary>Makes a text of a value that has no type yet.</summary>
+    private Compiled Settled(Compiled value) => value.IsUntyped || value.Type is null ? Cast(value, SqlType.String) : value;
+
+    private Compiled Array(Compiled[] items)
+    {
+        var (type, values) = items.Length > 0
+            ? Unify(items, "ARRAY")
+            : throw SqlError.Of(SqlError.IndeterminateDatatype, "an empty array has no type; cast it, as in ARRAY[]::integer[]");
+        return Array(values, type);
+    }
+
+    private static Compiled Array(Compiled[] items, SqlType item) =>
+        Of(Nesting.Computed(new ArrayType(item)), items, row => PartsOf(items, row).ToList());
+
+    /// <summary>The items of an array or the fields of a row. They are always counted, because nested ones can double with each level.</summary>
+    private static object?[] PartsOf(Compiled[] parts, object?[] row)
+    {
+        var bytes = 0L;
+        return System.Array.ConvertAll(parts, part => Sizes.Counted(part.Evaluate(row), ref bytes));
+    }
+
+    private Compiled Row(IReadOnlyList<(string Name, Expression Value)> fields)
+    {
+        var values = fields.Select(field => Settled(Compile(field.Value))).ToArray();
+        var type = new StructType([.. fields.Select((field, index) => (field.Name, values[index].Type!))]);
+        return Of(Nesting.Computed(type), values, row => PartsOf(values, row));
+    }
+
+    private static Compiled Field(Compiled value, string name) => value.Type is StructType row
+        ? Field(value, PgJson.FieldOf(row, name))
+        : throw SqlError.Of(
+            SqlError.WrongObjectType, $"a value of type {PgTypes.Display(value.Type)} has no fields, so .{name} cannot be read");
+
+    private static Compiled Field(Compiled value, int index) =>
+        Strict(((StructType)value.Type!).Fields[index].Type, value, row => ((object?[])row)[index]);
+
+    private Compiled Subscript(Subscript subscript)
+    {
+        var (value, index) = (Compile(subscript.Value), Compile(subscript.Index));
+        if (value.Type is MapType map)
+        {
+            return Strict(map.Value, value, Assign(index, map.Key), (all, key) =>
+                ((IDictionary<object, object?>)all).TryGetValue(key, out var one) ? one : null);
+        }
+
+        if (value.Type is StructType || value.Type == PgTypes.Jsonb)
+        {
+            return Operator("->", value, index);
+        }
+
+        var first = PgTypes.FirstIndexOf(value.Type);
+        return Strict(
+            ItemOf(value), value, Assign(index, SqlType.Integer),
+            (all, at) => (int)at >= first && (int)at - first < ((IList)all).Count ? ((IList)all)[(int)at - first] : null);
+    }
+
+    private Compiled Slice(Slice slice)
+    {
+        var value = Compile(slice.Value);
+        var from = Assign(Compile(slice.From ?? new Literal(0)), SqlType.Integer);
+        var to = Assign(Compile(slice.To ?? new Literal(int.MaxValue)), SqlType.Integer);
+        var first = PgTypes.FirstIndexOf(value.Type);
+        return Of(
+            new ArrayType(ItemOf(value)), [value, from, to],
+            row => value.Evaluate(row) is IList items && from.Evaluate(row) is int low && to.Evaluate(row) is int high
+                ? items.Cast<object?>().Where((_, at) => at + first >= low && at + first <= high).ToList()
+                : null);
+    }
+
+    private static SqlType ItemOf(Compiled array) => PgTypes.ItemOf(array.Type)
+        ?? throw SqlError.Of(
+            SqlError.DatatypeMismatch, $"[] reads from an array, and this value has the type {PgTypes.Display(array.Type)}");
+}

@@ -1,0 +1,44 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Functions;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Analysis;
+
+/// <summary>Resolves the select list in PostgreSQL's dialect, where columns keep their names in joins and several may have the same.</summary>
+internal static class PgProjection
+{
+    /// <summary>Stars can double the columns with each level of a query.</summary>
+    private const int MaxColumns = 4096;
+
+    /// <param name="all">The columns that a star stands for.</param>
+    public static List<ResultItem> Of(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions)
+    {
+        var results = items.SelectMany(item => item switch
+        {
+            { IsAll: false } => [new ResultItem(item.Alias ?? PgNames.Of(item.Value!), item.Value!)],
+            { Value: { } row } => FieldsOf(row, functions.CreateCompiler(scope).Compile(row).Type),
+            _ => ColumnsOf(item.Of, scope, all),
+        }).Take(MaxColumns + 1).ToList();
+        return results.Count <= MaxColumns
+            ? results
+            : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a select list may have {MaxColumns} columns");
+    }
+
+    private static IEnumerable<ResultItem> FieldsOf(Expression row, SqlType? type) => type is StructType fields
+        ? fields.Fields.Select(field => new ResultItem(PgNames.Shown(field.Name), new Field(row, field.Name)))
+        : throw SqlError.Of(SqlError.WrongObjectType, $"type {PgTypes.Display(type)} is not composite");
+
+    /// <summary>Behind the name of a source, a star also stands for those of its columns that USING has merged.</summary>
+    private static List<ResultItem> ColumnsOf(string? source, Scope scope, IReadOnlyList<ScopeColumn> all)
+    {
+        var results = (source is null ? all : scope.Columns.Where(column => column.Source == source && column.Label is not null))
+            .Select(column => new ResultItem(column.Label ?? column.Name, new ColumnReference(column.Source, column.Name)))
+            .ToList();
+        return results.Count > 0 ? results
+            : source is null ? throw SqlError.Of(SqlError.SyntaxError, "* stands for the columns of FROM, and this query has no FROM")
+            : throw SqlError.Of(SqlError.UndefinedTable, $"\"{source}\" is not a table or alias of this query; add it to FROM");
+    }
+}

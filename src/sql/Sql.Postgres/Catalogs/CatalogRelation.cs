@@ -1,0 +1,77 @@
+using Milena.Sql.Execution;
+using Milena.Sql.Formats;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Catalogs;
+
+internal sealed record CatalogColumn(string Name, SqlType Type)
+{
+    public bool IsRequired { get; init; }
+
+    public string? Comment { get; init; }
+}
+
+/// <summary>A stream, table, topic or system table, as PostgreSQL's clients see it.</summary>
+internal sealed record CatalogRelation(long Oid, string Schema, string Name)
+{
+    /// <summary>False for a view.</summary>
+    public bool IsTable { get; init; }
+
+    /// <summary>Empty for a topic: <see cref="PgCatalog.DescribeAsync"/> guesses its columns.</summary>
+    public IReadOnlyList<CatalogColumn> Columns { get; init; } = [];
+
+    /// <summary>How many of the first columns are the primary key.</summary>
+    public int KeyCount { get; init; }
+
+    /// <summary>Null for a system table.</summary>
+    public string? Topic { get; init; }
+
+    /// <summary>Null unless it is a stream or table.</summary>
+    public Source? Source { get; init; }
+
+    public string? Comment { get; init; }
+
+    public long IndexOid => Oid + 1;
+
+    public long ConstraintOid => Oid + 2;
+
+    /// <summary>The name of the primary key and of its index.</summary>
+    public string KeyName => $"{Name}_pkey";
+
+    public string KeyList => string.Join(", ", Columns.Take(KeyCount).Select(column => PgNames.Quoted(column.Name)));
+
+    public string IndexDefinition =>
+        $"CREATE UNIQUE INDEX {PgNames.Quoted(KeyName)} ON {Schema}.{PgNames.Quoted(Name)} USING btree ({KeyList})";
+
+    /// <summary>The statement that created a stream; for other views, what they show.</summary>
+    public string? Definition => IsTable ? null : Source?.Text ?? (Topic is null ? "-- Built in." : $"-- The records of the topic {Topic}.");
+
+    public static CatalogRelation Of(long oid, string name, Source source)
+    {
+        static CatalogColumn Shown(Column column, string? comment) => new(PgNames.Shown(column.Name), column.Type) { Comment = comment };
+        List<CatalogColumn> keys = [.. source.Keys.Select(column => Shown(column, "From the key of the record"))];
+        if (source.Window is not null)
+        {
+            keys.Add(new CatalogColumn("windowstart", PgTypes.TimestampTz) { Comment = "The start of the window" });
+            keys.Add(new CatalogColumn("windowend", PgTypes.TimestampTz) { Comment = "The end of the window" });
+        }
+
+        return new CatalogRelation(oid, PgSchemas.Public, name)
+        {
+            IsTable = source.IsTable,
+            KeyCount = source.IsTable ? keys.Count : 0,
+            Topic = source.Topic,
+            Source = source,
+            Comment = $"{(source.IsTable ? "Table" : "Stream")} on the topic {source.Topic} ({source.ValueFormat})",
+            Columns =
+            [
+                .. keys.Select(key => key with { IsRequired = source.IsTable }),
+                .. source.Values.Select(column => Shown(column, null)),
+                .. source.Headers.Select(one =>
+                    Shown(one.Column, one.Header is null ? "The headers of the record" : $"From the header {one.Header}")),
+            ],
+        };
+    }
+}

@@ -1,0 +1,91 @@
+using Milena.Sql.Types;
+using Cells = (string Column, object? Value)[];
+
+namespace Milena.Sql.Postgres.Catalogs;
+
+/// <summary>The rows of information_schema.</summary>
+internal static class InformationRows
+{
+    /// <summary>What PostgreSQL states for text without a limit.</summary>
+    private const int MaxTextBytes = 1 << 30;
+
+    public static IEnumerable<Cells> Schemas(PgCatalog catalog) => PgSchemas.All.Select(
+        Cells (schema) => [("catalog_name", catalog.Session.Database), ("schema_name", schema.Name), ("schema_owner", PgCatalog.Owner)]);
+
+    public static IEnumerable<Cells> CharacterSets(PgCatalog catalog) =>
+    [
+        [
+            ("character_set_name", "UTF8"), ("character_repertoire", "UCS"), ("form_of_use", "UTF8"),
+            ("default_collate_catalog", catalog.Session.Database), ("default_collate_schema", PgSchemas.Catalog), ("default_collate_name", "C"),
+        ],
+    ];
+
+    public static IEnumerable<Cells> Tables(PgCatalog catalog, IEnumerable<CatalogRelation> relations) => relations.Select(Cells (relation) =>
+    [
+        .. NameOf(catalog, relation), ("table_type", relation.IsTable ? "BASE TABLE" : "VIEW"), ("is_insertable_into", TakesRows(relation)),
+        ("is_typed", "NO"),
+    ]);
+
+    public static IEnumerable<Cells> Views(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
+        relations.Where(relation => !relation.IsTable).Select(Cells (view) =>
+        [
+            .. NameOf(catalog, view), ("view_definition", view.Definition), ("check_option", "NONE"), ("is_updatable", "NO"),
+            ("is_insertable_into", TakesRows(view)), ("is_trigger_updatable", "NO"), ("is_trigger_deletable", "NO"),
+            ("is_trigger_insertable_into", "NO"),
+        ]);
+
+    public static IEnumerable<Cells> Columns(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
+        relations.SelectMany(relation => relation.Columns.Select(Cells (column, index) =>
+        [
+            .. NameOf(catalog, relation), ("column_name", column.Name), ("ordinal_position", index + 1),
+            ("is_nullable", column.IsRequired ? "NO" : "YES"), .. TypeOf(column.Type), ("udt_catalog", catalog.Session.Database),
+            ("udt_schema", PgSchemas.Catalog), ("dtd_identifier", $"{index + 1}"), ("is_self_referencing", "NO"), ("is_identity", "NO"),
+            ("identity_cycle", "NO"), ("is_generated", "NEVER"), ("is_updatable", "NO"),
+        ]));
+
+    public static IEnumerable<Cells> Constraints(PgCatalog catalog) => catalog.Keyed.Select(Cells (table) =>
+        [.. KeyOf(catalog, table), ("constraint_type", "PRIMARY KEY"), ("is_deferrable", "NO"), ("initially_deferred", "NO"), ("enforced", "YES")]);
+
+    public static IEnumerable<Cells> KeyColumns(PgCatalog catalog, bool withPosition) =>
+        catalog.Keyed.SelectMany(table => table.Columns.Take(table.KeyCount).Select(Cells (column, index) => withPosition
+            ? [.. KeyOf(catalog, table), ("column_name", column.Name), ("ordinal_position", index + 1)]
+            : [.. KeyOf(catalog, table), ("column_name", column.Name)]));
+
+    public static IEnumerable<Cells> Privileges(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
+        relations.SelectMany(relation => new[] { catalog.MayRead(relation) ? "SELECT" : null, catalog.MayInsert(relation) ? "INSERT" : null }
+            .OfType<string>()
+            .Select(Cells (privilege) =>
+            [
+                ("grantor", PgCatalog.Owner), ("grantee", catalog.Session.User), .. NameOf(catalog, relation), ("privilege_type", privilege),
+                ("is_grantable", "NO"), ("with_hierarchy", privilege == "SELECT" ? "YES" : "NO"),
+            ]));
+
+    private static string TakesRows(CatalogRelation relation) => relation.Source is { IsReadOnly: false } ? "YES" : "NO";
+
+    private static Cells NameOf(PgCatalog catalog, CatalogRelation relation) =>
+        [("table_catalog", catalog.Session.Database), ("table_schema", relation.Schema), ("table_name", relation.Name)];
+
+    private static Cells KeyOf(PgCatalog catalog, CatalogRelation table) =>
+    [
+        ("constraint_catalog", catalog.Session.Database), ("constraint_schema", table.Schema), ("constraint_name", table.KeyName),
+        .. NameOf(catalog, table),
+    ];
+
+    private static Cells TypeOf(SqlType type)
+    {
+        var entry = PgOids.Of(type);
+        Cells sizes = entry.Name switch
+        {
+            "int2" or "int4" or "int8" => [("numeric_precision", entry.Length * 8), ("numeric_precision_radix", 2), ("numeric_scale", 0)],
+            "float4" or "float8" => [("numeric_precision", entry.Name == "float4" ? 24 : 53), ("numeric_precision_radix", 2)],
+            "numeric" when type is DecimalType digits && PgOids.ModifierOf(type) >= 0 =>
+                [("numeric_precision", digits.Precision), ("numeric_precision_radix", 10), ("numeric_scale", digits.Scale)],
+            "numeric" => [("numeric_precision_radix", 10)],
+            "text" or "varchar" => [("character_octet_length", MaxTextBytes)],
+            "date" => [("datetime_precision", 0)],
+            "time" or "timestamp" or "timestamptz" or "interval" => [("datetime_precision", 6)],
+            _ => [],
+        };
+        return [("data_type", entry.Category == 'A' ? "ARRAY" : entry.Shown), ("udt_name", entry.Name), .. sizes];
+    }
+}

@@ -1,0 +1,228 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Milena.Sql.Analysis;
+using Milena.Sql.Execution;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Catalogs.Topics;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Catalogs;
+
+/// <summary>What one statement of one user can name. Topics are listed and sampled only if the statement needs them.</summary>
+internal sealed class PgCatalog : IPgCatalog
+{
+    /// <summary>The role that owns everything.</summary>
+    public const string Owner = "milena";
+
+    public const long OwnerOid = 10;
+
+    /// <summary>The first OID that PostgreSQL gives to objects of users. Tools hide databases with lower ones.</summary>
+    public const long DatabaseOid = 16384;
+
+    private const long UserOid = 16386;
+    private const long FirstSourceOid = 20_000;
+
+    /// <summary>All OIDs stay below 2^31, because some drivers keep them in signed integers.</summary>
+    private const long FirstTopicOid = 1L << 30;
+
+    private static readonly Dictionary<long, CatalogRelation> SystemByOid =
+        SystemTable.All.Values.ToDictionary(table => table.Relation.Oid, table => table.Relation);
+
+    private readonly Catalog _sources;
+    private readonly Lazy<Dictionary<long, CatalogRelation>> _public;
+    private readonly Lazy<Task<Dictionary<long, CatalogRelation>>> _topics;
+    private readonly ConcurrentDictionary<string, TopicColumns?> _guessed = [];
+
+    /// <param name="sources">Only the streams and tables that the user may know of.</param>
+    public PgCatalog(Catalog sources, IPgSession session, ICatalogHost host)
+    {
+        (_sources, Session, Host) = (sources, session, host);
+
+        // A table takes three numbers: its own, that of its index, and that of its key.
+        _public = new(() => Number(
+            sources.Sources.Keys, FirstSourceOid, step: 4, (oid, name) => CatalogRelation.Of(oid, ShownName(name), sources.Sources[name])));
+        _topics = new(async () => Number(
+            await host.ListTopicsAsync(),
+            FirstTopicOid,
+            step: 1,
+            (oid, name) => new CatalogRelation(oid, PgSchemas.Topics, name) { Topic = name, Comment = $"The records of the topic {name}" }));
+    }
+
+    public IPgSession Session { get; }
+
+    public ICatalogHost Host { get; }
+
+    public IReadOnlyList<(long Oid, string Name)> Roles => Session.User == Owner ? [(OwnerOid, Owner)] : [(OwnerOid, Owner), (UserOid, Session.User)];
+
+    /// <summary>The streams and tables.</summary>
+    public IEnumerable<CatalogRelation> Sources => _public.Value.Values;
+
+    /// <summary>The tables that have a primary key.</summary>
+    public IEnumerable<CatalogRelation> Keyed => Sources.Where(relation => relation.KeyCount > 0);
+
+    /// <summary>The existing schemas of <c>search_path</c>.</summary>
+    /// <param name="withImplicit">Whether pg_catalog comes first if the setting does not name it.</param>
+    public List<string> SearchPath(bool withImplicit)
+    {
+        var named = PgSchemas.Split(Session.Setting("search_path") ?? PgSchemas.Public, ',').Where(name => PgSchemas.OidOf(name) != 0).ToList();
+        return [.. (withImplicit && !named.Contains(PgSchemas.Catalog) ? named.Prepend(PgSchemas.Catalog) : named).Distinct()];
+    }
+
+    /// <summary>Guesses the columns of the topics that a query names. Without this, planning the query blocks its thread for the guesses.</summary>
+    public Task LoadAsync(Select select)
+    {
+        var path = SearchPath(withImplicit: false);
+        return GuessAsync(
+            select.Relations
+                .Where(one => one.Schema is null ? path.Contains(PgSchemas.Topics) : one.Schema == PgSchemas.Topics)
+                .Select(one => one.Name));
+    }
+
+    public Relation? FindRelation(string? schema, string name)
+    {
+        if (Candidates(schema).Select(one => SystemTable.All.GetValueOrDefault((one, name))).FirstOrDefault(one => one is not null) is not { } table)
+        {
+            return null;
+        }
+
+        var rows = new SystemRows(this, table);
+        List<ScopeColumn> columns = [.. table.Columns.Select(column => new ScopeColumn(name, column.Name, column.Type))];
+        return new Relation(new Scope(columns), columns[..table.Relation.Columns.Count], rows.ReadAsync) { Narrow = rows.Narrow };
+    }
+
+    public Source? FindSource(string? schema, string name) => Candidates(schema)
+        .Select(one => one == PgSchemas.Public ? FindDeclared(name) : one == PgSchemas.Topics ? Guess(name)?.ToSource(Host.Schemas) : null)
+        .FirstOrDefault(source => source is not null);
+
+    public long OidOf(SqlType regType, string name) => FindOid(regType, name) ?? throw (
+        regType == PgTypes.RegClass ? SqlError.Of("42P01", $"relation \"{string.Join('.', PgSchemas.Split(name, '.'))}\" does not exist")
+        : regType == PgTypes.RegNamespace ? SqlError.Of("3F000", $"schema \"{name}\" does not exist")
+        : regType == PgTypes.RegProc ? SqlError.Of("42883", $"function \"{name}\" does not exist")
+        : SqlError.Of("42704", $"{(regType == PgTypes.RegRole ? "role" : "type")} \"{name}\" does not exist"));
+
+    /// <returns>Null if nothing has this name.</returns>
+    public long? FindOid(SqlType regType, string text)
+    {
+        if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || text == "-")
+        {
+            return number;
+        }
+
+        var parts = PgSchemas.Split(text, '.');
+        var (schema, name) = (parts.Count > 1 ? parts[^2] : null, parts[^1]);
+        return regType == PgTypes.RegClass ? Candidates(schema).Select(one => FindOid(one, name)).FirstOrDefault(oid => oid is not null)
+            : regType == PgTypes.RegType ? TypeNames.Find(text)?.Oid
+            : regType == PgTypes.RegProc ? TypeRows.FindFunction(name)
+            : (regType == PgTypes.RegRole ? Roles.FirstOrDefault(role => role.Name == name).Oid : PgSchemas.OidOf(name)) is > 0 and var oid ? oid
+            : null;
+    }
+
+    public string NameOf(SqlType regType, long oid) =>
+        (oid == 0 ? "-"
+            : regType == PgTypes.RegClass ? RelationName(oid)
+            : regType == PgTypes.RegType ? PgOids.Find(oid)?.Shown
+            : regType == PgTypes.RegProc ? TypeRows.FunctionName(oid)
+            : regType == PgTypes.RegRole ? Roles.Where(role => role.Oid == oid).Select(role => PgNames.Quoted(role.Name)).FirstOrDefault()
+            : PgSchemas.All.FirstOrDefault(schema => schema.Oid == oid).Name)
+        ?? oid.ToString(CultureInfo.InvariantCulture);
+
+    public CatalogRelation? Find(long oid) =>
+        (oid >= FirstTopicOid ? Wait(_topics.Value) : oid >= FirstSourceOid ? _public.Value : SystemByOid).GetValueOrDefault(oid);
+
+    /// <summary>The table whose primary key has this index.</summary>
+    public CatalogRelation? FindByIndex(long oid) => _public.Value.GetValueOrDefault(oid - 1) is { KeyCount: > 0 } table ? table : null;
+
+    public CatalogRelation? FindByConstraint(long oid) => FindByIndex(oid - 1);
+
+    /// <summary>Whether the name alone, without its schema, means this relation.</summary>
+    public bool IsVisible(CatalogRelation relation) => SearchPath(withImplicit: true)
+        .FirstOrDefault(schema => schema == relation.Schema || FindOid(schema, relation.Name) is not null) == relation.Schema;
+
+    public bool MayRead(CatalogRelation relation) => relation.Topic is null || Host.MayRead(relation.Topic);
+
+    public bool MayInsert(CatalogRelation relation) => relation.Source is { IsReadOnly: false } source && Host.MayWrite(source.Topic);
+
+    /// <summary>All relations. Those of topics have no columns yet.</summary>
+    public async Task<IReadOnlyList<CatalogRelation>> ListAsync() => [.. SystemByOid.Values, .. Sources, .. (await _topics.Value).Values];
+
+    /// <summary>The relations with their columns.</summary>
+    public async Task<IReadOnlyList<CatalogRelation>> DescribeAsync(IReadOnlyList<CatalogRelation> relations)
+    {
+        await GuessAsync(relations.Where(relation => relation.Schema == PgSchemas.Topics).Select(relation => relation.Name));
+        return [.. relations.Select(Describe)];
+    }
+
+    public CatalogRelation Describe(CatalogRelation relation) =>
+        relation.Schema == PgSchemas.Topics ? relation with { Columns = Guess(relation.Name)?.Columns ?? [] } : relation;
+
+    /// <summary>
+    /// Tools ask for a relation by the OID that an earlier answer had, maybe from another node. So the OID is a hash of the name (FNV-1a). Where two
+    /// names have the same hash, the second takes the next free number.
+    /// </summary>
+    private static Dictionary<long, CatalogRelation> Number(
+        IEnumerable<string> names, long first, int step, Func<long, string, CatalogRelation> create)
+    {
+        const uint Range = 1_000_000_000;
+        var relations = new Dictionary<long, CatalogRelation>();
+        foreach (var name in names.Order(StringComparer.Ordinal))
+        {
+            var oid = first + (name.Aggregate(2166136261, (hash, letter) => unchecked((hash ^ letter) * 16777619)) % Range / step * step);
+            while (relations.ContainsKey(oid))
+            {
+                oid += step;
+            }
+
+            relations[oid] = create(oid, name);
+        }
+
+        return relations;
+    }
+
+    /// <summary>Planning and functions are synchronous.</summary>
+    private static T Wait<T>(Task<T> task) => task.GetAwaiter().GetResult();
+
+    private List<string> Candidates(string? schema) => schema is null ? SearchPath(withImplicit: true) : [schema];
+
+    /// <summary>ORDERS is shown as orders, unless another source has that name.</summary>
+    private string ShownName(string name) => PgNames.Shown(name) is var shown && _sources.Sources.ContainsKey(shown) ? name : shown;
+
+    private Source? FindDeclared(string name) => new[] { name, name.ToUpperInvariant() }
+        .Select(_sources.Sources.GetValueOrDefault)
+        .FirstOrDefault(source => source is not null && ShownName(source.Name) == name);
+
+    private long? FindOid(string schema, string name) => schema switch
+    {
+        PgSchemas.Public => Sources.FirstOrDefault(one => one.Name == name)?.Oid ?? Keyed.FirstOrDefault(one => one.KeyName == name)?.IndexOid,
+        PgSchemas.Topics => Wait(_topics.Value).Values.FirstOrDefault(one => one.Name == name)?.Oid,
+        _ => SystemTable.All.GetValueOrDefault((schema, name))?.Relation.Oid,
+    };
+
+    private string? RelationName(long oid)
+    {
+        if ((Find(oid) ?? FindByIndex(oid)) is not { } relation)
+        {
+            return null;
+        }
+
+        var name = PgNames.Quoted(relation.Oid == oid ? relation.Name : relation.KeyName);
+        return IsVisible(relation) ? name : $"{relation.Schema}.{name}";
+    }
+
+    private TopicColumns? Guess(string topic)
+    {
+        GuessAsync([topic]).GetAwaiter().GetResult();
+        return _guessed[topic];
+    }
+
+    private async Task GuessAsync(IEnumerable<string> topics)
+    {
+        if (topics.Where(topic => !_guessed.ContainsKey(topic)).Distinct().ToList() is { Count: > 0 } missing)
+        {
+            var guesses = await Host.GuessAsync(missing);
+            missing.ForEach(topic => _guessed.TryAdd(topic, guesses.GetValueOrDefault(topic)?.ToColumns(topic)));
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.Types;
+
+namespace Milena.Sql.Postgres.Catalogs;
+
+/// <summary>The functions has_…_privilege. SELECT is the right to read a topic, and INSERT the right to write it.</summary>
+internal static class Privileges
+{
+    private static readonly string[] Known =
+        ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "CREATE", "CONNECT", "TEMP", "TEMPORARY", "USAGE", "EXECUTE"];
+
+    /// <param name="define">Takes a signature and a body.</param>
+    public static void AddTo(Action<string, Func<PgCatalog, object?[], object?>> define)
+    {
+        // Each function may name a role first, and takes the role and the object by name or by OID.
+        void Add(string name, string columns, Func<PgCatalog, object, string, bool?> holds)
+        {
+            foreach (var thing in new[] { "text", "oid" })
+            {
+                define($"has_{name}_privilege({thing}, {columns}text) bool", (catalog, a) => HoldsAny(a[^1]!, one => holds(catalog, a[0]!, one)));
+                foreach (var role in new[] { "name", "oid" })
+                {
+                    define($"has_{name}_privilege({role}, {thing}, {columns}text) bool", (catalog, a) =>
+                        IsUser(catalog, a[0]!) ? HoldsAny(a[^1]!, one => holds(catalog, a[1]!, one)) : null);
+                }
+            }
+        }
+
+        Add("table", "", OnRelation);
+        Add("any_column", "", OnRelation);
+        Add("column", "text, ", OnRelation);
+        Add("column", "int2, ", OnRelation);
+        Add("schema", "", (catalog, schema, privilege) =>
+            PgSchemas.All.Any(one => schema.Equals(one.Name) || schema.Equals(one.Oid)) ? privilege == "USAGE"
+            : schema is string name ? throw SqlError.Of("3F000", $"schema \"{name}\" does not exist")
+            : null);
+        Add("database", "", (_, _, privilege) => privilege == "CONNECT");
+        Add("type", "", (_, _, privilege) => privilege == "USAGE");
+        Add("function", "", (_, _, privilege) => privilege == "EXECUTE");
+        Add("sequence", "", (_, _, _) => null);
+        Add("tablespace", "", (_, _, _) => false);
+        foreach (var role in new[] { "name", "oid" })
+        {
+            define($"pg_has_role({role}, text) bool", (catalog, a) => IsUser(catalog, a[0]!));
+            define($"pg_has_role(name, {role}, text) bool", (catalog, a) => IsUser(catalog, a[0]!) ? IsUser(catalog, a[1]!) : null);
+        }
+    }
+
+    /// <summary>The user's rights as <c>relacl</c> has them. Null there would tell tools that the owner may update and delete.</summary>
+    public static List<object?> ListOf(PgCatalog catalog, CatalogRelation relation) =>
+        $"{(catalog.MayInsert(relation) ? "a" : "")}{(catalog.MayRead(relation) ? "r" : "")}" is { Length: > 0 } letters
+            ? [ItemOf(catalog, letters)]
+            : [];
+
+    /// <summary>The rows of <c>aclexplode</c> for such a list: grantor, grantee, privilege, and whether it may be passed on.</summary>
+    public static IEnumerable<object?> Explode(PgCatalog catalog, List<object?> items) => items
+        .SelectMany(item => Array.Find(["a", "r", "ar"], letters => ItemOf(catalog, letters).Equals(item))
+            ?? throw SqlError.Of("0A000", $"aclexplode takes only the rights that the catalogue shows, and not {item}"))
+        .Select(object? (letter) => new object?[] { PgCatalog.OwnerOid, catalog.Roles[^1].Oid, letter == 'a' ? "INSERT" : "SELECT", false });
+
+    private static string ItemOf(PgCatalog catalog, string letters) => $"{PgNames.Quoted(catalog.Session.User)}={letters}/{PgCatalog.Owner}";
+
+    /// <summary>The rights of other users are not shown: for them the functions give null.</summary>
+    private static bool IsUser(PgCatalog catalog, object role) => role.Equals(catalog.Session.User) || role.Equals(catalog.Roles[^1].Oid);
+
+    private static bool? OnRelation(PgCatalog catalog, object table, string privilege) =>
+        catalog.Find(table as long? ?? catalog.OidOf(PgTypes.RegClass, (string)table)) is not { } relation ? null
+        : privilege == "SELECT" ? catalog.MayRead(relation)
+        : privilege == "INSERT" && catalog.MayInsert(relation);
+
+    /// <param name="list">Privileges with commas between them. Nobody may grant any.</param>
+    private static bool? HoldsAny(object list, Func<string, bool?> holds) =>
+        ((string)list).ToUpperInvariant().Split(',', StringSplitOptions.TrimEntries)
+            .Select(privilege => Known.Contains(privilege.Replace(" WITH GRANT OPTION", "", StringComparison.Ordinal))
+                ? holds(privilege)
+                : throw SqlError.Of("22023", $"unrecognized privilege type: \"{privilege}\""))
+            .Aggregate((one, other) => one | other);
+}

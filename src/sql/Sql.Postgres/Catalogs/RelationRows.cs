@@ -1,0 +1,97 @@
+using Cells = (string Column, object? Value)[];
+
+namespace Milena.Sql.Postgres.Catalogs;
+
+/// <summary>The rows of pg_catalog that describe relations, their columns and their keys.</summary>
+internal static class RelationRows
+{
+    public const long Heap = 2;
+    public const long Btree = 403;
+
+    public static IEnumerable<Cells> Classes(PgCatalog catalog, IEnumerable<CatalogRelation> relations)
+    {
+        foreach (var relation in relations)
+        {
+            // -1 is PostgreSQL's value for a number of rows that is not known.
+            Cells both =
+            [
+                ("relnamespace", PgSchemas.OidOf(relation.Schema)), ("relowner", PgCatalog.OwnerOid), ("reltuples", -1d), ("relpersistence", "p"),
+                ("relispopulated", true),
+            ];
+            yield return
+            [
+                .. both, ("oid", relation.Oid), ("relname", relation.Name), ("relkind", relation.IsTable ? "r" : "v"),
+                ("relam", relation.IsTable ? Heap : 0L), ("relnatts", relation.Columns.Count), ("relhasindex", relation.KeyCount > 0),
+                ("relreplident", relation.KeyCount > 0 ? "d" : "n"), ("relacl", Privileges.ListOf(catalog, relation)),
+            ];
+            if (relation.KeyCount > 0)
+            {
+                yield return
+                [
+                    .. both, ("oid", relation.IndexOid), ("relname", relation.KeyName), ("relkind", "i"), ("relam", Btree),
+                    ("relnatts", relation.KeyCount), ("relreplident", "n"),
+                ];
+            }
+        }
+    }
+
+    public static IEnumerable<Cells> Attributes(IEnumerable<CatalogRelation> relations) =>
+        relations.SelectMany(relation => relation.Columns.Select((column, index) => Attribute(relation.Oid, column, index)));
+
+    public static IEnumerable<Cells> IndexAttributes(PgCatalog catalog) => catalog.Keyed.SelectMany(
+        table => table.Columns.Take(table.KeyCount).Select((column, index) => Attribute(table.IndexOid, column with { IsRequired = false }, index)));
+
+    /// <summary>The comments of topics' columns are left out, so that a list of tables with their comments samples no records.</summary>
+    public static IEnumerable<Cells> Descriptions(IEnumerable<CatalogRelation> relations) =>
+        relations.SelectMany(relation => relation.Columns.Select(column => column.Comment).Prepend(relation.Comment)
+                .Select((comment, number) => (relation.Oid, Of: "pg_class", Number: number, Comment: comment)))
+            .Concat(PgSchemas.All.Select(schema => (schema.Oid, Of: "pg_namespace", Number: 0, schema.Comment)))
+            .Where(one => one.Comment is not null)
+            .Select(Cells (one) =>
+                [("objoid", one.Oid), ("classoid", SystemTable.OidOf(one.Of)), ("objsubid", one.Number), ("description", one.Comment)]);
+
+    public static IEnumerable<Cells> Views(IEnumerable<CatalogRelation> relations) => relations.Where(relation => !relation.IsTable).Select(
+        Cells (view) => [("schemaname", view.Schema), ("viewname", view.Name), ("viewowner", PgCatalog.Owner), ("definition", view.Definition)]);
+
+    public static IEnumerable<Cells> Tables(IEnumerable<CatalogRelation> relations) => relations.Where(relation => relation.IsTable).Select(
+        Cells (table) =>
+        [
+            ("schemaname", table.Schema), ("tablename", table.Name), ("tableowner", PgCatalog.Owner), ("hasindexes", table.KeyCount > 0),
+            ("hasrules", false), ("hastriggers", false), ("rowsecurity", false),
+        ]);
+
+    /// <summary>Nothing is counted, so all counters are null.</summary>
+    public static Cells Statistics(CatalogRelation table) => [("relid", table.Oid), ("schemaname", table.Schema), ("relname", table.Name)];
+
+    public static Cells Index(CatalogRelation table) =>
+    [
+        ("indexrelid", table.IndexOid), ("indrelid", table.Oid), ("indnatts", table.KeyCount), ("indnkeyatts", table.KeyCount),
+        ("indisunique", true), ("indisprimary", true), ("indimmediate", true), ("indisvalid", true), ("indisready", true), ("indislive", true),
+        ("indkey", ForKeys(table, index => index + 1)), ("indoption", ForKeys(table, _ => 0)), ("indclass", ForKeys(table, _ => 0L)),
+        ("indcollation", ForKeys(table, index => TypeRows.CollationOf(PgOids.Of(table.Columns[index].Type)))),
+    ];
+
+    public static Cells IndexByName(CatalogRelation table) =>
+        [("schemaname", table.Schema), ("tablename", table.Name), ("indexname", table.KeyName), ("indexdef", table.IndexDefinition)];
+
+    public static Cells Constraint(CatalogRelation table) =>
+    [
+        ("oid", table.ConstraintOid), ("conname", table.KeyName), ("connamespace", PgSchemas.OidOf(table.Schema)), ("contype", "p"),
+        ("convalidated", true), ("conrelid", table.Oid), ("conindid", table.IndexOid), ("confupdtype", " "), ("confdeltype", " "),
+        ("confmatchtype", " "), ("conislocal", true), ("connoinherit", true), ("conkey", ForKeys(table, index => index + 1)),
+    ];
+
+    private static List<object?> ForKeys(CatalogRelation table, Func<int, object?> value) => [.. Enumerable.Range(0, table.KeyCount).Select(value)];
+
+    private static Cells Attribute(long relation, CatalogColumn column, int index)
+    {
+        var type = PgOids.Of(column.Type);
+        return
+        [
+            ("attrelid", relation), ("attname", column.Name), ("atttypid", (long)type.Oid), ("attstattarget", -1), ("attlen", (int)type.Length),
+            ("attnum", index + 1), ("attndims", type.IsArray ? 1 : 0), ("attcacheoff", -1), ("atttypmod", PgOids.ModifierOf(column.Type)),
+            ("attbyval", TypeRows.IsByValue(type)), ("attalign", TypeRows.AlignmentOf(type)), ("attstorage", TypeRows.StorageOf(type)),
+            ("attnotnull", column.IsRequired), ("attislocal", true), ("attcollation", TypeRows.CollationOf(type)),
+        ];
+    }
+}

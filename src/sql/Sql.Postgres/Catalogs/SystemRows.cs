@@ -1,0 +1,68 @@
+using Cells = (string Column, object? Value)[];
+
+namespace Milena.Sql.Postgres.Catalogs;
+
+/// <summary>Reads a system table. Tables that are not named here are empty, because Milena has no such things.</summary>
+internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
+{
+    private readonly List<Func<CatalogRelation, bool>> _conditions = [];
+
+    /// <summary>Notes that the query needs only rows with this value in a column. The records of other topics are then not sampled.</summary>
+    /// <param name="value">Gives a value of the column's type.</param>
+    public void Narrow(string column, Func<object?> value)
+    {
+        Func<CatalogRelation, object>? of = column switch
+        {
+            "attrelid" => relation => relation.Oid,
+            "table_schema" => relation => relation.Schema,
+            "table_name" => relation => relation.Name,
+            _ => null,
+        };
+        if (of is not null)
+        {
+            _conditions.Add(relation => of(relation).Equals(value()));
+        }
+    }
+
+    public async IAsyncEnumerable<object?[]> ReadAsync()
+    {
+        var name = table.Relation.Name;
+        var rows = name switch
+        {
+            "pg_attribute" => RelationRows.Attributes(await catalog.DescribeAsync(await WantedAsync()))
+                .Concat(RelationRows.IndexAttributes(catalog)),
+            "pg_class" => RelationRows.Classes(catalog, await catalog.ListAsync()),
+            "pg_description" => RelationRows.Descriptions(await catalog.ListAsync()),
+            "pg_views" => RelationRows.Views(await catalog.ListAsync()),
+            "pg_tables" => RelationRows.Tables(await catalog.ListAsync()),
+            "columns" => InformationRows.Columns(catalog, await catalog.DescribeAsync(await WantedAsync())),
+            "tables" => InformationRows.Tables(catalog, await catalog.ListAsync()),
+            "views" => InformationRows.Views(catalog, await catalog.ListAsync()),
+            "table_privileges" or "role_table_grants" => InformationRows.Privileges(catalog, await catalog.ListAsync()),
+            _ => WithoutTopics(name),
+        };
+        foreach (var cells in rows)
+        {
+            yield return table.RowOf(cells);
+        }
+    }
+
+    private IEnumerable<Cells> WithoutTopics(string name) => name switch
+    {
+        "pg_type" => TypeRows.Types(),
+        "pg_proc" => TypeRows.Procedures(),
+        "pg_index" => catalog.Keyed.Select(RelationRows.Index),
+        "pg_indexes" => catalog.Keyed.Select(RelationRows.IndexByName),
+        "pg_constraint" => catalog.Keyed.Select(RelationRows.Constraint),
+        "pg_stat_user_tables" => catalog.Sources.Where(relation => relation.IsTable).Select(RelationRows.Statistics),
+        "schemata" => InformationRows.Schemas(catalog),
+        "character_sets" => InformationRows.CharacterSets(catalog),
+        "table_constraints" => InformationRows.Constraints(catalog),
+        "key_column_usage" => InformationRows.KeyColumns(catalog, withPosition: true),
+        "constraint_column_usage" => InformationRows.KeyColumns(catalog, withPosition: false),
+        _ => ServerRows.Of(name, catalog),
+    };
+
+    private async Task<IReadOnlyList<CatalogRelation>> WantedAsync() =>
+        [.. (await catalog.ListAsync()).Where(relation => _conditions.TrueForAll(condition => condition(relation)))];
+}

@@ -1,0 +1,81 @@
+using System.Globalization;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Catalogs;
+
+/// <summary>A table of pg_catalog or information_schema, as SystemTables.txt defines it.</summary>
+internal sealed class SystemTable
+{
+    /// <summary>The number that PostgreSQL has for the transaction of a row that every transaction sees.</summary>
+    private const long Frozen = 2;
+
+    private readonly Dictionary<string, int> _positions;
+    private readonly object?[] _defaults;
+
+    private SystemTable(string entry)
+    {
+        var words = entry.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var name = words[0].Split('.');
+        var columns = words.Skip(2).Select(word => word.Split(':'))
+            .Select(parts => new CatalogColumn(parts[0], TypeOf(parts[1].TrimEnd('!'))) { IsRequired = parts[1][^1] == '!' })
+            .ToList();
+        Relation = new CatalogRelation(long.Parse(words[1], CultureInfo.InvariantCulture), name[0], name[1])
+        {
+            // PostgreSQL's own tables have required columns, and its views have none.
+            IsTable = columns.Exists(column => column.IsRequired),
+            Columns = columns,
+        };
+        _positions = columns.Index().ToDictionary(column => column.Item.Name, column => column.Index);
+        (CatalogColumn Column, object Value)[] hidden =
+            Relation.IsTable ? [(new("tableoid", PgTypes.Oid), Relation.Oid), (new("xmin", PgTypes.Xid), Frozen)] : [];
+        Columns = [.. columns, .. hidden.Select(one => one.Column)];
+        _defaults = [.. columns.Select(column => column.IsRequired ? DefaultOf(column.Type) : null), .. hidden.Select(one => one.Value)];
+    }
+
+    public static IReadOnlyDictionary<(string Schema, string Name), SystemTable> All { get; } = Load();
+
+    public CatalogRelation Relation { get; }
+
+    /// <summary>The columns of <see cref="Relation"/>, and then those that a star leaves out.</summary>
+    public IReadOnlyList<CatalogColumn> Columns { get; }
+
+    public static long OidOf(string name) => All[(PgSchemas.Catalog, name)].Relation.Oid;
+
+    /// <summary>A row with these values. The other columns have their defaults.</summary>
+    public object?[] RowOf((string Column, object? Value)[] cells)
+    {
+        var row = (object?[])_defaults.Clone();
+        foreach (var (column, value) in cells)
+        {
+            row[_positions[column]] = value;
+        }
+
+        return row;
+    }
+
+    private static SqlType TypeOf(string name) =>
+        name.EndsWith("[]", StringComparison.Ordinal) ? new ArrayType(TypeOf(name[..^2]))
+        : PgTypes.Find(name) ?? throw new InvalidOperationException($"There is no type {name}.");
+
+    private static object? DefaultOf(SqlType type) => PgOids.Of(type) switch
+    {
+        { Name: "bool" } => false,
+        { Name: "int2" or "int4" } => 0,
+        { Name: "float4" } => 0d,
+        { Category: 'N' } => 0L,
+        { Category: 'A' } => new List<object?>(),
+        { Category: 'S' or 'Z' } => "",
+        _ => null,
+    };
+
+    private static Dictionary<(string, string), SystemTable> Load()
+    {
+        using var text = new StreamReader(typeof(SystemTable).Assembly.GetManifestResourceStream("SystemTables.txt")!);
+        return text.ReadToEnd().ReplaceLineEndings("\n").Replace("\n ", " ", StringComparison.Ordinal)
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Where(entry => entry[0] != '#')
+            .Select(entry => new SystemTable(entry))
+            .ToDictionary(table => (table.Relation.Schema, table.Relation.Name));
+    }
+}

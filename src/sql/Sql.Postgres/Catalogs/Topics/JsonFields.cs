@@ -1,0 +1,113 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Catalogs.Topics;
+
+/// <summary>Reads the fields of a JSON object, without rounding or repairing any value.</summary>
+/// <param name="wanted">The names of the fields to read; null for all.</param>
+internal sealed class JsonFields(IEnumerable<string>? wanted)
+{
+    /// <summary>The reader skips nested values without recursion, so their depth needs no limit.</summary>
+    private static readonly JsonReaderOptions Options = new() { MaxDepth = int.MaxValue };
+
+    private readonly (string Name, byte[] Utf8)[]? _wanted = wanted?.Select(name => (name, Encoding.UTF8.GetBytes(name))).ToArray();
+
+    /// <returns>No fields if the data is not one JSON object.</returns>
+    public List<Field> Read(ReadOnlySpan<byte> data)
+    {
+        // Some programs write a byte order mark before the JSON, or a zero after it.
+        data = (data.StartsWith(Encoding.UTF8.Preamble) ? data[Encoding.UTF8.Preamble.Length..] : data).TrimEnd((byte)0);
+        if (data.TrimStart(" \t\r\n"u8) is not [(byte)'{', ..])
+        {
+            return [];
+        }
+
+        var (fields, next) = (new List<Field>(), 0);
+        var json = new Utf8JsonReader(data, Options);
+        try
+        {
+            json.Read();
+            while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
+            {
+                var name = NameOf(ref json, ref next);
+                json.Read();
+                var start = (int)json.TokenStartIndex;
+                json.Skip();
+                if (name is not null)
+                {
+                    fields.Add(FieldOf(name, ref json, data[start..(int)json.BytesConsumed]));
+                }
+            }
+
+            // Throws if anything follows the object.
+            json.Read();
+            return fields;
+        }
+        catch (JsonException)
+        {
+            return [];
+        }
+    }
+
+    private static Field FieldOf(string name, ref Utf8JsonReader json, ReadOnlySpan<byte> written) => json.TokenType switch
+    {
+        JsonTokenType.Null => new Field(name, null, null),
+        JsonTokenType.True or JsonTokenType.False => new Field(name, SqlType.Boolean, json.GetBoolean()),
+        JsonTokenType.Number when json.TryGetInt64(out var whole) => new Field(name, SqlType.Bigint, whole),
+        JsonTokenType.Number when NumberOf(written) is { } number => new Field(name, PgTypes.Numeric, number),
+        JsonTokenType.String when TextOf(ref json) is { } text => Field.OfText(name, text),
+        _ when Utf8.IsValid(written) => new Field(name, PgTypes.Json, Encoding.UTF8.GetString(written)),
+        _ => new Field(name, SqlType.Bytes, written.ToArray()),
+    };
+
+    /// <returns>Null if the number has more digits than a numeric holds.</returns>
+    private static object? NumberOf(ReadOnlySpan<byte> written)
+    {
+        try
+        {
+            return Decimals.Parse(Encoding.ASCII.GetString(written));
+        }
+        catch (Exception e) when (e is OverflowException or FormatException)
+        {
+            return null;
+        }
+    }
+
+    /// <returns>Null if the string is not UTF-8, or has half of a surrogate pair.</returns>
+    private static string? TextOf(ref Utf8JsonReader json)
+    {
+        try
+        {
+            return json.GetString();
+        }
+        catch (InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
+    /// <param name="next">Where the search starts. Most records have their fields in the order of the columns.</param>
+    /// <returns>Null if the field is not wanted.</returns>
+    private string? NameOf(ref Utf8JsonReader json, ref int next)
+    {
+        if (_wanted is null || json.ValueIsEscaped)
+        {
+            return TextOf(ref json);
+        }
+
+        for (var i = 0; i < _wanted.Length; i++)
+        {
+            var at = (next + i) % _wanted.Length;
+            if (json.ValueSpan.SequenceEqual(_wanted[at].Utf8))
+            {
+                next = at + 1;
+                return _wanted[at].Name;
+            }
+        }
+
+        return null;
+    }
+}

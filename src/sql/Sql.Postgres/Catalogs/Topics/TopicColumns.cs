@@ -1,0 +1,153 @@
+using System.Text;
+using System.Text.Unicode;
+using Milena.Schemas;
+using Milena.Schemas.Rules;
+using Milena.Sql.Execution;
+using Milena.Sql.Formats;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Catalogs.Topics;
+
+/// <summary>The columns of a topic in the schema <c>topics</c>: one for each guessed field, and then the parts of the record.</summary>
+/// <remarks>Every record is a row. A value that does not fit its column fails the query, and widens the column for the next query.</remarks>
+internal sealed class TopicColumns
+{
+    private readonly string _topic;
+    private readonly TopicGuess _guess;
+    private readonly IReadOnlyList<(string Name, SqlType Type)> _fields;
+
+    public TopicColumns(string topic, TopicGuess guess, IReadOnlyList<(string Name, SqlType Type)> fields, SqlType key, SqlType value)
+    {
+        (_topic, _guess, _fields) = (topic, guess, fields);
+        CatalogColumn[] parts =
+        [
+            new("_key", key) { Comment = "The key of the record" },
+            new("_value", value) { Comment = "The whole value of the record" },
+            new("_headers", PgTypes.Json) { Comment = "The headers of the record", IsRequired = true },
+            new("_partition", SqlType.Integer) { IsRequired = true },
+            new("_offset", SqlType.Bigint) { IsRequired = true },
+            new("_timestamp", PgTypes.TimestampTz) { Comment = "The time of the record", IsRequired = true },
+        ];
+        HashSet<string> taken = [.. parts.Select(part => part.Name), "rowtime", "rowpartition", "rowoffset"];
+        var names = new string[fields.Count];
+
+        // The field that was seen first gets the name, so that a column keeps its meaning when more fields are learned.
+        foreach (var (index, field) in fields.Index())
+        {
+            var name = PgNames.Shown(field.Name);
+            while (!taken.Add(name))
+            {
+                name += "_";
+            }
+
+            names[index] = name;
+        }
+
+        Columns =
+        [
+            .. fields.Select((field, index) => new CatalogColumn(names[index], field.Type) { Comment = $"Guessed from the field {field.Name}" }),
+            .. parts,
+        ];
+    }
+
+    public IReadOnlyList<CatalogColumn> Columns { get; }
+
+    public Source ToSource(ISchemaRegistry? registry) =>
+        new(_topic, IsTable: false, _topic, [], [.. Columns.Select(column => new Column(column.Name, column.Type))])
+        {
+            KeyFormat = "NONE",
+            IsReadOnly = true,
+            Registry = registry,
+            Decoder = needed => new Decoder(this, registry, needed).Read,
+        };
+
+    /// <summary>A list, because names may repeat. A binary value has another name than a text, so that readers can tell them apart.</summary>
+    private static string HeadersOf(StoredRecord record) => record.Headers is not { Count: > 0 } headers ? "[]" : Encoding.UTF8.GetString(
+        Field.WriteJson(json =>
+        {
+            json.WriteStartArray();
+            foreach (var (name, value) in headers)
+            {
+                json.WriteStartObject();
+                json.WriteString("key", name);
+                if (value is null || (Utf8.IsValid(value) && !value.Contains((byte)0)))
+                {
+                    json.WriteString("value", value is null ? null : Encoding.UTF8.GetString(value));
+                }
+                else
+                {
+                    json.WriteBase64String("base64", value);
+                }
+
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+        }));
+
+    /// <summary>Reads the records of one reader. Columns that the query does not need stay null, and cannot fail it.</summary>
+    private sealed class Decoder
+    {
+        private readonly TopicColumns _of;
+        private readonly ISchemaRegistry? _registry;
+        private readonly IReadOnlyList<bool> _needed;
+        private readonly Dictionary<string, int> _positions;
+        private readonly Payloads _payloads;
+
+        public Decoder(TopicColumns of, ISchemaRegistry? registry, IReadOnlyList<bool> needed)
+        {
+            (_of, _registry, _needed) = (of, registry, needed);
+            _positions = of._fields.Index().Where(field => needed[field.Index]).ToDictionary(field => field.Item.Name, field => field.Index);
+            _payloads = new Payloads(registry, _positions.Keys);
+        }
+
+        public object?[] Read(StoredRecord record)
+        {
+            var row = new object?[_of.Columns.Count];
+            var parts = _of._fields.Count;
+            try
+            {
+                foreach (var field in _positions.Count == 0 || record.Value is null ? [] : _payloads.FieldsOf(record.Value))
+                {
+                    if (_positions.TryGetValue(field.Name, out var column) && !field.TryFit(_of._fields[column].Type, out row[column]))
+                    {
+                        throw Misfit(record, column);
+                    }
+                }
+
+                row[parts] = Whole(record, record.Key, parts);
+                row[parts + 1] = Whole(record, record.Value, parts + 1);
+            }
+            catch (RuleException e)
+            {
+                throw SqlError.Of("22000", $"{Place(record)} cannot be read: {e.Message}");
+            }
+
+            row[parts + 2] = _needed[parts + 2] ? HeadersOf(record) : null;
+            (row[parts + 3], row[parts + 4], row[parts + 5]) = (record.Partition, record.Offset, record.TimestampMs);
+            return row;
+        }
+
+        private object? Whole(in StoredRecord record, byte[]? data, int column) =>
+            data is null || !_needed[column] ? null
+            : _of.Columns[column].Type == SqlType.Bytes ? data
+            : _payloads.TextOf(data) ?? throw Misfit(record, column);
+
+        private SqlException Misfit(in StoredRecord record, int column)
+        {
+            _of._guess.Learn(record, new Payloads(_registry));
+            var (name, type) = _of.Columns[column];
+            return SqlError.Of(
+                "42804",
+                $"{Place(record)} has a value that does not fit the column {PgNames.Quoted(name)}, which was guessed to be {PgTypes.Display(type)}. "
+                    + "The column has a wider type now: run the query again.");
+        }
+
+        private string Place(in StoredRecord record) =>
+            $"The record at offset {record.Offset} in partition {record.Partition} of the topic {_of._topic}";
+    }
+}

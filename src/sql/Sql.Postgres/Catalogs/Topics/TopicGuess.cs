@@ -1,0 +1,67 @@
+using Milena.Schemas.Rules;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Catalogs.Topics;
+
+/// <summary>What the records of a topic have shown so far. Fields are only added, and types only widen. Safe for several threads.</summary>
+internal sealed class TopicGuess
+{
+    /// <summary>An object that is used as a map has ever new fields.</summary>
+    public const int MaxFields = 500;
+
+    private const int MaxNameLength = 255;
+
+    private readonly Lock _lock = new();
+
+    /// <summary>A field that was always null has no type.</summary>
+    private readonly OrderedDictionary<string, SqlType?> _fields = [];
+
+    private bool _hasBinaryKeys;
+    private bool _hasBinaryValues;
+
+    public void Learn(in StoredRecord record, Payloads payloads)
+    {
+        var (fields, isKeyBinary, isValueBinary) = (new List<Field>(), false, false);
+        try
+        {
+            isKeyBinary = record.Key is not null && payloads.TextOf(record.Key) is null;
+            isValueBinary = record.Value is not null && payloads.TextOf(record.Value) is null;
+            fields = record.Value is null ? [] : payloads.FieldsOf(record.Value);
+        }
+        catch (RuleException)
+        {
+            // A record that a data rule refuses says nothing about the columns. A query that needs its data fails with the rule's message.
+        }
+
+        lock (_lock)
+        {
+            _hasBinaryKeys |= isKeyBinary;
+            _hasBinaryValues |= isValueBinary;
+            foreach (var field in fields)
+            {
+                if (_fields.TryGetValue(field.Name, out var type) || (_fields.Count < MaxFields && IsName(field.Name)))
+                {
+                    _fields[field.Name] = Field.Widen(type, field.Type);
+                }
+            }
+        }
+    }
+
+    /// <summary>The columns for one query. They do not change when more is learned.</summary>
+    public TopicColumns ToColumns(string topic)
+    {
+        lock (_lock)
+        {
+            return new TopicColumns(
+                topic,
+                this,
+                [.. _fields.Select(field => (field.Key, field.Value ?? PgTypes.Json))],
+                _hasBinaryKeys ? SqlType.Bytes : SqlType.String,
+                _hasBinaryValues ? SqlType.Bytes : SqlType.String);
+        }
+    }
+
+    private static bool IsName(string name) => name.Length is > 0 and <= MaxNameLength && !name.Contains('\0', StringComparison.Ordinal);
+}

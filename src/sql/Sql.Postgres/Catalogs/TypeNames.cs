@@ -1,0 +1,28 @@
+using Milena.Sql.Postgres.Types;
+
+namespace Milena.Sql.Postgres.Catalogs;
+
+/// <summary>Finds the type that a text names, as in <c>'character varying(10)[]'::regtype</c>.</summary>
+internal static class TypeNames
+{
+    /// <returns>Null if there is no such type.</returns>
+    public static PgTypeEntry? Find(string text)
+    {
+        text = text.Trim();
+        if (text.EndsWith("[]", StringComparison.Ordinal))
+        {
+            return Find(text[..^2]) is { } item ? item.IsArray ? item : PgOids.Find(item.ArrayOid) : null;
+        }
+
+        var (open, close) = (text.IndexOf('(', StringComparison.Ordinal), text.IndexOf(')', StringComparison.Ordinal));
+        if (open > 0 && close > open)
+        {
+            text = text[..open].TrimEnd() + text[(close + 1)..];
+        }
+
+        var name = PgSchemas.Split(text, '.')[^1];
+        return PgOids.All.FirstOrDefault(type => type.Shown.Equals(text, StringComparison.OrdinalIgnoreCase))
+            ?? (text.Equals("char", StringComparison.OrdinalIgnoreCase) ? PgOids.Find("bpchar") : PgOids.Find(name))
+            ?? (PgTypes.Find(name) is { } other ? PgOids.Of(other) : null);
+    }
+}

@@ -1,0 +1,67 @@
+using System.Collections;
+using Milena.Sql.Execution;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Functions;
+
+/// <summary>PostgreSQL's functions and operators of arrays, which have one dimension here.</summary>
+internal static class PgArrayFunctions
+{
+    public static void AddTo(PgFunctions all)
+    {
+        foreach (var (both, append, prepend) in new[] { ("||", "||", "||"), ("array_cat", "array_append", "array_prepend") })
+        {
+            all.Define($"{both}(anyarray, anyarray) anyarray", (_, values) => Join((IList?)values[0], (IList?)values[1]), takesNull: true);
+            all.Define($"{append}(anyarray, anyelement) anyarray", (_, values) => Join((IList?)values[0], values[1..]), takesNull: true);
+            all.Define($"{prepend}(anyelement, anyarray) anyarray", (_, values) => Join(values[..1], (IList?)values[1]), takesNull: true);
+        }
+
+        all.Add("@>(anyarray, anyarray) bool", (IList items, IList wanted) => Found(wanted, items).All(isFound => isFound));
+        all.Add("<@(anyarray, anyarray) bool", (IList wanted, IList items) => Found(wanted, items).All(isFound => isFound));
+        all.Add("&&(anyarray, anyarray) bool", (IList items, IList wanted) => Found(wanted, items).Contains(true));
+        all.Add("cardinality(anyarray) int4", (IList items) => items.Count);
+        all.Add("array_ndims(anyarray) int4", (IList items) => items.Count > 0 ? 1 : null);
+        all.Add("array_length(anyarray, int4) int4", (IList items, int dimension) => items.Count > 0 && dimension == 1 ? items.Count : null);
+        all.Define("array_lower(anyarray, int4) int4", (call, values) =>
+            values is [IList { Count: > 0 }, 1] ? PgTypes.FirstIndexOf(call.Types[0]) : null);
+        all.Define(
+            "array_upper(anyarray, int4) int4",
+            (call, values) => values is [IList { Count: > 0 } items, 1] ? PgTypes.FirstIndexOf(call.Types[0]) + items.Count - 1 : null);
+        all.Define("array_position(anyarray, anyelement) int4", (call, values) => Positions(call, values)?.FirstOrDefault(), takesNull: true);
+        all.Define(
+            "array_position(anyarray, anyelement, int4) int4",
+            (call, values) => Positions(call, values)?.FirstOrDefault(at => (int)at! >= (int?)values[2]),
+            takesNull: true);
+        all.Define("array_positions(anyarray, anyelement) int4[]", (call, values) => Positions(call, values)?.ToList(), takesNull: true);
+        all.Define(
+            "array_remove(anyarray, anyelement) anyarray",
+            (_, values) => ItemsOf(values[0])?.Where(item => !Values.AreEqual(item, values[1])).ToList(),
+            takesNull: true);
+        all.Define(
+            "array_replace(anyarray, anyelement, anyelement) anyarray",
+            (_, values) => ItemsOf(values[0])?.Select(item => Values.AreEqual(item, values[1]) ? values[2] : item).ToList(),
+            takesNull: true);
+        all.Define("num_nulls(any, any...) int4", (_, values) => values.Count(value => value is null), takesNull: true);
+        all.Define("num_nonnulls(any, any...) int4", (_, values) => values.Count(value => value is not null), takesNull: true);
+    }
+
+    private static IEnumerable<object?>? ItemsOf(object? array) => ((IList?)array)?.Cast<object?>();
+
+    private static List<object?>? Join(IList? left, IList? right)
+    {
+        PgText.CheckLength((long)(left?.Count ?? 0) + (right?.Count ?? 0));
+        return left is null && right is null ? null : [.. ItemsOf(left) ?? [], .. ItemsOf(right) ?? []];
+    }
+
+    /// <summary>For each wanted value, whether it is among the items. A null is found nowhere.</summary>
+    private static IEnumerable<bool> Found(IList wanted, IList items)
+    {
+        var known = items.Cast<object?>().Select(item => new SqlKey([item])).ToHashSet();
+        return wanted.Cast<object?>().Select(item => item is not null && known.Contains(new SqlKey([item])));
+    }
+
+    private static IEnumerable<object?>? Positions(PgCall call, object?[] values) => ItemsOf(values[0])?.Index()
+        .Where(one => Values.AreEqual(one.Item, values[1]))
+        .Select(object? (one) => one.Index + PgTypes.FirstIndexOf(call.Types[0]));
+}

@@ -1,0 +1,164 @@
+using System.Numerics;
+using Milena.Sql.Postgres.Analysis;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Functions;
+
+/// <summary>PostgreSQL's functions of numbers, and their operators beyond the five of arithmetic.</summary>
+internal static class PgNumberFunctions
+{
+    private static readonly string[] SizeUnits = ["bytes", "kB", "MB", "GB", "TB", "PB"];
+
+    public static void AddTo(PgFunctions all)
+    {
+        AddIntegers(all, PgTypes.Smallint, 16);
+        AddIntegers(all, SqlType.Integer, 32);
+        AddIntegers(all, SqlType.Bigint, 64);
+        AddDoubles(all);
+        AddNumerics(all);
+        foreach (var type in new[] { "int2", "int4", "int8", "numeric", "float4", "float8" })
+        {
+            all.Add($"+({type}) {type}", (object number) => number);
+        }
+
+        all.Add<long>("pg_size_pretty(int8) text", bytes => Size(bytes));
+        all.Add<object>("pg_size_pretty(numeric) text", bytes => Size(Decimals.Unscaled(bytes, 0)));
+        all.Add("to_char(numeric, text) text", (object number, string pattern) => PgNumberPattern.Format(number, pattern));
+        all.Add("to_char(int8, text) text", (long number, string pattern) => PgNumberPattern.Format((decimal)number, pattern));
+        all.Add("to_char(int4, text) text", (int number, string pattern) => PgNumberPattern.Format((decimal)number, pattern));
+        all.Add("to_char(float8, text) text", (double number, string pattern) => PgNumberPattern.Format(PgNumbers.Of(number, 15), pattern));
+    }
+
+    private static void AddIntegers(PgFunctions all, SqlType type, int bits)
+    {
+        var name = PgTypes.NameOf(type);
+        object Checked(Int128 number) =>
+            number >= long.MinValue && number <= long.MaxValue ? PgCasts.Integer((long)number, type) : throw PgCasts.OutOfRange(type);
+        void Unary(string sign, Func<Int128, Int128> map) => all.Add($"{sign}({name}) {name}", (object x) => Checked(map(PgCasts.Long(x))));
+        void Binary(string sign, string other, Func<long, long, Int128> map) =>
+            all.Add($"{sign}({name}, {other}) {name}", (object x, object y) => Checked(map(PgCasts.Long(x), PgCasts.Long(y))));
+        Unary("-", x => -x);
+        Unary("~", x => ~x);
+        Unary("@", Int128.Abs);
+        Unary("abs", Int128.Abs);
+        Binary("&", name, (x, y) => x & y);
+        Binary("|", name, (x, y) => x | y);
+        Binary("#", name, (x, y) => x ^ y);
+        // Bits that are shifted out are lost without an error.
+        Binary("<<", "int4", (x, y) => x << (int)(y & (Math.Max(bits, 32) - 1)) << (64 - bits) >> (64 - bits));
+        Binary(">>", "int4", (x, y) => x >> (int)(y & (Math.Max(bits, 32) - 1)));
+        Binary("gcd", name, (x, y) => (Int128)BigInteger.GreatestCommonDivisor(x, y));
+        Binary("lcm", name, (x, y) => x == 0 ? 0 : Int128.Abs((Int128)x * y) / (Int128)BigInteger.GreatestCommonDivisor(x, y));
+    }
+
+    private static void AddDoubles(PgFunctions all)
+    {
+        var functions = new (string Names, Func<double, double> Map)[]
+        {
+            ("-", x => -x), ("@", Math.Abs), ("abs", Math.Abs), ("round", Math.Round), ("trunc", Math.Truncate), ("floor", Math.Floor),
+            ("ceil|ceiling", Math.Ceiling), ("sign", x => x > 0 ? 1 : x < 0 ? -1 : 0), ("sqrt", Root), ("|/", Root), ("cbrt", Math.Cbrt),
+            ("||/", Math.Cbrt), ("exp", Math.Exp), ("ln", x => Math.Log(Positive(x, x.CompareTo(0)))),
+            ("log|log10", x => Math.Log10(Positive(x, x.CompareTo(0)))), ("degrees", x => x / (Math.PI / 180)), ("radians", x => x * (Math.PI / 180)),
+            ("sin", Math.Sin), ("cos", Math.Cos), ("tan", Math.Tan), ("asin", Math.Asin), ("acos", Math.Acos), ("atan", Math.Atan),
+            ("sinh", Math.Sinh), ("cosh", Math.Cosh), ("tanh", Math.Tanh),
+        };
+        foreach (var (names, map) in functions)
+        {
+            all.Add($"{names}(float8) float8", (double x) => double.IsNaN(x) ? names == "sign" ? 0 : x
+                : map(x) is var result && !double.IsNaN(result) ? PgArithmetic.Checked(result, x)
+                : throw SqlError.Of(SqlError.NumericValueOutOfRange, "input is out of range"));
+        }
+
+        all.Add("-(float4) float4", (double x) => -x);
+        all.Add("abs(float4) float4", (double x) => Math.Abs(x));
+        all.Add("atan2(float8, float8) float8", (double y, double x) => Math.Atan2(y, x));
+        all.Define("pi() float8", (_, _) => Math.PI);
+        all.Define("random() float8", (_, _) => Random.Shared.NextDouble(), isVolatile: true);
+        foreach (var name in new[] { "^", "power|pow" })
+        {
+            all.Add($"{name}(float8, float8) float8", (double x, double y) =>
+            {
+                CheckPower(x < 0 ? -1 : x == 0 ? 0 : 1, y < 0, isWhole: !double.IsFinite(y) || double.IsInteger(y));
+                return PgArithmetic.Checked(Math.Pow(x, y), x, y);
+            });
+            all.Add($"{name}(numeric, numeric) numeric", (object x, object y) =>
+            {
+                CheckPower(PgNumbers.SignOf(x), PgNumbers.SignOf(y) < 0, isWhole: Decimals.Compare(PgNumbers.Round(y, 0), y) == 0);
+                return PgPowers.Power(x, y);
+            });
+        }
+
+        all.Add("width_bucket(float8, float8, float8, int4) int4", (double x, double low, double high, int count) =>
+            Bucket(PgNumbers.Of(Math.Clamp(x, double.MinValue, double.MaxValue), 17), PgNumbers.Of(low, 17), PgNumbers.Of(high, 17), count));
+    }
+
+    private static void AddNumerics(PgFunctions all)
+    {
+        all.Add<object>("-(numeric) numeric", Decimals.Negate);
+        all.Add<object>("@(numeric) numeric", Abs);
+        all.Add<object>("abs(numeric) numeric", Abs);
+        all.Add("sign(numeric) numeric", (object x) => (decimal)PgNumbers.SignOf(x));
+        all.Add("round(numeric) numeric", (object x) => PgNumbers.Round(x, 0));
+        all.Add("round(numeric, int4) numeric", (object x, int places) => PgNumbers.Round(x, places));
+        all.Add("trunc(numeric) numeric", (object x) => PgNumbers.Round(x, 0, Rounding.TowardZero));
+        all.Add("trunc(numeric, int4) numeric", (object x, int places) => PgNumbers.Round(x, places, Rounding.TowardZero));
+        all.Add("floor(numeric) numeric", (object x) => PgNumbers.Round(x, 0, Rounding.Floor));
+        all.Add("ceil|ceiling(numeric) numeric", (object x) => PgNumbers.Round(x, 0, Rounding.Ceiling));
+        all.Add("div(numeric, numeric) numeric", (object x, object y) => PgNumbers.Quotient(x, y, 0, Rounding.TowardZero));
+        all.Add("scale(numeric) int4", (object x) => PgNumbers.ScaleOf(x));
+        all.Add("trim_scale(numeric) numeric", (object x) => PgNumbers.ScaleOf(x) > 0 ? Decimals.Parse(Decimals.TextOf(x, 0).TrimEnd('0')) : x);
+        all.Add("sqrt(numeric) numeric", (object x) => PgNumbers.SignOf(x) >= 0 ? PgPowers.Sqrt(x) : throw NoRoot());
+        all.Add<object>("exp(numeric) numeric", PgPowers.Exp);
+        all.Add("ln(numeric) numeric", (object x) => PgPowers.Ln(Positive(x, PgNumbers.SignOf(x))));
+        all.Add("log|log10(numeric) numeric", (object x) => PgPowers.Log(10m, Positive(x, PgNumbers.SignOf(x))));
+        all.Add("log(numeric, numeric) numeric", (object root, object x) =>
+            PgPowers.Log(Positive(root, PgNumbers.SignOf(root)), Positive(x, PgNumbers.SignOf(x))));
+        all.Add("width_bucket(numeric, numeric, numeric, int4) int4", (object x, object low, object high, int count) => Bucket(x, low, high, count));
+    }
+
+    private static object Abs(object number) => PgNumbers.SignOf(number) < 0 ? Decimals.Negate(number) : number;
+
+    private static double Root(double number) => number >= 0 ? Math.Sqrt(number) : throw NoRoot();
+
+    private static SqlException NoRoot() => SqlError.Of(SqlError.InvalidArgumentForPower, "a number below zero has no square root");
+
+    private static T Positive<T>(T number, int sign) => sign > 0
+        ? number
+        : throw SqlError.Of(SqlError.InvalidArgumentForLogarithm, $"cannot take logarithm of {(sign == 0 ? "zero" : "a negative number")}");
+
+    private static void CheckPower(int sign, bool isNegativePower, bool isWhole)
+    {
+        if ((sign == 0 && isNegativePower) || (sign < 0 && !isWhole))
+        {
+            throw SqlError.Of(
+                SqlError.InvalidArgumentForPower,
+                sign == 0
+                    ? "a negative power of zero divides by zero"
+                    : "a number below zero can only be raised to a whole power");
+        }
+    }
+
+    private static int Bucket(object value, object low, object high, int count)
+    {
+        if (count <= 0 || Decimals.Compare(low, high) == 0)
+        {
+            throw SqlError.Of("2201G", "width_bucket needs at least one bucket, and two different bounds");
+        }
+
+        var before = PgNumbers.Quotient(PgNumbers.Multiply(PgNumbers.Subtract(value, low), count), PgNumbers.Subtract(high, low), 0, Rounding.Floor);
+        return (int)(BigInteger.Clamp(Decimals.Unscaled(before, 0), -1, count) + 1);
+    }
+
+    /// <summary>Takes the next unit from 10,240 on, and rounds halves away from zero.</summary>
+    private static string Size(BigInteger bytes)
+    {
+        var (unit, size) = (0, bytes);
+        while (BigInteger.Abs(size) >= 10_240 && unit < SizeUnits.Length - 1)
+        {
+            size = Decimals.Divide(bytes, BigInteger.One << (10 * ++unit), Rounding.HalfAway);
+        }
+
+        return FormattableString.Invariant($"{size} {SizeUnits[unit]}");
+    }
+}

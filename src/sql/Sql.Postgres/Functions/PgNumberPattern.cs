@@ -1,0 +1,71 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Functions;
+
+/// <summary>
+/// The patterns of <c>to_char</c> for numbers: digits (9, 0), the point (., D), groups (G and a comma), signs (S, MI), FM and text.
+/// </summary>
+internal static partial class PgNumberPattern
+{
+    public static string Format(object number, string pattern)
+    {
+        var parts = Part().Matches(pattern)
+            .Select(match => match.Groups["word"].Success ? match.Value.ToUpperInvariant() : $"\"{match.Value.Trim('"')}").ToList();
+        if (parts.Find(part => part is "EEEE" or "PR" or "PL" or "SG" or "RN" or "TH" or "V" or "L" or "B" or "C") is { } missing)
+        {
+            throw SqlError.Of(SqlError.FeatureNotSupported, $"\"{missing}\" is not supported in a pattern for numbers");
+        }
+
+        var isFilled = parts.RemoveAll(part => part == "FM") == 0;
+        var point = parts.FindIndex(part => part is "." or "D") is >= 0 and var found ? found : parts.Count;
+        var (before, behind) = (parts[..point].FindAll(IsDigit), parts[point..].FindAll(IsDigit));
+        var rounded = PgNumbers.Round(number, behind.Count);
+        var digits = DigitsOf(Decimals.TextOf(rounded, behind.Count).TrimStart('-'), before, behind, isFilled);
+        var (isNegative, blank) = (PgNumbers.SignOf(rounded) < 0, isFilled ? " " : "");
+
+        // The sign stands right before the first digit, unless the pattern has a place for it behind that.
+        var signAt = parts.FindIndex(part => part is "S" or "MI");
+        var sign = signAt >= 0 && parts[signAt] == "S" ? isNegative ? "-" : "+" : isNegative ? "-" : blank;
+        var floats = signAt < 0 || (parts[signAt] == "S" && signAt < parts.FindIndex(IsDigit));
+        var (result, next, hasBegun) = (new StringBuilder(), 0, false);
+        foreach (var part in parts)
+        {
+            var text = part switch
+            {
+                "9" or "0" => digits[next++] is var digit and not ' ' ? $"{digit}" : null,
+                "." or "D" => behind.Count > 0 ? "." : "",
+                "," or "G" => hasBegun ? "," : null,
+                "S" or "MI" => floats ? "" : sign,
+                _ => part[1..],
+            };
+            var begins = !hasBegun && text is not null && part is "9" or "0" or "." or "D";
+            result.Append(begins && floats ? sign : "").Append(text ?? blank);
+            hasBegun |= begins;
+        }
+
+        return result.ToString();
+    }
+
+    private static bool IsDigit(string part) => part is "9" or "0";
+
+    /// <summary>A character for each place of the pattern: a digit, a space where none is shown, or # if the number is too large.</summary>
+    private static string DigitsOf(string number, List<string> before, List<string> behind, bool isFilled)
+    {
+        var (whole, fraction) = number.Split('.') is [var left, var right] ? (left.TrimStart('0'), right) : (number, "");
+        if (whole.Length > before.Count)
+        {
+            return new string('#', before.Count + behind.Count);
+        }
+
+        fraction = isFilled ? fraction : fraction.TrimEnd('0').PadRight(behind.LastIndexOf("0") + 1, '0');
+        whole = whole.Length + fraction.Length == 0 && before.Count > 0 ? "0" : whole;
+        return whole.PadLeft(before.Contains("0") ? before.Count - before.IndexOf("0") : 0, '0').PadLeft(before.Count)
+            + fraction.PadRight(behind.Count);
+    }
+
+    [GeneratedRegex("""(?<word>FM|MI|EEEE|PR|PL|SG|RN|TH|[90.,DGSVLBC])|"[^"]*"?|.""", RegexOptions.IgnoreCase | RegexOptions.Singleline)]
+    private static partial Regex Part();
+}

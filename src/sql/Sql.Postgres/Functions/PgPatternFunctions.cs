@@ -1,0 +1,91 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Milena.Sql.Postgres.Types;
+
+namespace Milena.Sql.Postgres.Functions;
+
+/// <summary>PostgreSQL's operators and functions with patterns.</summary>
+internal static class PgPatternFunctions
+{
+    public static void AddTo(PgFunctions all)
+    {
+        var tests = new (string Sign, Func<string, string, bool> Test)[]
+        {
+            ("~~", PgPatterns.IsLike),
+            ("~~*", (text, pattern) => PgPatterns.IsLike(text.ToLowerInvariant(), pattern.ToLowerInvariant())),
+            ("~", (text, pattern) => PgPatterns.Regex(pattern).IsMatch(text)),
+            ("~*", (text, pattern) => PgPatterns.Regex(pattern, "i").IsMatch(text)),
+        };
+        foreach (var (sign, test) in tests)
+        {
+            all.Add($"{sign}(text, text) bool", (string text, string pattern) => test(text, pattern));
+            all.Add($"!{sign}(text, text) bool", (string text, string pattern) => !test(text, pattern));
+        }
+
+        all.Add<string, string>("like_escape(text, text) text", PgPatterns.WithBackslashes);
+        all.Add("similar_to_escape(text) text", (string pattern) => PgPatterns.OfSimilar(pattern, @"\"));
+        all.Add<string, string>("similar_to_escape(text, text) text", PgPatterns.OfSimilar);
+        all.Define("regexp_substr(text, text) text", (_, values) => Matches(values, 2).Select(match => match.Value).FirstOrDefault());
+        all.Define("substring(text, text) text", (_, values) => Matches(values, 2).Select(match => GroupsOf(match)[0]).FirstOrDefault());
+        all.Define("regexp_count(text, text) int4", (_, values) => Matches(values, 2, isAll: true).Count());
+        foreach (var flags in new[] { "", ", text" })
+        {
+            all.Define($"regexp_like(text, text{flags}) bool", (_, values) => Matches(values, 2).Any());
+            all.Define($"regexp_match(text, text{flags}) text[]", (_, values) => Matches(values, 2).Select(GroupsOf).FirstOrDefault());
+            all.Define($"regexp_matches(text, text{flags}) setof text[]", (_, values) => Matches(values, 2).Select(GroupsOf).ToList<object?>());
+            all.Define($"regexp_replace(text, text, text{flags}) text", (_, values) => Replace(values));
+            all.Define($"regexp_split_to_array(text, text{flags}) text[]", (_, values) => Split(values));
+            all.Define($"regexp_split_to_table(text, text{flags}) setof text", (_, values) => Split(values));
+        }
+    }
+
+    /// <summary>The first match of the second argument in the first one, or with the flag g all matches.</summary>
+    private static IEnumerable<Match> Matches(object?[] values, int flagsAt, bool isAll = false)
+    {
+        var flags = (string?)values.ElementAtOrDefault(flagsAt) ?? "";
+        var matches = PgPatterns.Regex((string)values[1]!, flags.Replace("g", "", StringComparison.Ordinal)).Matches((string)values[0]!);
+        return isAll || flags.Contains('g', StringComparison.Ordinal) ? matches : matches.Take(1);
+    }
+
+    private static List<object?> GroupsOf(Match match) =>
+        match.Groups.Count == 1 ? [match.Value] : [.. match.Groups.Values.Skip(1).Select(group => group.Success ? group.Value : null)];
+
+    private static string Replace(object?[] values)
+    {
+        var (text, with, result, end) = ((string)values[0]!, (string)values[2]!, new StringBuilder(), 0);
+        foreach (var match in Matches(values, 3))
+        {
+            result.Append(text, end, match.Index - end);
+            for (var i = 0; i < with.Length; i++)
+            {
+                var part = with.AsSpan(i) switch
+                {
+                    ['\\', >= '1' and <= '9', ..] => match.Groups[with[++i] - '0'].ValueSpan,
+                    ['\\', '&' or '\\', ..] => with[++i] == '&' ? match.ValueSpan : @"\",
+                    var rest => rest[..1],
+                };
+                PgText.CheckLength(result.Append(part).Length);
+            }
+
+            end = match.Index + match.Length;
+        }
+
+        return result.Append(text.AsSpan(end)).ToString();
+    }
+
+    /// <summary>An empty match splits nothing at the ends of the text, or right behind another match.</summary>
+    private static List<object?> Split(object?[] values)
+    {
+        var (text, parts, end) = ((string)values[0]!, new List<object?>(), 0);
+        foreach (var match in Matches(values, 2, isAll: true))
+        {
+            if (match.Length > 0 || (match.Index > end && match.Index < text.Length))
+            {
+                parts.Add(text[end..match.Index]);
+                end = match.Index + match.Length;
+            }
+        }
+
+        return [.. parts, text[end..]];
+    }
+}

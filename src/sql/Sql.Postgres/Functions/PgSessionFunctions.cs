@@ -1,0 +1,56 @@
+using Milena.Sql.Postgres.Types;
+
+namespace Milena.Sql.Postgres.Functions;
+
+/// <summary>PostgreSQL's functions about the connection.</summary>
+internal static class PgSessionFunctions
+{
+    public static void AddTo(PgFunctions all)
+    {
+        all.Define("current_user|current_role|session_user|user() name", (call, _) => call.Context.Session.User);
+        all.Define("pg_backend_pid() int4", (call, _) => call.Context.Session.ProcessId);
+        all.Define("current_setting(text) text", (call, values) => Setting(call, (string)values[0]!, mayLack: false));
+        all.Define("current_setting(text, bool) text", (call, values) => Setting(call, (string)values[0]!, (bool)values[1]!));
+        all.Define("set_config(text, text, bool) text", Set, isVolatile: true);
+        all.Define("pg_sleep(float8) void", Sleep, isVolatile: true);
+        all.Define("gen_random_uuid() uuid", (_, _) => Guid.NewGuid().ToString(), isVolatile: true);
+        all.Define("now|current_timestamp|transaction_timestamp() timestamptz", (call, _) => PgTimes.Timestamp(Now(call)));
+        all.Define("current_timestamp(int4) timestamptz", (call, values) => PgTimes.Timestamp(Rounded(Now(call), values)));
+        all.Define("localtimestamp() timestamp", (call, _) => PgTimes.Timestamp(Local(call)));
+        all.Define("localtimestamp(int4) timestamp", (call, values) => PgTimes.Timestamp(Rounded(Local(call), values)));
+        all.Define("localtime() time", (call, _) => PgTimes.Time(PgTimes.TimeOf(Local(call))));
+        all.Define("localtime(int4) time", (call, values) => PgTimes.Time(Rounded(PgTimes.TimeOf(Local(call)), values)));
+        all.Define("current_date() date", (call, _) => PgTimes.DateOf(Local(call)));
+        all.Define("statement_timestamp() timestamptz", (call, _) => PgTimes.Timestamp(call.Context.StatementStart));
+        all.Define("clock_timestamp() timestamptz", (_, _) => PgTimes.Timestamp(TimeProvider.System.GetUtcNow()), isVolatile: true);
+    }
+
+    /// <summary>What the clocks of the session's zone showed when the transaction began, in microseconds.</summary>
+    public static long Local(PgCall call) => PgZones.ToLocal(Now(call), call.Zone);
+
+    private static long Now(PgCall call) => PgTimes.MicrosOf(PgTimes.Timestamp(call.Context.Session.TransactionStart));
+
+    private static long Rounded(long micros, object?[] digits) => PgTimes.Round(micros, Math.Clamp((int)digits[0]!, 0, 6));
+
+    private static string? Setting(PgCall call, string name, bool mayLack) => call.Context.Session.Setting(name)
+        ?? (mayLack ? null : throw SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\""));
+
+    private static string? Set(PgCall call, object?[] values)
+    {
+        call.Context.Session.Set((string)values[0]!, (string)values[1]!, (bool)values[2]!);
+        return call.Context.Session.Setting((string)values[0]!);
+    }
+
+    /// <summary>
+    /// Expressions are evaluated synchronously, so this holds a thread. The limit keeps a forgotten statement from holding it for good.
+    /// </summary>
+    private static string Sleep(PgCall call, object?[] values)
+    {
+        const int MaxSeconds = 600;
+        var seconds = (double)values[0]! is <= MaxSeconds and var wanted
+            ? Math.Max(wanted, 0)
+            : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"pg_sleep waits for at most {MaxSeconds} seconds");
+        Task.Delay(TimeSpan.FromSeconds(seconds), call.Context.Cancellation).GetAwaiter().GetResult();
+        return "";
+    }
+}

@@ -1,0 +1,69 @@
+using System.Collections;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Functions;
+
+/// <summary>The functions of PostgreSQL's dialect that return sets of numbers, times and the items of arrays.</summary>
+internal static class PgSets
+{
+    public static void AddTo(PgFunctions all)
+    {
+        all.Add("unnest(anyarray) setof anyelement", (IList items) => items.Cast<object?>());
+        foreach (var step in new[] { false, true })
+        {
+            string Of(string type) => $"generate_series({type}, {type}{(step ? $", {type}" : "")}) setof {type}";
+            all.Define(Of("int4"), (_, values) => Whole(values).Select(number => (object?)(int)number));
+            all.Define(Of("int8"), (_, values) => Whole(values).Select(number => (object?)number));
+            all.Define(Of("numeric"), (_, values) =>
+                Series(values, PgNumbers.SignOf(step ? values[2]! : 1m), number => PgNumbers.Add(number, step ? values[2]! : 1m)));
+        }
+
+        all.Define("generate_series(timestamptz, timestamptz, interval) setof timestamptz", (call, values) => Times(values, call.Zone));
+        all.Define("generate_series(timestamp, timestamp, interval) setof timestamp", (_, values) => Times(values, null));
+        all.Define("generate_subscripts(any, int4) setof int4", (call, values) => Subscripts(call, values));
+        all.Define("generate_subscripts(any, int4, bool) setof int4", (call, values) => Subscripts(call, values));
+        all.Define(
+            "_PG_EXPANDARRAY(anyarray) setof any",
+            (_, values) => ((IList)values[0]!).Cast<object?>().Select((item, index) => (object?)new[] { item, index + 1 }),
+            result: types => new StructType([("x", PgTypes.ItemOf(types[0])!), ("n", SqlType.Integer)]));
+    }
+
+    private static SqlException NoStep() => SqlError.Of(SqlError.InvalidParameterValue, "a series with the step 0 would never end");
+
+    private static IEnumerable<long> Whole(object?[] values)
+    {
+        var (last, step) = (PgCasts.Long(values[1]!), values.Length > 2 ? PgCasts.Long(values[2]!) : 1);
+        for (Int128 number = step == 0 ? throw NoStep() : PgCasts.Long(values[0]!); step > 0 ? number <= last : number >= last; number += step)
+        {
+            yield return (long)number;
+        }
+    }
+
+    private static IEnumerable<object?> Times(object?[] values, TimeZoneInfo? zone) =>
+        Series(values, Int128.Sign(((Interval)values[2]!).Span), time => PgTimes.Add(time, (Interval)values[2]!, zone));
+
+    /// <param name="values">Begin with the first and the last value.</param>
+    private static IEnumerable<object?> Series(object?[] values, int direction, Func<object, object> next)
+    {
+        for (var value = direction == 0 ? throw NoStep() : values[0]!; Math.Sign(Values.Compare(value, values[1]!)) != direction; value = next(value))
+        {
+            yield return value;
+        }
+    }
+
+    private static IEnumerable<object?> Subscripts(PgCall call, object?[] values)
+    {
+        var items = PgTypes.ItemOf(call.Types[0]) is not null
+            ? (IList?)values[0]
+            : throw SqlError.Of(
+                SqlError.UndefinedFunction, $"function generate_subscripts({PgTypes.Display(call.Types[0])}, integer) does not exist");
+        for (var dimension = (int)values[1]!; dimension != 1 && items is not null; dimension--)
+        {
+            items = dimension > 1 && items.Count > 0 ? items[0] as List<object?> : null;
+        }
+
+        var numbers = Enumerable.Range(PgTypes.FirstIndexOf(call.Types[0]), items?.Count ?? 0).Cast<object?>();
+        return values is [_, _, true] ? numbers.Reverse() : numbers;
+    }
+}

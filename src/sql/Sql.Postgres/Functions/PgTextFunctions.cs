@@ -1,0 +1,218 @@
+using System.Collections;
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Functions;
+
+/// <summary>PostgreSQL's functions of texts. They count characters from 1.</summary>
+internal static partial class PgTextFunctions
+{
+    public static void AddTo(PgFunctions all)
+    {
+        all.Add("||(text, text) text", (string left, string right) => Join("", [left, right]));
+        all.Define("||(text, anynonarray) text", (call, values) => Join("", [(string)values[0]!, AsText(call, values, 1)!]));
+        all.Define("||(anynonarray, text) text", (call, values) => Join("", [AsText(call, values, 0)!, (string)values[1]!]));
+        all.Define("concat(any, any...) text", (call, values) => Join("", Shown(call, values, 0)), takesNull: true);
+        all.Define(
+            "concat_ws(text, any...) text", (call, values) => values[0] is string sign ? Join(sign, Shown(call, values, 1)) : null, takesNull: true);
+        all.Define("format(text, any...) text", (call, values) => values[0] is string form ? Format(form, call, values) : null, takesNull: true);
+        all.Add("lower(text) text", (string text) => text.ToLowerInvariant());
+        all.Add("upper(text) text", (string text) => text.ToUpperInvariant());
+        all.Add("initcap(text) text", (string text) => string.Concat(
+            text.Select(
+                (letter, at) => at > 0 && char.IsLetterOrDigit(text[at - 1]) ? char.ToLowerInvariant(letter) : char.ToUpperInvariant(letter))));
+        all.Add("length|char_length|character_length(text) int4", (string text) => CodePoints.Count(text));
+        all.Add("octet_length(text) int4", (string text) => Encoding.UTF8.GetByteCount(text));
+        all.Add("bit_length(text) int4", (string text) => 8 * Encoding.UTF8.GetByteCount(text));
+        all.Add("ascii(text) int4", (string text) => text.EnumerateRunes().FirstOrDefault().Value);
+        all.Add("chr(int4) text", (int point) => point > 0 && Rune.IsValid(point)
+            ? char.ConvertFromUtf32(point)
+            : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"{point} is not the code point of a character that a text can hold"));
+        all.Add("substring|substr(text, int4) text", (string text, int from) => CodePoints.Part(text, from - 1L, long.MaxValue));
+        all.Add("substring|substr(text, int4, int4) text", (string text, int from, int count) =>
+            CodePoints.Part(text, from - 1L, EndOf(from, count)));
+        all.Add("overlay(text, text, int4) text", (string text, string part, int from) => Overlay(text, part, from, CodePoints.Count(part)));
+        all.Add<string, string, int, int>("overlay(text, text, int4, int4) text", Overlay);
+        all.Add("left(text, int4) text", (string text, int count) => CodePoints.Part(text, 0, count < 0 ? CodePoints.Count(text) + count : count));
+        all.Add("right(text, int4) text", (string text, int count) =>
+            CodePoints.Part(text, count < 0 ? -(long)count : CodePoints.Count(text) - count, long.MaxValue));
+        all.Add("position|strpos(text, text) int4", (string text, string wanted) =>
+            text.IndexOf(wanted, StringComparison.Ordinal) is >= 0 and var at ? CodePoints.Count(text.AsSpan(0, at)) + 1 : 0);
+        foreach (var name in new[] { "starts_with", "^@" })
+        {
+            all.Add($"{name}(text, text) bool", (string text, string start) => text.StartsWith(start, StringComparison.Ordinal));
+        }
+
+        foreach (var (name, isLeft, isRight) in new[] { ("ltrim", true, false), ("rtrim", false, true), ("btrim", true, true) })
+        {
+            all.Add($"{name}(text) text", (string text) => Trim(text, " ", isLeft, isRight));
+            all.Add($"{name}(text, text) text", (string text, string signs) => Trim(text, signs, isLeft, isRight));
+        }
+
+        foreach (var (name, isLeft) in new[] { ("lpad", true), ("rpad", false) })
+        {
+            all.Add($"{name}(text, int4) text", (string text, int length) => Pad(text, length, " ", isLeft));
+            all.Add($"{name}(text, int4, text) text", (string text, int length, string fill) => Pad(text, length, fill, isLeft));
+        }
+
+        all.Add<string, int>("repeat(text, int4) text", Repeat);
+        all.Add("reverse(text) text", (string text) => string.Concat(text.EnumerateRunes().Reverse()));
+        all.Add("replace(text, text, text) text", (string text, string old, string with) => old.Length == 0 ? text : Join(with, text.Split(old)));
+        all.Add<string, string, string>("translate(text, text, text) text", Translate);
+        all.Add("split_part(text, text, int4) text", (string text, string sign, int number) => number == 0
+            ? throw SqlError.Of(SqlError.InvalidParameterValue, "fields are counted from 1, or from -1 at the end; there is no field 0")
+            : text.Split(sign) is var parts ? parts.ElementAtOrDefault(number > 0 ? number - 1 : parts.Length + number) ?? "" : "");
+        foreach (var (name, result) in new[] { ("string_to_array", "text[]"), ("string_to_table", "setof text") })
+        {
+            all.Define($"{name}(text, text) {result}", (_, values) => Split(values), takesNull: true);
+            all.Define($"{name}(text, text, text) {result}", (_, values) => Split(values), takesNull: true);
+        }
+
+        all.Define("array_to_string(anyarray, text) text", JoinItems, takesNull: true);
+        all.Define("array_to_string(anyarray, text, text) text", JoinItems, takesNull: true);
+        all.Add<string>("quote_ident(text) text", PgNames.Quoted);
+        all.Define("quote_literal(any) text", (call, values) => Literal(AsText(call, values, 0)));
+        all.Define("quote_nullable(any) text", (call, values) => Literal(AsText(call, values, 0)), takesNull: true);
+        all.Add<string>("parse_ident(text) text[]", Identifiers);
+        all.Add("to_hex(int4) text", (int number) => number.ToString("x", CultureInfo.InvariantCulture));
+        all.Add("to_hex(int8) text", (long number) => number.ToString("x", CultureInfo.InvariantCulture));
+    }
+
+    /// <summary>The index from 0 behind a part that begins at a position from 1.</summary>
+    public static long EndOf(int from, int count) =>
+        count >= 0 ? from - 1L + count : throw SqlError.Of(SqlError.SubstringError, "the length of a substring is 0 or more");
+
+    /// <summary>Joins texts, unless the result would be too long.</summary>
+    public static string Join(string sign, IReadOnlyList<string> parts)
+    {
+        PgText.CheckLength(parts.Sum(part => (long)part.Length + sign.Length) - sign.Length);
+        return string.Join(sign, parts);
+    }
+
+    /// <summary>An argument as a cast to text gives it.</summary>
+    private static string? AsText(PgCall call, object?[] values, int index) => values[index] switch
+    {
+        null => null,
+        bool flag => flag ? "true" : "false",
+        string text => call.Types[index] == PgTypes.Bpchar ? text.TrimEnd(' ') : text,
+        var value => PgText.Format(value, call.Types[index], call.Context),
+    };
+
+    /// <summary>The arguments from an index that are not null, as clients see them.</summary>
+    private static List<string> Shown(PgCall call, object?[] values, int from) =>
+        [.. values.Index().Skip(from).Where(one => one.Item is not null).Select(
+            one => PgText.Format(one.Item!, call.Types[one.Index], call.Context))];
+
+    private static string? JoinItems(PgCall call, object?[] values) => values is [IList items, string sign, ..]
+        ? Join(sign, [.. items.Cast<object?>()
+            .Select(item => item is null ? (string?)values.ElementAtOrDefault(2) : PgText.Format(item, PgTypes.ItemOf(call.Types[0])!, call.Context))
+            .OfType<string>()])
+        : null;
+
+    private static List<object?>? Split(object?[] values) => values[0] is not string text ? null
+        : text.Length == 0 ? []
+        : [.. (values[1] is string sign ? text.Split(sign) : text.EnumerateRunes().Select(letter => letter.ToString()))
+            .Select(part => part.Equals(values.ElementAtOrDefault(2)) ? null : part)];
+
+    private static string Overlay(string text, string part, int from, int count) =>
+        Join("", [CodePoints.Part(text, 0, EndOf(1, Math.Max(from, 0) - 1)), part, CodePoints.Part(text, from - 1L + count, long.MaxValue)]);
+
+    private static string Trim(string text, string signs, bool isLeft, bool isRight)
+    {
+        var rest = text.AsSpan();
+        var wanted = signs.EnumerateRunes().ToList();
+        while (isLeft && !rest.IsEmpty && Rune.DecodeFromUtf16(rest, out var first, out var length) is var _ && wanted.Contains(first))
+        {
+            rest = rest[length..];
+        }
+
+        while (isRight && !rest.IsEmpty && Rune.DecodeLastFromUtf16(rest, out var last, out var length) is var _ && wanted.Contains(last))
+        {
+            rest = rest[..^length];
+        }
+
+        return rest.ToString();
+    }
+
+    private static string Repeat(string text, int count)
+    {
+        PgText.CheckLength((long)text.Length * count);
+        return new StringBuilder().Insert(0, text, Math.Max(count, 0)).ToString();
+    }
+
+    private static string Pad(string text, int length, string fill, bool isLeft)
+    {
+        var missing = (long)length - CodePoints.Count(text);
+        if (missing <= 0 || fill.Length == 0)
+        {
+            return CodePoints.Part(text, 0, length);
+        }
+
+        PgText.CheckLength(length);
+        var padding = CodePoints.Part(Repeat(fill, (int)((missing - 1) / CodePoints.Count(fill)) + 1), 0, missing);
+        return isLeft ? padding + text : text + padding;
+    }
+
+    private static string Translate(string text, string from, string to)
+    {
+        var (others, letters) = (to.EnumerateRunes().Select(letter => letter.ToString()).ToList(), new Dictionary<Rune, string>());
+        foreach (var (index, letter) in from.EnumerateRunes().Index())
+        {
+            letters.TryAdd(letter, others.ElementAtOrDefault(index) ?? "");
+        }
+
+        return string.Concat(text.EnumerateRunes().Select(letter => letters.GetValueOrDefault(letter) ?? letter.ToString()));
+    }
+
+    private static string Literal(string? text) => text is null ? "NULL"
+        : $"{(text.Contains('\\', StringComparison.Ordinal) ? "E" : "")}'"
+            + $"{text.Replace("'", "''", StringComparison.Ordinal).Replace(@"\", @"\\", StringComparison.Ordinal)}'";
+
+    private static List<object?> Identifiers(string text)
+    {
+        var tokens = PgLexer.Read(text).SkipLast(1).ToList();
+        return tokens.Count % 2 == 1
+            && tokens.Index().All(one => one.Index % 2 == 1 ? one.Item.Is(".") : one.Item.Kind is TokenKind.Word or TokenKind.QuotedName)
+            ? [.. tokens.Where(token => !token.Is(".")).Select(
+                token => token.Kind == TokenKind.Word ? text[token.Start..token.End].ToLowerInvariant() : token.Text)]
+            : throw SqlError.Of(SqlError.InvalidParameterValue, $"\"{text}\" cannot be read as a name, or as names with dots between them");
+    }
+
+    private static string Format(string form, PgCall call, object?[] values)
+    {
+        var (index, length) = (0, 0L);
+        return Placeholder().Replace(form, match =>
+        {
+            if (match.Value == "%%")
+            {
+                return "%";
+            }
+
+            index = match.Groups["index"].Success ? int.Parse(match.Groups["index"].ValueSpan, CultureInfo.InvariantCulture) : index + 1;
+            var text = index < 1 || index >= values.Length ? throw SqlError.Of(SqlError.InvalidParameterValue,
+                "the pattern of format() has more placeholders than there are values")
+                : values[index] is { } value ? PgText.Format(value, call.Types[index], call.Context)
+                : null;
+            text = match.Groups["kind"].Value switch
+            {
+                "s" => text ?? "",
+                "L" => Literal(text),
+                "I" =>
+                    PgNames.Quoted(text ?? throw SqlError.Of(SqlError.NullValueNotAllowed, "%I needs a name, and its argument is null")),
+                var other => throw SqlError.Of(SqlError.InvalidParameterValue, $"unrecognized format() type specifier \"{other}\""),
+            };
+            var width = int.Parse("0" + match.Groups["width"].Value, CultureInfo.InvariantCulture);
+            text = Pad(text, Math.Max(width, CodePoints.Count(text)), " ", isLeft: !match.Groups["left"].Success);
+            PgText.CheckLength(length += text.Length);
+            return text;
+        });
+    }
+
+    [GeneratedRegex(@"%(?:(?<index>[0-9]{1,9})\$)?(?<left>-)?(?<width>[0-9]{0,9})(?<kind>.?)")]
+    private static partial Regex Placeholder();
+}

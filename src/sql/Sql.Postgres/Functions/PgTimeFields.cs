@@ -1,0 +1,146 @@
+using Milena.Sql.Functions;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Functions;
+
+/// <summary>Extracts fields of times and intervals, and cuts them to a field.</summary>
+internal static class PgTimeFields
+{
+    private static readonly Cache<string> Units = new(Interval.UnitOf);
+
+    /// <returns>Null for an infinite time.</returns>
+    public static decimal? Extract(string field, object value, SqlType type, TimeZoneInfo zone)
+    {
+        var unit = Units.Get(field);
+        if (value is Interval span)
+        {
+            return OfTime(unit, span.Micros) ?? OfInterval(unit, span) ?? throw Unknown(field, type);
+        }
+
+        var micros = type == SqlType.Date ? PgTimes.MicrosOfDate((int)value) : PgTimes.MicrosOf(value);
+        if (PgTimes.IsInfinite(micros))
+        {
+            return unit is "epoch" or "year" or "isoyear" or "decade" or "century" or "millennium"
+                ? throw SqlError.Of(SqlError.FeatureNotSupported, $"the {unit} of an infinite time is not supported")
+                : null;
+        }
+
+        var offset = type == PgTypes.TimestampTz ? PgZones.OffsetAt(micros, zone) : default(long?);
+        var local = micros + (offset ?? 0);
+        return unit switch
+        {
+            "epoch" => type == SqlType.Date ? micros / PgTimes.Second : micros * 0.000001m,
+            "timezone" => offset / PgTimes.Second,
+            "timezone_hour" => offset / PgTimes.Hour,
+            "timezone_minute" => offset % PgTimes.Hour / PgTimes.Minute,
+            _ when type == SqlType.Time => OfTime(unit, micros),
+            _ => (type == SqlType.Date ? null : OfTime(unit, PgTimes.TimeOf(local))) ?? OfDate(unit, PgTimes.DateOf(local)),
+        } ?? throw Unknown(field, type);
+    }
+
+    /// <param name="zone">Null for a timestamp without time zone.</param>
+    public static object Truncate(string field, object timestamp, TimeZoneInfo? zone)
+    {
+        var (unit, micros) = (Units.Get(field), PgTimes.MicrosOf(timestamp));
+        if (PgTimes.IsInfinite(micros))
+        {
+            return timestamp;
+        }
+
+        // Within a day the offset stays, so that the hour which the clocks show twice remains two hours.
+        var local = zone is null ? micros : PgZones.ToLocal(micros, zone);
+        if (SizeOf(unit) is { } size)
+        {
+            return PgTimes.Timestamp(micros - PgTimes.Modulo(local, size));
+        }
+
+        var days = PgTimes.DateOf(local);
+        var (year, month, _) = PgTimes.PartsOf(days);
+        local = PgTimes.Day * unit switch
+        {
+            "day" => days,
+            "week" => days - ((PgTimes.WeekdayOf(days) + 6) % 7),
+            "month" => PgTimes.DateOf(year, month, 1),
+            "quarter" => PgTimes.DateOf(year, month - ((month - 1) % 3), 1),
+            "year" => PgTimes.DateOf(year, 1, 1),
+            "decade" => PgTimes.DateOf(year - PgTimes.Modulo(year, 10), 1, 1),
+            "century" => PgTimes.DateOf(year - PgTimes.Modulo(year - 1, 100), 1, 1),
+            "millennium" => PgTimes.DateOf(year - PgTimes.Modulo(year - 1, 1000), 1, 1),
+            _ => throw Unknown(field, zone is null ? SqlType.Timestamp : PgTypes.TimestampTz),
+        };
+        return PgTimes.Timestamp(zone is null ? local : PgZones.ToUtc(local, zone));
+    }
+
+    public static Interval Truncate(string field, Interval span)
+    {
+        var unit = Units.Get(field);
+        var months = unit switch { "month" => 1, "quarter" => 3, "year" => 12, "decade" => 120, "century" => 1200, "millennium" => 12_000, _ => 0 };
+        return SizeOf(unit) is { } size ? span with { Micros = span.Micros - (span.Micros % size) }
+            : unit == "day" ? span with { Micros = 0 }
+            : months > 0 ? new Interval(span.Months - (span.Months % months), 0, 0)
+            : throw Unknown(field, PgTypes.Interval);
+    }
+
+    private static long? SizeOf(string unit) => unit switch
+    {
+        "microsecond" => 1,
+        "millisecond" => 1000,
+        "second" => PgTimes.Second,
+        "minute" => PgTimes.Minute,
+        "hour" => PgTimes.Hour,
+        _ => null,
+    };
+
+    private static decimal? OfTime(string unit, long micros) => unit switch
+    {
+        "microsecond" => micros % PgTimes.Minute,
+        "millisecond" => micros % PgTimes.Minute * 0.001m,
+        "second" => micros % PgTimes.Minute * 0.000001m,
+        "minute" => micros / PgTimes.Minute % 60,
+        "hour" => micros / PgTimes.Hour,
+        _ => null,
+    };
+
+    private static decimal? OfDate(string unit, int days)
+    {
+        // There is no year, century or millennium 0.
+        static int Counted(int year, int size) => year > 0 ? (year + size - 1) / size : -((size - year) / size);
+        var (year, month, day) = PgTimes.PartsOf(days);
+        return unit switch
+        {
+            "day" => day,
+            "month" => month,
+            "quarter" => (month + 2) / 3,
+            "year" => Counted(year, 1),
+            "decade" => (year - PgTimes.Modulo(year, 10)) / 10,
+            "century" => Counted(year, 100),
+            "millennium" => Counted(year, 1000),
+            "dow" => PgTimes.WeekdayOf(days),
+            "isodow" => ((PgTimes.WeekdayOf(days) + 6) % 7) + 1,
+            "doy" => days - PgTimes.DateOf(year, 1, 1) + 1,
+            "week" => PgTimes.WeekOf(days).Week,
+            "isoyear" => Counted(PgTimes.WeekOf(days).Year, 1),
+            _ => null,
+        };
+    }
+
+    private static decimal? OfInterval(string unit, Interval span) => unit switch
+    {
+        "day" => span.Days,
+        "month" => span.Months % 12,
+        "quarter" => (span.Months % 12 / 3) + 1,
+        "year" => span.Months / 12,
+        "decade" => span.Months / 120,
+        "century" => span.Months / 1200,
+        "millennium" => span.Months / 12_000,
+        "epoch" => (((span.Months / 12 * 365.25m) + (span.Months % 12 * 30) + span.Days) * 86_400) + (span.Micros * 0.000001m),
+        _ => null,
+    };
+
+    private static SqlException Unknown(string field, SqlType type) =>
+        Units.Get(field) is var unit
+            && (SizeOf(unit) is not null || OfDate(unit, 0) is not null || unit.StartsWith("timezone", StringComparison.Ordinal))
+            ? SqlError.Of(SqlError.FeatureNotSupported, $"unit \"{field}\" not supported for type {PgTypes.Display(type)}")
+            : SqlError.Of(SqlError.InvalidParameterValue, $"unit \"{field}\" not recognized for type {PgTypes.Display(type)}");
+}

@@ -1,0 +1,63 @@
+using Milena.Sql.Postgres.Types;
+
+namespace Milena.Sql.Postgres.Functions;
+
+/// <summary>PostgreSQL's arithmetic with dates, times and intervals.</summary>
+internal static class PgTimeOperators
+{
+    public static void AddTo(PgFunctions all)
+    {
+        void Sum(string left, string right, string result, Func<PgCall, object, object, object> add)
+        {
+            all.Define($"+({left}, {right}) {result}", (call, values) => add(call, values[0]!, values[1]!));
+            all.Define($"+({right}, {left}) {result}", (call, values) => add(call, values[1]!, values[0]!));
+        }
+
+        void Shift(string type, string result, Func<PgCall, object, Interval, object> add)
+        {
+            Sum(type, "interval", result, (call, time, span) => add(call, time, (Interval)span));
+            all.Define($"-({type}, interval) {result}", (call, values) => add(call, values[0]!, -(Interval)values[1]!));
+        }
+
+        Shift("timestamptz", "timestamptz", (call, time, span) => PgTimes.Add(time, span, call.Zone));
+        Shift("timestamp", "timestamp", (_, time, span) => PgTimes.Add(time, span, null));
+        Shift("date", "timestamp", (_, date, span) => PgTimes.Add(Midnight(date), span, null));
+        Shift("time", "time", (_, time, span) => PgTimes.Time(PgTimes.TimeOf(PgTimes.MicrosOf(time) + (span.Micros % PgTimes.Day))));
+        Sum("date", "int4", "date", (_, date, days) => Later((int)date, (int)days));
+        Sum("date", "time", "timestamp", (_, date, time) => PgTimes.Add(Midnight(date), new Interval(0, 0, PgTimes.MicrosOf(time)), null));
+        all.Add("-(date, int4) date", (int date, int days) => Later(date, -(long)days));
+        all.Add("-(date, date) int4", (int later, int earlier) => PgTimes.IsInfiniteDate(later) || PgTimes.IsInfiniteDate(earlier)
+            ? throw SqlError.Of(SqlError.DatetimeFieldOverflow, "cannot subtract infinite dates")
+            : later - earlier);
+        all.Add<object, object>("-(timestamptz, timestamptz) interval", Difference);
+        all.Add<object, object>("-(timestamp, timestamp) interval", Difference);
+        all.Add("-(time, time) interval", (object later, object earlier) => new Interval(0, 0, PgTimes.MicrosOf(later) - PgTimes.MicrosOf(earlier)));
+        all.Add("+(interval, interval) interval", (Interval left, Interval right) => left + right);
+        all.Add("-(interval, interval) interval", (Interval left, Interval right) => left - right);
+        all.Add("-(interval) interval", (Interval span) => -span);
+        all.Add("*(interval, float8) interval", (Interval span, double factor) => span.Times(factor));
+        all.Add("*(float8, interval) interval", (double factor, Interval span) => span.Times(factor));
+        all.Add("/(interval, float8) interval", (Interval span, double divisor) => span.DividedBy(divisor));
+        all.Add("justify_hours(interval) interval", (Interval span) =>
+            Justified(span with { Months = 0 }, hasMonths: false) with { Months = span.Months });
+        all.Add("justify_days(interval) interval", (Interval span) =>
+            Justified(span with { Micros = 0 }, hasMonths: true) with { Micros = span.Micros });
+        all.Add("justify_interval(interval) interval", (Interval span) => Justified(span, hasMonths: true));
+    }
+
+    private static object Midnight(object date) => PgTimes.Timestamp(PgTimes.MicrosOfDate((int)date));
+
+    private static int Later(int date, long days) => PgTimes.IsInfiniteDate(date) ? date : PgTimes.Date(date + days);
+
+    private static Interval Difference(object later, object earlier) => (PgTimes.MicrosOf(later), PgTimes.MicrosOf(earlier)) is var (to, from)
+        && !PgTimes.IsInfinite(to) && !PgTimes.IsInfinite(from)
+            ? Justified(new Interval(0, 0, checked(to - from)), hasMonths: false)
+            : throw SqlError.Of(SqlError.DatetimeFieldOverflow, "cannot subtract infinite timestamps");
+
+    /// <summary>The same span with less than a day in its time, and if it has months, with less than 30 days.</summary>
+    private static Interval Justified(Interval span, bool hasMonths)
+    {
+        var (days, micros) = Int128.DivRem(span.Span, PgTimes.Day);
+        return checked(new Interval(hasMonths ? (int)(days / 30) : 0, (int)(hasMonths ? days % 30 : days), (long)micros));
+    }
+}

@@ -1,0 +1,263 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Unicode;
+using Milena.Sql.Parsing;
+
+namespace Milena.Sql.Postgres.Parsing;
+
+/// <summary>Splits statements in PostgreSQL's dialect into tokens.</summary>
+internal sealed class PgLexer(string text)
+{
+    private const string OperatorSigns = "+-*/<>=~!@#%^&|`?";
+
+    private int _at;
+
+    /// <exception cref="SqlException">A string or comment is not terminated, or a character is not valid.</exception>
+    public static List<Token> Read(string text)
+    {
+        var lexer = new PgLexer(text);
+        var tokens = new List<Token>();
+        do
+        {
+            tokens.Add(lexer.Next());
+        }
+        while (tokens[^1].Kind != TokenKind.End);
+        return tokens;
+    }
+
+    public static bool IsOperator(Token token) => token.Kind == TokenKind.Symbol && OperatorSigns.Contains(token.Text[0], StringComparison.Ordinal);
+
+    private static bool BeginsWord(char first) => char.IsAsciiLetter(first) || first is '_' or > '\x7F';
+
+    private char Ahead(int count = 0) => _at + count < text.Length ? text[_at + count] : '\0';
+
+    private bool IsAt(string signs) => text.AsSpan(_at).StartsWith(signs, StringComparison.Ordinal);
+
+    private Token Next()
+    {
+        SkipBlanks();
+        var start = _at;
+        var (kind, value) = Ahead() switch
+        {
+            _ when _at == text.Length => (TokenKind.End, ""),
+            '\'' => (TokenKind.Text, Quoted(hasEscapes: false)),
+            'e' or 'E' or 'n' or 'N' when Ahead(1) == '\'' => (TokenKind.Text, Quoted(hasEscapes: text[_at++] is 'e' or 'E')),
+            '"' => (TokenKind.QuotedName, Quoted(hasEscapes: false) is { Length: > 0 } name ? name : throw Wrong("zero-length delimited identifier")),
+            '$' when char.IsAsciiDigit(Ahead(1)) => (TokenKind.Parameter, text[++_at..SkipDigits()]),
+            '$' => (TokenKind.Text, DollarQuoted()),
+            var first when char.IsAsciiDigit(first) || (first == '.' && char.IsAsciiDigit(Ahead(1))) => Number(),
+            var first when BeginsWord(first) => (TokenKind.Word, Word()),
+            _ => (TokenKind.Symbol, Symbol()),
+        };
+        return new Token(kind, value, start, _at);
+    }
+
+    private void SkipBlanks()
+    {
+        while (true)
+        {
+            if (Ahead() is ' ' or (>= '\t' and <= '\r') or '\uFEFF')
+            {
+                _at++;
+            }
+            else if (IsAt("--"))
+            {
+                _at = text.AsSpan(_at).IndexOfAny('\n', '\r') is >= 0 and var end ? _at + end : text.Length;
+            }
+            else if (IsAt("/*"))
+            {
+                SkipComment();
+            }
+            else
+            {
+                return;
+            }
+        }
+    }
+
+    /// <summary>Comments may be nested.</summary>
+    private void SkipComment()
+    {
+        var depth = 0;
+        do
+        {
+            var step = _at >= text.Length ? throw Wrong("unterminated /* comment") : IsAt("/*") ? 1 : IsAt("*/") ? -1 : 0;
+            depth += step;
+            _at += step == 0 ? 1 : 2;
+        }
+        while (depth > 0);
+    }
+
+    private string Quoted(bool hasEscapes)
+    {
+        var (quote, value) = (text[_at++], new StringBuilder());
+        while (true)
+        {
+            if (_at >= text.Length)
+            {
+                throw Wrong(quote == '"' ? "unterminated quoted identifier" : "unterminated quoted string");
+            }
+
+            if (hasEscapes && Ahead() == '\\')
+            {
+                value.Append(Escaped());
+            }
+            else if (Ahead() != quote || Ahead(1) == quote)
+            {
+                value.Append(Ahead());
+                _at += Ahead() == quote ? 2 : 1;
+            }
+            else
+            {
+                // A string goes on in a string that begins on a later line.
+                var blanks = text.AsSpan(++_at).IndexOfAnyExcept(" \t\r\n");
+                if (quote == '"' || blanks < 0 || Ahead(blanks) != quote || !text.AsSpan(_at, blanks).Contains('\n'))
+                {
+                    return value.ToString();
+                }
+
+                _at += blanks + 1;
+            }
+        }
+    }
+
+    private string Escaped()
+    {
+        // Octal and hexadecimal escapes stand for bytes, of which several may make one character.
+        var bytes = new List<byte>();
+        while (Ahead() == '\\' && (Ahead(1) is >= '0' and <= '7' || (Ahead(1) == 'x' && char.IsAsciiHexDigit(Ahead(2)))))
+        {
+            var isHex = Ahead(1) == 'x';
+            var start = _at += isHex ? 2 : 1;
+            while (isHex ? _at - start < 2 && char.IsAsciiHexDigit(Ahead()) : _at - start < 3 && Ahead() is >= '0' and <= '7')
+            {
+                _at++;
+            }
+
+            bytes.Add((byte)Convert.ToInt32(text[start.._at], isHex ? 16 : 8));
+        }
+
+        if (bytes.Count > 0)
+        {
+            return Utf8.IsValid([.. bytes]) && !bytes.Contains(0)
+                ? Encoding.UTF8.GetString([.. bytes])
+                : throw SqlError.Of(SqlError.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"");
+        }
+
+        var sign = Ahead(1);
+        _at += 2;
+        return sign switch
+        {
+            'b' => "\b",
+            'f' => "\f",
+            'n' => "\n",
+            'r' => "\r",
+            't' => "\t",
+            'u' or 'U' => CodePoint(sign == 'u' ? 4 : 8),
+            _ => sign.ToString(),
+        };
+    }
+
+    private string CodePoint(int digits)
+    {
+        var point = Hex(digits);
+        if (point is >= 0xD800 and < 0xDC00 && IsAt("\\u"))
+        {
+            _at += 2;
+            point = Rune.TryCreate((char)point, (char)Hex(4), out var pair) ? pair.Value : 0;
+        }
+
+        return point > 0 && Rune.IsValid(point) ? char.ConvertFromUtf32(point) : throw Wrong("invalid Unicode escape value");
+    }
+
+    private int Hex(int digits)
+    {
+        _at += digits;
+        return _at <= text.Length && int.TryParse(text.AsSpan(_at - digits, digits), NumberStyles.AllowHexSpecifier, null, out var number)
+            ? number
+            : throw SqlError.Of(SqlError.InvalidEscapeSequence, "invalid Unicode escape");
+    }
+
+    private string DollarQuoted()
+    {
+        var length = 1;
+        while (BeginsWord(Ahead(length)) || char.IsAsciiDigit(Ahead(length)))
+        {
+            length++;
+        }
+
+        var tag = Ahead(length) == '$' ? text.Substring(_at, length + 1) : throw Wrong("syntax error at or near \"$\"");
+        var start = _at + tag.Length;
+        var end = text.IndexOf(tag, start, StringComparison.Ordinal);
+        _at = end >= 0 ? end + tag.Length : throw Wrong("unterminated dollar-quoted string");
+        return text[start..end];
+    }
+
+    private (TokenKind, string) Number()
+    {
+        var start = _at;
+        var whole = SkipDigits();
+        if (Ahead() == '.')
+        {
+            _at++;
+            SkipDigits();
+        }
+
+        if (Ahead() is 'e' or 'E' && (Ahead(1) is '+' or '-' ? 2 : 1) is var digits && char.IsAsciiDigit(Ahead(digits)))
+        {
+            _at += digits;
+            SkipDigits();
+        }
+
+        return BeginsWord(Ahead())
+            ? throw Wrong($"trailing junk after numeric literal at or near \"{text[start..(_at + 1)]}\"")
+            : (_at == whole ? TokenKind.Integer : TokenKind.Decimal, text[start.._at]);
+    }
+
+    private int SkipDigits()
+    {
+        while (char.IsAsciiDigit(Ahead()))
+        {
+            _at++;
+        }
+
+        return _at;
+    }
+
+    private string Word()
+    {
+        var start = _at;
+        while (BeginsWord(Ahead()) || char.IsAsciiDigit(Ahead()) || Ahead() == '$')
+        {
+            _at++;
+        }
+
+        return text[start.._at].ToUpperInvariant();
+    }
+
+    private string Symbol()
+    {
+        var start = _at;
+        if (IsAt("::") || IsAt(":=") || "()[],.;:".Contains(Ahead(), StringComparison.Ordinal))
+        {
+            _at += IsAt("::") || IsAt(":=") ? 2 : 1;
+            return text[start.._at];
+        }
+
+        // The longest operator of PostgreSQL has 63 signs.
+        while (_at - start < 63 && OperatorSigns.Contains(Ahead(), StringComparison.Ordinal) && !IsAt("--") && !IsAt("/*"))
+        {
+            _at++;
+        }
+
+        // An operator of the SQL standard's signs does not end with + or -, so that a<-1 compares with a negative number.
+        while (_at - start > 1 && text[_at - 1] is '+' or '-' && !text.AsSpan(start, _at - start).ContainsAny("~!@#%^&|`?"))
+        {
+            _at--;
+        }
+
+        return _at == start ? throw Wrong($"syntax error at or near \"{Ahead()}\"") : text[start.._at] is var sign and not "!=" ? sign : "<>";
+    }
+
+    private SqlException Wrong(string message) => new(message) { State = SqlError.SyntaxError, Position = Math.Min(_at, text.Length) + 1 };
+}

@@ -1,0 +1,71 @@
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Types;
+
+namespace Milena.Sql.Postgres.Parsing;
+
+/// <summary>Names in PostgreSQL's dialect, where a name without quotes means its lower-case form.</summary>
+internal static class PgNames
+{
+    /// <summary>Keywords that name neither a column nor a function.</summary>
+    public static readonly IReadOnlySet<string> Reserved = Words(
+        "ALL ANALYSE ANALYZE AND ANY ARRAY AS ASC ASYMMETRIC BOTH CASE CAST CHECK COLLATE COLUMN CONSTRAINT CREATE CURRENT_CATALOG CURRENT_DATE "
+            + "CURRENT_ROLE CURRENT_TIME CURRENT_TIMESTAMP CURRENT_USER DEFAULT DEFERRABLE DESC DISTINCT DO ELSE END EXCEPT FALSE FETCH FOR FOREIGN "
+            + "FROM GRANT GROUP HAVING IN INITIALLY INTERSECT INTO LATERAL LEADING LIMIT LOCALTIME LOCALTIMESTAMP NOT NULL OFFSET ON ONLY OR ORDER "
+            + "PLACING PRIMARY REFERENCES RETURNING SELECT SESSION_USER SOME SYMMETRIC TABLE THEN TO TRAILING TRUE UNION UNIQUE USER USING VARIADIC "
+            + "WHEN WHERE WINDOW WITH");
+
+    /// <summary>Keywords that may name a function, and no column.</summary>
+    private static readonly HashSet<string> ForFunctions = Words(
+        "AUTHORIZATION BINARY COLLATION CONCURRENTLY CROSS CURRENT_SCHEMA FREEZE FULL ILIKE INNER IS ISNULL JOIN LEFT LIKE NATURAL NOTNULL OUTER "
+            + "OVERLAPS RIGHT SIMILAR TABLESAMPLE VERBOSE");
+
+    /// <summary>Keywords that may name a column, and that PostgreSQL quotes all the same.</summary>
+    private static readonly HashSet<string> ForColumns = Words(
+        "BETWEEN BIGINT BIT BOOLEAN CHAR CHARACTER COALESCE DEC DECIMAL EXISTS EXTRACT FLOAT GREATEST GROUPING INOUT INT INTEGER INTERVAL LEAST "
+            + "NATIONAL NCHAR NONE NORMALIZE NULLIF NUMERIC OUT OVERLAY POSITION PRECISION REAL ROW SETOF SMALLINT SUBSTRING TIME TIMESTAMP TREAT "
+            + "TRIM VALUES VARCHAR");
+
+    /// <summary>The name under which a stream, table or column of ksqlDB is known in this dialect.</summary>
+    public static string Shown(string name) => name.Any(char.IsLower) ? name : name.ToLowerInvariant();
+
+    /// <summary>The name as a statement has to write it.</summary>
+    public static string Quoted(string name)
+    {
+        var word = name.ToUpperInvariant();
+        var isPlain = name.Length > 0 && !char.IsAsciiDigit(name[0]) && name.All(one => one is (>= 'a' and <= 'z') or (>= '0' and <= '9') or '_');
+        return isPlain && IsColumnName(word) && !ForColumns.Contains(word) ? name : $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+    }
+
+    /// <param name="word">In upper case.</param>
+    public static bool IsColumnName(string word) => !Reserved.Contains(word) && !ForFunctions.Contains(word);
+
+    /// <param name="word">In upper case.</param>
+    public static bool IsFunctionName(string word) => !Reserved.Contains(word);
+
+    /// <summary>The name of a result column that has no alias.</summary>
+    public static string Of(Expression value) => Strong(value) ?? value switch
+    {
+        Cast cast => PgTypes.NameOf(cast.Type).TrimStart('_'),
+        Case => "case",
+        _ => "?column?",
+    };
+
+    /// <summary>A name that outlasts a cast.</summary>
+    private static string? Strong(Expression? value) => value switch
+    {
+        ColumnReference column => column.Name,
+        Call call => call.Name.ToLowerInvariant(),
+        Field field => field.Name,
+        Cast cast => Strong(cast.Value),
+        Case @case => Strong(@case.Else),
+        Subscript subscript => Strong(subscript.Value),
+        Slice slice => Strong(slice.Value),
+        ArrayOf or SubQuery { Kind: SubQueryKind.Array } => "array",
+        RowOf => "row",
+        SubQuery { Kind: SubQueryKind.Exists } => "exists",
+        SubQuery { Kind: SubQueryKind.Value } query when query.Query.Branches[0].First.Items[0] is var first => first.Alias ?? Strong(first.Value),
+        _ => null,
+    };
+
+    private static HashSet<string> Words(string words) => [.. words.Split(' ')];
+}

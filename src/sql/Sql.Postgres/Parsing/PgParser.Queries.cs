@@ -1,0 +1,391 @@
+using Milena.Sql.Parsing;
+
+namespace Milena.Sql.Postgres.Parsing;
+
+/// <summary>Queries and their clauses.</summary>
+internal partial class PgParser
+{
+    /// <summary>Each source passes its rows to the next, so longer chains would overflow the stack.</summary>
+    private const int MaxSources = 1000;
+
+    private const int MaxGroupingSets = 4096;
+
+    private static readonly string[] AfterQuery = ["UNION", "INTERSECT", "EXCEPT", "ORDER", "LIMIT", "OFFSET", "FETCH", ")", ";"];
+
+    private List<SourceReference> _relations = [];
+    private int[]? _closings;
+    private int _sources;
+
+    /// <summary>Whether a query comes next, and not an expression or a join that begins with a query in parentheses.</summary>
+    protected bool IsQuery
+    {
+        get
+        {
+            var at = At;
+            for (; Tokens[at].Is("("); at++)
+            {
+                if (Tokens[Math.Min(ClosingOf(at) + 1, Tokens.Count - 1)] is { Kind: not TokenKind.End } next && !AfterQuery.Any(next.Is))
+                {
+                    return false;
+                }
+            }
+
+            return Tokens[at].Is("SELECT") || Tokens[at].Is("WITH") || Tokens[at].Is("TABLE") || (Tokens[at].Is("VALUES") && Tokens[at + 1].Is("("));
+        }
+    }
+
+    /// <summary>Reads a query that is a statement, or the query of a statement such as COPY.</summary>
+    protected Select Selection()
+    {
+        var start = Current.Start;
+        (_relations, _sources) = ([], 0);
+        var query = QueryExpression();
+        var first = query.Branches[0].First;
+        if (!Current.Is("EMIT"))
+        {
+            return new Select(first) { Expression = query, Relations = _relations, Text = TextFrom(start) };
+        }
+
+        if (query is not { With: [], Branches: [{ Select: { IsDistinct: false, DistinctOn: [] } }], OrderBy: [] } || HasLimits(query))
+        {
+            throw Missing("EMIT with WITH, DISTINCT, UNION, ORDER BY or OFFSET, or behind LIMIT,");
+        }
+
+        Take();
+        var emits = Current.Is("CHANGES") || Current.Is("FINAL") ? Take().Text : throw Wrong();
+        return new Select(first with { Emits = emits, Limit = TryTake("LIMIT") ? WholeNumber() : null })
+        {
+            Relations = _relations,
+            Text = TextFrom(start),
+        };
+    }
+
+    private static bool HasLimits(QueryExpression query) => query is not { Limit: null, Offset: null, LimitValue: null, OffsetValue: null };
+
+    private static Query AllOf(SourceReference source) =>
+        new([new SelectItem(null, null, IsAll: true, null)], source, [], null, null, [], [], null, null, null);
+
+    private static QueryExpression Whole(Query select) => new([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
+
+    /// <summary>The index of the parenthesis that closes the one at an index; that of the end if there is none.</summary>
+    private int ClosingOf(int opening)
+    {
+        if (_closings is null)
+        {
+            _closings = [.. Tokens.Select(_ => Tokens.Count - 1)];
+            var open = new Stack<int>();
+            for (var at = 0; at < Tokens.Count; at++)
+            {
+                if (Tokens[at].Is("("))
+                {
+                    open.Push(open.Count < MaxDepth ? at : throw Wrong($"more than {MaxDepth} parentheses are within each other"));
+                }
+                else if (Tokens[at].Is(")") && open.TryPop(out var from))
+                {
+                    _closings[from] = at;
+                }
+            }
+        }
+
+        return _closings[opening];
+    }
+
+    private QueryExpression QueryExpression() => Nested(() =>
+    {
+        var outerWindows = _windows;
+        var isRecursive = TryTake("WITH", "RECURSIVE");
+        var with = isRecursive || TryTake("WITH") ? List(NamedQuery) : [];
+        var branches = new List<QueryBranch> { Intersection(SetOperator.UnionAll) };
+        while (Current.Is("UNION") || Current.Is("EXCEPT"))
+        {
+            branches.Add(Intersection(
+                Take().Is("UNION") ? Quantifier(SetOperator.Union, SetOperator.UnionAll) : Quantifier(SetOperator.Except, SetOperator.ExceptAll)));
+        }
+
+        var query = Limited(
+            new QueryExpression(with, branches, TryTake("ORDER", "BY") ? List(Ordering) : [], null, null) { IsRecursive = isRecursive });
+        _windows = outerWindows;
+        return Current.Is("FOR") ? throw Missing("locking rows with FOR") : query;
+    });
+
+    private SetOperator Quantifier(SetOperator distinct, SetOperator all) => !TryTake("DISTINCT") && TryTake("ALL") ? all : distinct;
+
+    private QueryExpression Limited(QueryExpression query)
+    {
+        Expression? limit = null, offset = null;
+        while (true)
+        {
+            if (limit is null && TryTake("LIMIT"))
+            {
+                limit = TryTake("ALL") ? new Literal(null) : Expression();
+            }
+            else if (limit is null && (TryTake("FETCH", "FIRST") || TryTake("FETCH", "NEXT")))
+            {
+                limit = Current.Is("ROW") || Current.Is("ROWS") ? new Literal(1) : Expression();
+                _ = TryTake("ROW") || TryTake("ROWS") ? true : throw Wrong();
+                _ = Current.Is("WITH") ? throw Missing("WITH TIES") : TryTake("ONLY") ? true : throw Wrong();
+            }
+            else if (offset is null && TryTake("OFFSET"))
+            {
+                offset = Expression();
+                _ = TryTake("ROW") || TryTake("ROWS");
+            }
+            else
+            {
+                query = limit is Literal { Value: int rows and >= 0 } ? query with { Limit = rows } : query with { LimitValue = limit };
+                return offset is Literal { Value: int skipped and >= 0 } ? query with { Offset = skipped } : query with { OffsetValue = offset };
+            }
+        }
+    }
+
+    private (string Name, QueryExpression Query) NamedQuery()
+    {
+        var name = Name();
+        var columns = Current.Is("(") ? InParentheses(() => List(Name)) : [];
+        Expect("AS");
+        _ = TryTake("MATERIALIZED") || TryTake("NOT", "MATERIALIZED");
+        var query = InParentheses(QueryExpression);
+        return (name, columns.Count == 0 ? query : Whole(AllOf(new SourceReference("", name) { Query = query, ColumnAliases = columns })));
+    }
+
+    /// <summary>INTERSECT binds more tightly than UNION and EXCEPT.</summary>
+    private QueryBranch Intersection(SetOperator joinedBy)
+    {
+        var branches = new List<QueryBranch> { Branch(joinedBy) };
+        while (TryTake("INTERSECT"))
+        {
+            branches.Add(Branch(Quantifier(SetOperator.Intersect, SetOperator.IntersectAll)));
+        }
+
+        return branches.Count == 1 ? branches[0] : new QueryBranch(joinedBy, null, new QueryExpression([], branches, [], null, null));
+    }
+
+    private QueryBranch Branch(SetOperator joinedBy)
+    {
+        CountSource();
+        return Current.Is("(") ? new QueryBranch(joinedBy, null, InParentheses(QueryExpression))
+            : new QueryBranch(joinedBy, TryTake("VALUES") ? AllOf(Rows()) : TryTake("TABLE") ? AllOf(Named()) : Query(), null);
+    }
+
+    private void CountSource() =>
+        _sources = _sources < MaxSources ? _sources + 1 : throw Wrong($"more than {MaxSources} tables and queries are in one statement");
+
+    private SourceReference Rows()
+    {
+        var rows = List<IReadOnlyList<Expression>>(() => InParentheses(() => List(Expression)));
+        return rows.TrueForAll(row => row.Count == rows[0].Count)
+            ? new SourceReference("", "*VALUES*") { Values = rows }
+            : throw Refused(SqlError.SyntaxError, "the rows of VALUES differ in their number of values");
+    }
+
+    private Query Query()
+    {
+        Expect("SELECT");
+        var (windowsStart, windowsEnd) = NamedWindows();
+        var isDistinct = !TryTake("ALL") && TryTake("DISTINCT");
+        var distinctOn = isDistinct && TryTake("ON") ? InParentheses(() => List(Expression)) : [];
+        // EXISTS (SELECT FROM …) needs no column.
+        var items = Current.Is("FROM") && Peek(-1).Is("SELECT") && At > 2 && Peek(-3).Is("EXISTS")
+            ? [new SelectItem(new Literal(1), "?column?", IsAll: false, null)]
+            : List(Item);
+        var from = Current.Is("INTO") ? throw Missing("SELECT INTO")
+            : TryTake("FROM") ? From()
+            : new JoinedSources(new SourceReference("", null) { IsNone = true }, []);
+        var where = TryTake("WHERE") ? Expression() : null;
+        var (groupBy, sets) = TryTake("GROUP", "BY") ? GroupBy() : ([], null);
+        var having = TryTake("HAVING") ? Expression() : null;
+        At = At == windowsStart ? windowsEnd : At;
+        return new Query(items, from.From, from.Joins, null, where, groupBy, [], having, null, null)
+        {
+            IsDistinct = isDistinct && distinctOn.Count == 0,
+            DistinctOn = distinctOn,
+            GroupingSets = sets,
+        };
+    }
+
+    private SelectItem Item()
+    {
+        var ahead = 0;
+        while (Peek(ahead).Kind is TokenKind.Word or TokenKind.QuotedName && Peek(ahead + 1).Is("."))
+        {
+            ahead += 2;
+        }
+
+        if (Peek(ahead).Is("*"))
+        {
+            string? source = null;
+            while (!TryTake("*"))
+            {
+                source = Label();
+                Take();
+            }
+
+            return new SelectItem(null, null, IsAll: true, source);
+        }
+
+        var value = Expression();
+        if (TryTake(".", "*"))
+        {
+            return new SelectItem(value, null, IsAll: true, null);
+        }
+
+        var alias = TryTake("AS") || IsAlias ? Label() : value is ColumnReference ? null : PgNames.Of(value);
+        return new SelectItem(value, alias, IsAll: false, null);
+    }
+
+    private bool IsAlias => IsName && !(Current.Is("EMIT") && (Peek().Is("CHANGES") || Peek().Is("FINAL")));
+
+    private Ordering Ordering()
+    {
+        var value = Expression();
+        var isDescending = !TryTake("ASC") && TryTake("DESC");
+        return new Ordering(value, isDescending, TryTake("NULLS", "FIRST") || (!TryTake("NULLS", "LAST") && isDescending));
+    }
+
+    private (List<Expression> GroupBy, IReadOnlyList<IReadOnlyList<int>>? Sets) GroupBy()
+    {
+        TryTake("ALL");
+        var sets = List(GroupingElement).Aggregate((all, next) => Bounded(all.SelectMany(one => next.Select(other => one.Concat(other).ToList()))));
+        if (sets is [{ Count: > 0 } only])
+        {
+            return (only, null);
+        }
+
+        var groups = sets.SelectMany(set => set).DistinctBy(ExpressionText.Of).ToList();
+        var texts = groups.ConvertAll(ExpressionText.Of);
+        return (groups, sets.ConvertAll<IReadOnlyList<int>>(set => [.. set.Select(group => texts.IndexOf(ExpressionText.Of(group))).Distinct()]));
+    }
+
+    /// <summary>The sets of expressions that one item of GROUP BY stands for.</summary>
+    private List<List<Expression>> GroupingElement()
+    {
+        if (TryTake("GROUPING", "SETS"))
+        {
+            return Bounded(InParentheses(() => List(() => Nested(GroupingElement))).SelectMany(sets => sets));
+        }
+
+        if (!(Current.Is("ROLLUP") || Current.Is("CUBE")) || !Peek().Is("("))
+        {
+            return [TryTake("(", ")") ? [] : Group()];
+        }
+
+        var isRollup = Take().Is("ROLLUP");
+        var groups = InParentheses(() => List(Group));
+        return isRollup
+            ? Bounded(Enumerable.Range(0, groups.Count + 1).Select(left => groups.SkipLast(left).SelectMany(group => group).ToList()))
+            : groups.Aggregate(
+                new List<List<Expression>> { new() }, (all, group) => Bounded(all.SelectMany(set => new[] { [.. set, .. group], set })));
+    }
+
+    private List<Expression> Group() => Expression() is var value && value is RowOf row ? [.. row.Items] : [value];
+
+    private List<List<Expression>> Bounded(IEnumerable<List<Expression>> sets) =>
+        sets.Take(MaxGroupingSets + 1).ToList() is { Count: <= MaxGroupingSets } all
+            ? all
+            : throw Wrong($"more than {MaxGroupingSets} grouping sets");
+
+    private JoinedSources From()
+    {
+        var first = Joins();
+        var joins = first.Joins.ToList();
+        while (TryTake(","))
+        {
+            // A comma binds less tightly than JOIN. For the other joins, that changes nothing.
+            var next = Joins();
+            var isApart = next.Joins.Any(join => join.Kind is "RIGHT" or "OUTER" || join.IsNatural || join.Using.Count > 0);
+            joins.Add(JoinOf("CROSS", isApart ? new SourceReference("", null) { Joined = next } : next.From) with { IsComma = true });
+            joins.AddRange(isApart ? [] : next.Joins);
+        }
+
+        return first with { Joins = joins };
+    }
+
+    private static JoinClause JoinOf(string kind, SourceReference source) => new(kind, source, null, null, null, new Literal(true));
+
+    private JoinedSources Joins()
+    {
+        var (from, joins) = (Source(), new List<JoinClause>());
+        while (true)
+        {
+            var isNatural = TryTake("NATURAL");
+            if (JoinKind() is not { } kind)
+            {
+                return isNatural ? throw Wrong()
+                    : from is { Joined: { } inner, Alias: null } ? inner with { Joins = [.. inner.Joins, .. joins] }
+                    : new JoinedSources(from, joins);
+            }
+
+            if (isNatural || kind == "CROSS")
+            {
+                joins.Add(JoinOf(kind, Source()) with { IsNatural = isNatural });
+                continue;
+            }
+
+            // Further joins before the ON belong to the right side.
+            var right = Nested(Joins);
+            var join = JoinOf(kind, right.Joins.Count == 0 ? right.From : new SourceReference("", null) { Joined = right });
+            joins.Add(
+                TryTake("ON") ? join with { On = Expression() }
+                : TryTake("USING") ? join with { Using = InParentheses(() => List(Name)) }
+                : throw Wrong());
+        }
+    }
+
+    /// <returns>Null where no join follows.</returns>
+    private string? JoinKind()
+    {
+        var kind = Current is { Kind: TokenKind.Word, Text: "INNER" or "CROSS" or "LEFT" or "RIGHT" or "FULL" } ? Take().Text : null;
+        if (kind is null)
+        {
+            return TryTake("JOIN") ? "INNER" : null;
+        }
+
+        _ = kind is "INNER" or "CROSS" || TryTake("OUTER");
+        Expect("JOIN");
+        return kind == "FULL" ? "OUTER" : kind;
+    }
+
+    private SourceReference Source()
+    {
+        CountSource();
+        var isLateral = TryTake("LATERAL");
+        SourceReference source;
+        if (TryTake("("))
+        {
+            source = IsQuery ? new SourceReference("", null) { Query = QueryExpression() } : new SourceReference("", null) { Joined = Nested(Joins) };
+            source = source.Query is { With: [], Branches: [{ Select.From: { Values: not null, Alias: "*VALUES*" } rows }], OrderBy: [] } query
+                && !HasLimits(query) ? rows : source;
+            Expect(")");
+        }
+        else if (Peek().Is("(") || (Peek().Is(".") && Peek(3).Is("(")))
+        {
+            var call = Primary() as Call ?? throw Wrong();
+            source = new SourceReference(call.Name.ToLowerInvariant(), null) { Function = call, WithOrdinality = TryTake("WITH", "ORDINALITY") };
+        }
+        else
+        {
+            TryTake("ONLY");
+            source = Named();
+        }
+
+        if (TryTake("AS") || IsAlias)
+        {
+            source = source with { Alias = Name(), ColumnAliases = Current.Is("(") ? InParentheses(() => List(Name)) : [] };
+        }
+
+        return Current.Is("TABLESAMPLE") ? throw Missing("TABLESAMPLE") : source with { IsLateral = isLateral };
+    }
+
+    /// <summary>Reads a name with its schema. A database before the schema is ignored, because there is only one.</summary>
+    private SourceReference Named()
+    {
+        var source = new SourceReference(Name(), null);
+        for (var dots = 0; dots < 2 && TryTake("."); dots++)
+        {
+            source = new SourceReference(Label(), null) { Schema = source.Name };
+        }
+
+        _relations.Add(source);
+        return source;
+    }
+}

@@ -1,0 +1,137 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Execution;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Analysis;
+using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres;
+
+/// <summary>What statements in PostgreSQL's dialect see of their connection.</summary>
+internal interface IPgSession
+{
+    string User { get; }
+
+    string Database { get; }
+
+    int ProcessId { get; }
+
+    TimeZoneInfo Zone { get; }
+
+    /// <summary>The value of <c>now()</c>.</summary>
+    DateTimeOffset TransactionStart { get; }
+
+    IEnumerable<string> SettingNames { get; }
+
+    /// <returns>Null if there is no such setting.</returns>
+    string? Setting(string name);
+
+    /// <param name="isLocal">Whether the value ends with the transaction.</param>
+    void Set(string name, string value, bool isLocal);
+}
+
+/// <summary>What the names in one user's statement stand for.</summary>
+internal interface IPgCatalog
+{
+    /// <summary>Finds a relation of <c>pg_catalog</c> or <c>information_schema</c>. These go before streams and tables of the same name.</summary>
+    Relation? FindRelation(string? schema, string name);
+
+    /// <summary>Finds a stream, table or topic.</summary>
+    Source? FindSource(string? schema, string name);
+
+    /// <summary>Reads a name as a value of a type such as <c>regclass</c>.</summary>
+    /// <exception cref="SqlException">Nothing has this name.</exception>
+    long OidOf(SqlType regType, string name);
+
+    string NameOf(SqlType regType, long oid);
+}
+
+/// <summary>What one statement in PostgreSQL's dialect runs with.</summary>
+internal sealed class PgContext(IPgSession session, IPgCatalog catalog, PgParameters? parameters = null)
+{
+    private readonly Lock _gate = new();
+    private long _keptBytes;
+
+    public IPgSession Session => session;
+
+    public IPgCatalog Catalog => catalog;
+
+    public PgParameters Parameters { get; } = parameters ?? new PgParameters([], []);
+
+    public DateTimeOffset StatementStart { get; } = TimeProvider.System.GetUtcNow();
+
+    /// <summary>Ends a function that waits, such as <c>pg_sleep</c>.</summary>
+    public CancellationToken Cancellation { get; set; }
+
+    /// <exception cref="SqlException">There is no such stream, table or topic.</exception>
+    public Source FindSource(SourceReference reference)
+    {
+        if (catalog.FindSource(reference.Schema, reference.Name) is { } source)
+        {
+            return source;
+        }
+
+        var name = reference.Schema is null ? reference.Name : $"{reference.Schema}.{reference.Name}";
+        var hint = catalog.FindSource(PgSchemas.Topics, name) is null ? "" : $"; perhaps you meant {PgSchemas.Topics}.{PgNames.Quoted(name)}";
+        throw SqlError.Of(SqlError.UndefinedTable, $"relation \"{name}\" does not exist{hint}");
+    }
+
+    /// <summary>Counts the value of a constant expression, which is kept until the statement ends.</summary>
+    /// <exception cref="SqlException">The constants are too large.</exception>
+    public object? Keep(object? constant)
+    {
+        lock (_gate)
+        {
+            return Sizes.Counted(constant, ref _keptBytes);
+        }
+    }
+
+    /// <summary>Evaluates the expression of LIMIT or OFFSET.</summary>
+    /// <returns>Null for no limit, and while the statement is only described.</returns>
+    public int? Count(Expression? rows)
+    {
+        if (rows is null)
+        {
+            return null;
+        }
+
+        var compiler = new PgCompiler(new Scope([]), this);
+        return compiler.Assign(compiler.Compile(rows), SqlType.Bigint).Evaluate([]) switch
+        {
+            long and < 0 => throw SqlError.Of(SqlError.InvalidRowCountInLimit, "LIMIT and OFFSET must not be negative"),
+            long count => (int)Math.Min(count, int.MaxValue),
+            _ => null,
+        };
+    }
+}
+
+/// <summary>The parameters $1, $2, … of a statement.</summary>
+/// <param name="types">Planning infers the types that are null or missing.</param>
+/// <param name="values">Null while the statement is only described. All parameters are then null.</param>
+internal sealed class PgParameters(IEnumerable<SqlType?> types, IReadOnlyList<object?>? values = null)
+{
+    private readonly List<SqlType?> _types = [.. types];
+
+    /// <summary>The types after planning. A parameter whose place asks for no type is a text.</summary>
+    public IReadOnlyList<SqlType> Types => _types.ConvertAll(type => type ?? SqlType.String);
+
+    /// <returns>Null if the type is not known yet.</returns>
+    /// <exception cref="SqlException">The parameter has no value.</exception>
+    public SqlType? TypeOf(int number)
+    {
+        if (number > values?.Count)
+        {
+            throw SqlError.Of(SqlError.UndefinedParameter, $"there is no parameter ${number}");
+        }
+
+        _types.AddRange(new SqlType?[Math.Max(0, number - _types.Count)]);
+        return _types[number - 1];
+    }
+
+    /// <returns>The type that the parameter has now. The first place that asks for one decides.</returns>
+    public SqlType Infer(int number, SqlType type) => _types[number - 1] ??= type;
+
+    public object? ValueOf(int number) => values?[number - 1];
+}

@@ -1,0 +1,115 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Dialects;
+using Milena.Sql.Execution;
+using Milena.Sql.Functions;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Analysis;
+using Milena.Sql.Postgres.Functions;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.PullQueries;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres;
+
+/// <summary>PostgreSQL's dialect, for one statement.</summary>
+internal sealed class PgDialect(PgContext context) : IDialect
+{
+    private static readonly DialectRules Standard = new()
+    {
+        HasThreeValuedLogic = true,
+        HasStandardNames = true,
+        HasStandardGroups = true,
+        OrdersCollections = true,
+        HasOwnFunctions = true,
+        MarksConstants = true,
+        ReordersJoins = true,
+        HasRecordColumns = true,
+        ReadsAllTables = true,
+        MaxRowsHeld = long.MaxValue,
+    };
+
+    private readonly PgCompiler _casts = new(new Scope([]), context);
+
+    public DialectRules Rules => Standard;
+
+    public SqlType TimeType => PgTypes.TimestampTz;
+
+    public TimeZoneInfo Zone => context.Session.Zone;
+
+    public Source FindSource(SourceReference reference, Catalog catalog) => context.FindSource(reference);
+
+    public Relation? FindSystemTable(SourceReference reference) => context.Catalog.FindRelation(reference.Schema, reference.Name);
+
+    public string NameOf(string column) => PgNames.Shown(column);
+
+    public IExpressionCompiler CreateCompiler(Scope scope, FunctionCatalog functions) => new PgCompiler(scope, context, functions);
+
+    public List<ResultItem> Project(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions) =>
+        PgProjection.Of(items, scope, all, functions);
+
+    public (SqlType Type, Compiled[] Values)? Unify(Compiled one, Compiled other, string place) => _casts.Unify([one, other], place);
+
+    /// <remarks>Blanks at the end of a character(n) do not count in a comparison.</remarks>
+    public (Compiled, Compiled)? AsHashKeys(Compiled one, Compiled other) =>
+        PgCompiler.TypeOf(one, other) is { } common and not StructType && common != PgTypes.Bpchar
+            ? (_casts.Cast(one, common), _casts.Cast(other, common))
+            : null;
+
+    public SqlType RecordTypeOf(SqlType type) => type == PgTypes.Varchar ? SqlType.String : type == PgTypes.Smallint ? SqlType.Integer : type;
+
+    public int Compare(object left, object right) => PgOrder.Compare(left, right);
+
+    public bool HasAggregate(string name) => PgAggregates.Has(name);
+
+    public Aggregation? FindAggregate(Call call, Scope scope, FunctionCatalog functions)
+    {
+        var compiler = new PgCompiler(scope, context, functions);
+        if (PgAggregates.Has(call.Name))
+        {
+            return PgAggregates.Of(call, compiler, context);
+        }
+
+        if (!call.IsWithinGroup)
+        {
+            return null;
+        }
+
+        // An invalid argument is reported first.
+        foreach (var argument in call.Arguments)
+        {
+            compiler.Compile(argument);
+        }
+
+        throw PgAggregates.NoOrderedSet(call);
+    }
+
+    public SqlException NotGrouped(ColumnReference column, Expression within, Scope scope, FunctionCatalog functions)
+    {
+        if (scope.TryFind(column) is null)
+        {
+            return PgCompiler.Unresolved(scope, column);
+        }
+
+        // An unknown aggregate function, such as median, looks like a scalar one whose argument is not grouped. Compiling it reports that.
+        foreach (var call in within.All.OfType<Call>().Where(call => call.All.OfType<Call>().All(IsScalar)))
+        {
+            CreateCompiler(scope, functions).Compile(call);
+        }
+
+        return SqlError.Of(
+            SqlError.GroupingError, $"\"{column}\" may differ between the rows of a group; name it in GROUP BY, or put it into an aggregate");
+
+        bool IsScalar(Call call) =>
+            call is { Over: null, Name: not "GROUPING" } && !functions.IsAggregate(call) && !PgFunctions.All.IsTable(call.Name);
+    }
+
+    public Relation ComputeRows(SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run) =>
+        ComputedRows.Of(reference, resolve, new PgCompiler(new Scope([]), context, functions), run);
+
+    public Relation ComputeColumns(Relation rows, List<Expression> values, FunctionCatalog functions, Run run) =>
+        ComputedRows.Expand(Windowing.Add(rows, values, context, functions, run), values, context, functions, run);
+
+    public int? Count(Expression? rows) => context.Count(rows);
+}

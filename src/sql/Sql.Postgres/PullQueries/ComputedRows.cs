@@ -1,0 +1,107 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Functions;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Analysis;
+using Milena.Sql.Postgres.Functions;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.PullQueries;
+
+/// <summary>Rows that come from no topic: those of VALUES, of functions that return sets, and the one row of a SELECT without FROM.</summary>
+internal static class ComputedRows
+{
+    /// <param name="resolve">Resolves subqueries and references to other sources.</param>
+    public static Relation Of(SourceReference reference, Func<Expression, Expression> resolve, PgCompiler compiler, Run run) =>
+        reference.Function is { } call ? OfFunction(reference, (Call)resolve(call), compiler, run)
+            : reference.Values is { } values ? OfValues([.. values.Select(row => row.Select(resolve).Select(compiler.Compile).ToList())], compiler)
+            : Relation.Of([], () => new object?[][] { [] }.ToAsyncEnumerable());
+
+    /// <summary>Evaluates the functions that return sets in a select list. Each adds a column, and a row is repeated for the longest set.</summary>
+    /// <param name="values">The expressions of the select list. Each such call in them is replaced by its column.</param>
+    public static Relation Expand(Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
+    {
+        var calls = new List<Call>();
+        Names.Extract(values, rows.Scope, call => PgFunctions.All.IsTable(call.Name), calls, "$T");
+        if (calls.Count == 0)
+        {
+            return rows;
+        }
+
+        var sets = calls.ConvertAll(new PgCompiler(rows.Scope, context, functions).Table);
+        return rows.Map(
+            [.. rows.Scope.Columns, .. sets.Select((set, index) => new ScopeColumn(null, $"$T{index}", set.Type!))],
+            read => read.SelectMany(row => SideBySide(sets, row, run).Select(items => (object?[])[.. row, .. items])));
+    }
+
+    private static Relation OfValues(List<List<Compiled>> rows, PgCompiler compiler)
+    {
+        var columns = rows[0].Select((_, index) => compiler.Unify([.. rows.Select(row => row[index])], "VALUES")).ToArray();
+        return Relation.Of(
+            [.. columns.Select((column, index) => new ScopeColumn(null, $"column{index + 1}", column.Type))],
+            () => rows.Select((_, row) => Array.ConvertAll(columns, column => column.Values[row].Evaluate([]))).ToAsyncEnumerable());
+    }
+
+    /// <summary>The fields of a struct become columns. A function that returns no set gives one row.</summary>
+    private static Relation OfFunction(SourceReference reference, Call call, PgCompiler compiler, Run run)
+    {
+        List<Compiled> sets = call is { Name: "UNNEST", Arguments.Count: > 1 }
+            ? [.. call.Arguments.Select(array => compiler.Table(call with { Arguments = [array] }))]
+            : [PgFunctions.All.IsTable(call.Name) ? compiler.Table(call) : OneItem(compiler.Compile(call))];
+        List<ScopeColumn> columns =
+        [
+            .. sets.SelectMany(set => set.Type is StructType fields
+                ? fields.Fields.Select(field => new ScopeColumn(null, field.Name, field.Type))
+                : [new ScopeColumn(null, sets.Count == 1 ? reference.Known : reference.Name, set.Type ?? SqlType.String)]),
+            .. reference.WithOrdinality ? new[] { new ScopeColumn(null, "ordinality", SqlType.Bigint) } : [],
+        ];
+        return Relation.Of(columns, () => Read().ToAsyncEnumerable());
+
+        IEnumerable<object?[]> Read()
+        {
+            var (number, hasFields) = (0L, sets.Exists(set => set.Type is StructType));
+            foreach (var items in SideBySide(sets, [], run))
+            {
+                var row = hasFields ? [.. items.SelectMany((item, index) => Spread(item, sets[index].Type))] : items;
+                yield return reference.WithOrdinality ? [.. row, ++number] : row;
+            }
+        }
+
+        static object?[] Spread(object? item, SqlType? type) =>
+            type is StructType fields ? (object?[]?)item ?? new object?[fields.Fields.Count] : [item];
+
+        static Compiled OneItem(Compiled value) => new(value.Type, row => new[] { value.Evaluate(row) });
+    }
+
+    /// <summary>The first items of all sets, then the second ones, and so on. A set that has ended gives nulls.</summary>
+    private static IEnumerable<object?[]> SideBySide(List<Compiled> sets, object?[] row, Run run)
+    {
+        var readers = sets.ConvertAll(set => ((IEnumerable<object?>?)set.Evaluate(row) ?? []).GetEnumerator());
+        try
+        {
+            while (true)
+            {
+                run.Cancellation.ThrowIfCancellationRequested();
+                var (items, hasAny) = (new object?[readers.Count], false);
+                for (var i = 0; i < items.Length; i++)
+                {
+                    if (readers[i].MoveNext())
+                    {
+                        (items[i], hasAny) = (readers[i].Current, true);
+                    }
+                }
+
+                if (!hasAny)
+                {
+                    yield break;
+                }
+
+                yield return items;
+            }
+        }
+        finally
+        {
+            readers.ForEach(reader => reader.Dispose());
+        }
+    }
+}

@@ -1,0 +1,106 @@
+using System.Numerics;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.PullQueries;
+
+/// <summary>The sums from which variances and regressions of doubles follow. The arguments are y, and for pairs also x.</summary>
+/// <remarks>Deviations from the running mean are added up (Youngs and Cramer), because sums of squares lose the digits that matter.</remarks>
+/// <param name="finish">Is called only if there is a row without nulls.</param>
+internal sealed class Moments(Func<Moments, double?> finish) : Accumulator
+{
+    public double Count { get; private set; }
+
+    public double X { get; private set; }
+
+    public double Y { get; private set; }
+
+    public double Xx { get; private set; }
+
+    public double Yy { get; private set; }
+
+    public double Xy { get; private set; }
+
+    public override void Add(object?[] arguments, Run.Holding held)
+    {
+        if (arguments[0] is not double y || arguments[^1] is not double x)
+        {
+            return;
+        }
+
+        (Count, X, Y) = (Count + 1, X + x, Y + y);
+
+        // For the first row the deviations are 0, or NaN if a value is not finite.
+        var (dx, dy, scale) = ((x * Count) - X, (y * Count) - Y, Count > 1 ? 1 / (Count * (Count - 1)) : 0);
+        (Xx, Yy, Xy) = (Xx + (dx * dx * scale), Yy + (dy * dy * scale), Xy + (dx * dy * scale));
+    }
+
+    public override void Merge(Accumulator later)
+    {
+        var other = (Moments)later;
+        if (Count > 0 && other.Count > 0)
+        {
+            var (dx, dy) = ((X / Count) - (other.X / other.Count), (Y / Count) - (other.Y / other.Count));
+            var weight = Count * other.Count / (Count + other.Count);
+            (Xx, Yy, Xy) = (Xx + (weight * dx * dx), Yy + (weight * dy * dy), Xy + (weight * dx * dy));
+        }
+
+        (Count, X, Y, Xx, Yy, Xy) = (Count + other.Count, X + other.X, Y + other.Y, Xx + other.Xx, Yy + other.Yy, Xy + other.Xy);
+    }
+
+    public override object? Result() => Count == 0 ? null : finish(this);
+}
+
+/// <summary>The variance or standard deviation of exact numbers, with as many digits as a quotient has.</summary>
+internal sealed class ExactSpread(bool isSample, bool isRoot) : Accumulator
+{
+    private long _count;
+    private object _sum = 0m;
+    private object _squares = 0m;
+
+    public override void Add(object?[] arguments, Run.Holding held)
+    {
+        if (arguments[0] is { } value)
+        {
+            Add(1, value, PgNumbers.Multiply(value, value));
+        }
+    }
+
+    public override void Merge(Accumulator later) => Add(((ExactSpread)later)._count, ((ExactSpread)later)._sum, ((ExactSpread)later)._squares);
+
+    public override object? Result()
+    {
+        if (_count <= (isSample ? 1 : 0))
+        {
+            return null;
+        }
+
+        var spread = PgNumbers.Subtract(PgNumbers.Multiply(_count, _squares), PgNumbers.Multiply(_sum, _sum));
+        if (Decimals.Compare(spread, 0m) <= 0)
+        {
+            return 0m;
+        }
+
+        var variance = PgNumbers.Divide(spread, PgNumbers.Multiply(_count, isSample ? _count - 1 : _count));
+        var (unscaled, scale) = Decimals.PartsOf(variance);
+
+        // One more digit than is wanted decides the rounding.
+        return isRoot ? Decimals.Of((Root(unscaled * Decimals.Power(scale + 2)) + 5) / 10, scale) : variance;
+    }
+
+    /// <summary>The whole part of a square root, by Newton's method.</summary>
+    private static BigInteger Root(BigInteger number)
+    {
+        var root = BigInteger.One << (int)((number.GetBitLength() + 1) / 2);
+        while (!root.IsZero && (root + (number / root)) / 2 is var next && next < root)
+        {
+            root = next;
+        }
+
+        return root;
+    }
+
+    private void Add(long count, object sum, object squares) =>
+        (_count, _sum, _squares) = (_count + count, PgNumbers.Add(_sum, sum), PgNumbers.Add(_squares, squares));
+}

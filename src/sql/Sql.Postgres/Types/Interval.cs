@@ -1,0 +1,157 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+
+namespace Milena.Sql.Postgres.Types;
+
+/// <summary>
+/// PostgreSQL's interval. Its parts are kept apart, because months and days differ in length. It compares as if months had 30 days.
+/// </summary>
+internal sealed partial record Interval(int Months, int Days, long Micros) : IComparable
+{
+    /// <summary>The names of each unit, the one that <see cref="UnitOf"/> returns first, and its size.</summary>
+    private static readonly (string[] Names, Interval Size)[] Units =
+    [
+        (["microsecond", "microseconds", "us", "usec", "usecs"], new(0, 0, 1)),
+        (["millisecond", "milliseconds", "ms", "msec", "msecs"], new(0, 0, 1000)),
+        (["second", "seconds", "s", "sec", "secs"], new(0, 0, PgTimes.Second)),
+        (["minute", "minutes", "m", "min", "mins"], new(0, 0, PgTimes.Minute)),
+        (["hour", "hours", "h", "hr", "hrs"], new(0, 0, PgTimes.Hour)),
+        (["day", "days", "d"], new(0, 1, 0)),
+        (["week", "weeks", "w"], new(0, 7, 0)),
+        (["month", "months", "mon", "mons"], new(1, 0, 0)),
+        (["year", "years", "y", "yr", "yrs"], new(12, 0, 0)),
+        (["decade", "decades", "dec", "decs"], new(120, 0, 0)),
+        (["century", "centuries", "c", "cent"], new(1200, 0, 0)),
+        (["millennium", "millennia", "millenniums", "mil", "mils"], new(12_000, 0, 0)),
+    ];
+
+    public Int128 Span => ((((Int128)Months * 30) + Days) * PgTimes.Day) + Micros;
+
+    public static Interval operator +(Interval left, Interval right) =>
+        Of((decimal)left.Months + right.Months, (decimal)left.Days + right.Days, (decimal)left.Micros + right.Micros);
+
+    public static Interval operator -(Interval value) => Of(-(decimal)value.Months, -(decimal)value.Days, -(decimal)value.Micros);
+
+    public static Interval operator -(Interval left, Interval right) => left + -right;
+
+    /// <summary>The usual name of a unit such as <c>MINS</c>; the name in lower case if it is no unit.</summary>
+    public static string UnitOf(string name) =>
+        name.ToLowerInvariant() is var lower ? Array.Find(Units, unit => unit.Names.Contains(lower)).Names?[0] ?? lower : "";
+
+    /// <summary>Reads <c>1 day 2 hours ago</c>, <c>1-2 3 04:05:06</c> or <c>P1DT2H</c>.</summary>
+    /// <exception cref="SqlException">The text is no interval.</exception>
+    public static Interval Parse(string text)
+    {
+        var rest = text.Trim().TrimStart('@').ToLowerInvariant();
+        var isAgo = rest.EndsWith(" ago", StringComparison.Ordinal);
+        var (isIso, isTime) = (rest.StartsWith('p'), false);
+        rest = rest[(isIso ? 1 : 0)..(isAgo ? ^4 : ^0)];
+        var (sum, at) = (new Interval(0, 0, 0), 0);
+        do
+        {
+            var part = Part().Match(rest, at);
+            isTime |= part.Groups["t"].Success;
+            if (!part.Success || (isTime && !isIso))
+            {
+                throw Invalid(text);
+            }
+
+            at += part.Length;
+            var (number, sign, unit) = (Number("number"), part.Groups["sign"].Value == "-" ? -1 : 1, part.Groups["unit"].Value);
+            if (part.Groups["second"].Success)
+            {
+                // With two parts, a fraction marks minutes and seconds.
+                var (hours, minutes, seconds) = part.Groups["third"].Success ? (number, Number("second"), Number("third"))
+                    : part.Groups["second"].Value.Contains('.', StringComparison.Ordinal) ? (0, number, Number("second"))
+                    : (number, Number("second"), 0);
+                sum += minutes < 60 && seconds <= 60
+                    ? Of(0, 0, sign * ((((hours * 60) + minutes) * 60) + seconds) * PgTimes.Second)
+                    : throw Invalid(text);
+            }
+            else if (part.Groups["months"].Success)
+            {
+                sum += Number("months") < 12 ? Of(sign * ((number * 12) + Number("months")), 0, 0) : throw Invalid(text);
+            }
+            else
+            {
+                // A number without a unit counts days before a time of day, and seconds at the end.
+                unit = unit.Length == 0 ? at == rest.Length ? "s" : Part().Match(rest, at).Groups["second"].Success ? "d" : ""
+                    : isIso && unit.EndsWith('t') && --at > 0 ? unit[..^1]
+                    : unit;
+                unit = isIso && !isTime && unit == "m" ? "mon" : unit;
+                sum += Times(Array.Find(Units, one => one.Names.Contains(unit)).Size ?? throw Invalid(text), sign * number);
+            }
+
+            decimal Number(string group) => decimal.Parse(part.Groups[group].ValueSpan, CultureInfo.InvariantCulture);
+        }
+        while (at < rest.Length);
+        return isAgo ? -sum : sum;
+    }
+
+    public Interval Times(double factor) => Scaled(part => part * factor);
+
+    public Interval DividedBy(double divisor) =>
+        divisor == 0 ? throw SqlError.Of(SqlError.DivisionByZero, "division by zero") : Scaled(part => part / divisor);
+
+    public int CompareTo(object? obj) => Span.CompareTo(((Interval)obj!).Span);
+
+    public bool Equals(Interval? other) => other is not null && Span == other.Span;
+
+    public override int GetHashCode() => Span.GetHashCode();
+
+    /// <summary>As PostgreSQL's interval style <c>postgres</c> writes it.</summary>
+    public override string ToString()
+    {
+        var (text, isAfterNegative) = (new StringBuilder(), false);
+        foreach (var (count, unit) in new[] { (Months / 12, "year"), (Months % 12, "mon"), (Days, "day") })
+        {
+            if (count != 0)
+            {
+                text.Append(CultureInfo.InvariantCulture, $" {(isAfterNegative && count > 0 ? "+" : "")}{count} {unit}{(count == 1 ? "" : "s")}");
+                isAfterNegative = count < 0;
+            }
+        }
+
+        if (Micros != 0 || text.Length == 0)
+        {
+            text.Append(Micros < 0 ? " -" : isAfterNegative ? " +" : " ").Append(PgTimeTexts.OfTime(Math.Abs(Math.Max(Micros, -long.MaxValue))));
+        }
+
+        return text.ToString(1, text.Length - 1);
+    }
+
+    private static SqlException Invalid(string text) =>
+        SqlError.Of(SqlError.InvalidDatetimeFormat, $"invalid input syntax for type interval: \"{text}\"");
+
+    private static Interval Of(decimal months, decimal days, decimal micros) =>
+        months is >= int.MinValue and <= int.MaxValue && days is >= int.MinValue and <= int.MaxValue && Math.Abs(micros) <= long.MaxValue
+            ? new Interval((int)months, (int)days, (long)Math.Round(micros))
+            : throw PgTimes.OutOfRange("interval");
+
+    /// <summary>A fraction of a year is rounded to months. One of a month goes into days, and one of a day into the time.</summary>
+    private static Interval Times(Interval unit, decimal count)
+    {
+        var months = unit.Months > 1 ? Math.Round(unit.Months * count) : unit.Months * count;
+        var days = (unit.Days * count) + (months % 1 * 30);
+        return Of(Math.Truncate(months), Math.Truncate(days), (unit.Micros * count) + (days % 1 * PgTimes.Day));
+    }
+
+    private Interval Scaled(Func<double, double> scale)
+    {
+        var (months, days, micros) = (scale(Months), scale(Days), scale(Micros));
+        if (!(Math.Abs(months) < 1e10 && Math.Abs(days) < 1e10 && Math.Abs(micros) < 9.2e18))
+        {
+            throw PgTimes.OutOfRange("interval");
+        }
+
+        var daysOfMonths = Math.Round(months % 1 * 30, 6);
+        var seconds = Math.Round(((days % 1) + (daysOfMonths % 1)) * 86_400, 6);
+        return Of(
+            (long)months, (long)days + (long)daysOfMonths + (long)(seconds / 86_400), (long)Math.Round(micros + (seconds % 86_400 * PgTimes.Second)));
+    }
+
+    [GeneratedRegex(@"\G\s*(?<t>t)?(?<sign>[+-]?)\s*(?<number>[0-9]{1,16}(?:\.[0-9]*)?|\.[0-9]+)(?![0-9])"
+        + @"(?::(?<second>[0-9]{1,2}(?:\.[0-9]*)?)(?::(?<third>[0-9]{1,2}(?:\.[0-9]*)?))?|-(?<months>[0-9]{1,2})(?![0-9-])|\s*(?<unit>[a-z]*)),?\s*")]
+    private static partial Regex Part();
+}

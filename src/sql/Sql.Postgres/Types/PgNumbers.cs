@@ -1,0 +1,100 @@
+using System.Globalization;
+using System.Numerics;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Types;
+
+/// <summary>Calculates with numerics as PostgreSQL does: exactly, and a quotient with at least 16 significant digits.</summary>
+/// <remarks>Methods take the values of <see cref="Decimals"/>, ints and longs.</remarks>
+internal static class PgNumbers
+{
+    public static object Add(object left, object right)
+    {
+        // A decimal gives up digits behind the point where it has no room for them.
+        if (left is decimal x && right is decimal y && Math.Abs(x) < 1e28m && Math.Abs(y) < 1e28m
+            && x + y is var sum && sum.Scale == Math.Max(x.Scale, y.Scale))
+        {
+            return sum;
+        }
+
+        var scale = Math.Max(ScaleOf(left), ScaleOf(right));
+        return Of(Decimals.Unscaled(left, scale) + Decimals.Unscaled(right, scale), scale);
+    }
+
+    public static object Subtract(object left, object right) => Add(left, Decimals.Negate(Of(right)));
+
+    public static object Multiply(object left, object right)
+    {
+        if (left is decimal x && right is decimal y && Math.Abs(x) < 1e14m && Math.Abs(y) < 1e14m
+            && x * y is var product && product.Scale == x.Scale + y.Scale)
+        {
+            return product;
+        }
+
+        var (one, other) = (Decimals.PartsOf(left), Decimals.PartsOf(right));
+        return Of(one.Unscaled * other.Unscaled, one.Scale + other.Scale);
+    }
+
+    public static object Divide(object left, object right)
+    {
+        var (one, other) = (LeadOf(left), LeadOf(right));
+        var weight = one.Weight - other.Weight - (one.Group <= other.Group ? 1 : 0);
+        var scale = Math.Min(Math.Max(16 - (4 * weight), Math.Max(ScaleOf(left), ScaleOf(right))), Decimals.MaxDigits);
+        return Quotient(left, right, scale, Rounding.HalfAway);
+    }
+
+    public static object Quotient(object left, object right, int scale, Rounding rounding)
+    {
+        var (one, other) = Aligned(left, right, out _);
+        return Of(Decimals.Divide(one * Decimals.Power(scale) * other.Sign, BigInteger.Abs(other), rounding), scale);
+    }
+
+    public static object Remainder(object left, object right) =>
+        Aligned(left, right, out var scale) is var (one, other) ? Of(one % other, scale) : 0m;
+
+    /// <summary>Rounds to a number of places, and pads to them with zeros. A negative number rounds before the point.</summary>
+    public static object Round(object value, int places, Rounding rounding = Rounding.HalfAway)
+    {
+        var scale = Math.Clamp(places, 0, Decimals.MaxDigits);
+        return Of(Decimals.Unscaled(Decimals.Round(value, places, rounding), scale), scale);
+    }
+
+    public static int ScaleOf(object value) => value switch { decimal narrow => narrow.Scale, WideDecimal wide => wide.Scale, _ => 0 };
+
+    public static int SignOf(object value) => value is decimal narrow ? Math.Sign(narrow) : Decimals.PartsOf(value).Unscaled.Sign;
+
+    /// <summary>Makes a numeric of an int or long.</summary>
+    public static object Of(object value) => value switch { int number => (decimal)number, long number => (decimal)number, _ => value };
+
+    public static object Of(BigInteger unscaled, int scale) =>
+        scale <= Decimals.MaxDigits && unscaled.GetBitLength() < (Decimals.MaxDigits + scale) * 3.32
+            ? Decimals.Of(unscaled, scale)
+            : throw SqlError.Of(SqlError.NumericValueOutOfRange, "value overflows numeric format");
+
+    /// <param name="digits">How many significant digits are kept.</param>
+    public static object Of(double value, int digits) => double.IsFinite(value)
+        ? Decimals.Parse(value == 0 ? "0" : value.ToString($"G{digits}", CultureInfo.InvariantCulture))
+        : throw SqlError.Of(SqlError.FeatureNotSupported, "a numeric cannot be NaN or infinite");
+
+    /// <summary>The first group of four digits that is not zero, and its place from the point. PostgreSQL chooses scales by these.</summary>
+    public static (int Weight, int Group) LeadOf(object value)
+    {
+        var (unscaled, scale) = Decimals.PartsOf(value);
+        if (unscaled.IsZero)
+        {
+            return (0, 0);
+        }
+
+        var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture);
+        var exponent = digits.Length - scale - 1;
+        return (exponent >> 2, int.Parse(digits.PadRight(4, '0').AsSpan(0, (exponent & 3) + 1), CultureInfo.InvariantCulture));
+    }
+
+    private static (BigInteger Dividend, BigInteger Divisor) Aligned(object left, object right, out int scale)
+    {
+        scale = Math.Max(ScaleOf(left), ScaleOf(right));
+        return SignOf(right) == 0
+            ? throw SqlError.Of(SqlError.DivisionByZero, "division by zero")
+            : (Decimals.Unscaled(left, scale), Decimals.Unscaled(right, scale));
+    }
+}

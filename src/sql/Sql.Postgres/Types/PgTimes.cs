@@ -1,0 +1,127 @@
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Types;
+
+/// <summary>A time or timestamp that is no whole number of milliseconds.</summary>
+internal sealed record FineTime(long Micros) : SecondForm
+{
+    public override int CompareTo(object other) => Micros.CompareTo(PgTimes.MicrosOf(other));
+}
+
+/// <summary>The calendar of PostgreSQL's dialect, whose times have microseconds.</summary>
+/// <remarks>
+/// A value is the int or long of milliseconds that records have whenever that holds it exactly, and otherwise a <see cref="FineTime"/>. So columns
+/// need no conversion, and each time has one form. The largest and smallest numbers are the infinities. Years are astronomical: 0 is 1 BC.
+/// </remarks>
+internal static class PgTimes
+{
+    public const long Second = 1_000_000;
+    public const long Minute = 60 * Second;
+    public const long Hour = 60 * Minute;
+    public const long Day = 24 * Hour;
+
+    /// <summary>The days from 1970 to the first and last dates: 24 November 4714 BC, as in PostgreSQL, and a day of the year 294,000.</summary>
+    private const long FirstDay = -2_440_588, LastDay = 106_660_000;
+
+    /// <summary>The calendar repeats after 400 years, so a year that .NET lacks is moved by whole eras.</summary>
+    private const int EraYears = 400, EraDays = 146_097;
+
+    /// <summary>The microseconds of a timestamp since 1970, or of a time since midnight.</summary>
+    public static long MicrosOf(object value) => value switch
+    {
+        FineTime fine => fine.Micros,
+        int ms => ms * 1000L,
+        long ms when IsInfinite(ms) => ms,
+        _ => (long)value is > -LastDay * (Day / 1000) and < LastDay * (Day / 1000) and var ms ? ms * 1000 : throw OutOfRange("timestamp"),
+    };
+
+    public static object Timestamp(long micros) => IsInfinite(micros) ? micros : Timestamp((Int128)micros);
+
+    public static object Time(long micros) => micros % 1000 == 0 ? (int)(micros / 1000) : new FineTime(micros);
+
+    public static object Timestamp(DateTimeOffset time) => Timestamp((time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
+
+    public static bool IsInfinite(long micros) => micros is long.MaxValue or long.MinValue;
+
+    public static bool IsInfiniteDate(int days) => days is int.MaxValue or int.MinValue;
+
+    /// <summary>The midnight at which a date begins.</summary>
+    public static long MicrosOfDate(int days) => days == int.MaxValue ? long.MaxValue : days == int.MinValue ? long.MinValue : Date(days) * Day;
+
+    public static int DateOf(long micros) =>
+        micros == long.MaxValue ? int.MaxValue : micros == long.MinValue ? int.MinValue : (int)((micros - TimeOf(micros)) / Day);
+
+    public static long TimeOf(long micros) => Modulo(micros, Day);
+
+    public static int Date(long days) => days is >= FirstDay and < LastDay ? (int)days : throw OutOfRange("date");
+
+    public static long Modulo(long number, long divisor) => number % divisor is < 0 and var rest ? rest + divisor : number % divisor;
+
+    /// <summary>0 for Sunday.</summary>
+    public static int WeekdayOf(int days) => (int)Modulo(days + 4L, 7);
+
+    public static (int Year, int Month, int Day) PartsOf(int days)
+    {
+        var (eras, rest) = Math.DivRem(days, EraDays);
+        var date = Values.DateOf(rest);
+        return (date.Year + (eras * EraYears), date.Month, date.Day);
+    }
+
+    /// <summary>The year and week of ISO 8601. A week belongs to the year of its Thursday.</summary>
+    public static (int Year, int Week) WeekOf(int days)
+    {
+        var thursday = days - ((WeekdayOf(days) + 6) % 7) + 3;
+        var year = PartsOf(thursday).Year;
+        return (year, ((thursday - DateOf(year, 1, 1)) / 7) + 1);
+    }
+
+    public static int DaysIn(long year, int month) => DateTime.DaysInMonth(2000 + (int)Modulo(year, EraYears), month);
+
+    /// <exception cref="SqlException">There is no such day.</exception>
+    public static int DateOf(long year, int month, int day)
+    {
+        if (month is < 1 or > 12 || day < 1 || day > DaysIn(year, month))
+        {
+            throw SqlError.Of(SqlError.DatetimeFieldOverflow, $"the calendar has no day {year}-{month:00}-{day:00}");
+        }
+
+        var (eras, rest) = Math.DivRem(year - 2000, EraYears);
+        return Date((eras * EraDays) + (new DateTime(2000 + (int)rest, month, day) - DateTime.UnixEpoch).Days);
+    }
+
+    /// <summary>Adds months, then days, then the time. Months and days keep the time of day that a zone's clocks show.</summary>
+    /// <param name="zone">Null for a timestamp without time zone.</param>
+    public static object Add(object timestamp, Interval interval, TimeZoneInfo? zone)
+    {
+        var micros = MicrosOf(timestamp);
+        if (IsInfinite(micros))
+        {
+            return timestamp;
+        }
+
+        if (interval.Months != 0 || interval.Days != 0)
+        {
+            var local = zone is null ? micros : PgZones.ToLocal(micros, zone);
+            var (year, month, day) = PartsOf(DateOf(local));
+            var months = (year * 12L) + month - 1 + interval.Months;
+            var (newYear, newMonth) = ((months - Modulo(months, 12)) / 12, (int)Modulo(months, 12) + 1);
+            local = (Date((long)DateOf(newYear, newMonth, Math.Min(day, DaysIn(newYear, newMonth))) + interval.Days) * Day) + TimeOf(local);
+            micros = zone is null ? local : PgZones.ToUtc(local, zone);
+        }
+
+        return Timestamp((Int128)micros + interval.Micros);
+    }
+
+    /// <summary>Rounds to a number of digits of the second.</summary>
+    public static long Round(long micros, int digits)
+    {
+        var unit = (long)Decimals.Power(6 - digits);
+        return IsInfinite(micros) ? micros : checked((long)Decimals.Divide(micros, unit, Rounding.HalfAway) * unit);
+    }
+
+    public static SqlException OutOfRange(string type) => SqlError.Of(SqlError.DatetimeFieldOverflow, $"{type} out of range");
+
+    private static object Timestamp(Int128 micros) => micros < FirstDay * Day || micros >= LastDay * Day ? throw OutOfRange("timestamp")
+        : (long)micros % 1000 == 0 ? (long)micros / 1000
+        : new FineTime((long)micros);
+}

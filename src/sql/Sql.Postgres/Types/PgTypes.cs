@@ -1,0 +1,117 @@
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Postgres.Types;
+
+/// <summary>The types that only PostgreSQL's dialect has, and PostgreSQL's names for all types.</summary>
+/// <remarks>
+/// A smallint is held as an int, a real as a double, an oid and its kinds as a long, and a vector as a list. A uuid and JSON are held as their
+/// text, for jsonb in the one form that <see cref="PgJson"/> writes. <see cref="PgTimes"/> describes times. MAP and STRUCT are shown as jsonb.
+/// </remarks>
+internal static class PgTypes
+{
+    /// <summary>A numeric without limits. Each value has its own scale, so it must not be fitted to this type.</summary>
+    public static readonly DecimalType Numeric = new(2 * Decimals.MaxDigits, Decimals.MaxDigits);
+
+    public static readonly SqlType Smallint = new Own("int2");
+    public static readonly SqlType Real = new Own("float4");
+    public static readonly SqlType Oid = new Own("oid");
+    public static readonly SqlType Xid = new Own("xid");
+    public static readonly SqlType RegClass = new Own("regclass");
+    public static readonly SqlType RegType = new Own("regtype");
+    public static readonly SqlType RegProc = new Own("regproc");
+    public static readonly SqlType RegNamespace = new Own("regnamespace");
+    public static readonly SqlType RegRole = new Own("regrole");
+    public static readonly SqlType Name = new Own("name");
+    public static readonly SqlType Char = new Own("char");
+    public static readonly SqlType Varchar = new Own("varchar");
+    public static readonly SqlType Bpchar = new Own("bpchar");
+    public static readonly SqlType Uuid = new Own("uuid");
+    public static readonly SqlType Json = new Own("json");
+    public static readonly SqlType Jsonb = new Own("jsonb");
+    public static readonly SqlType NodeTree = new Own("pg_node_tree");
+    public static readonly SqlType AclItem = new Own("aclitem");
+    public static readonly SqlType Void = new Own("void");
+    public static readonly SqlType Int2Vector = new Own("int2vector");
+    public static readonly SqlType OidVector = new Own("oidvector");
+    public static readonly SqlType TimestampTz = new Own("timestamptz");
+    public static readonly SqlType Interval = new Own("interval");
+
+    /// <summary>The names of each type: that of the catalogue, that of messages if it differs, and further ones.</summary>
+    private static readonly (SqlType Type, string[] Names)[] All =
+    [
+        (SqlType.Boolean, ["bool", "boolean"]), (Smallint, ["int2", "smallint"]), (SqlType.Integer, ["int4", "integer", "int"]),
+        (SqlType.Bigint, ["int8", "bigint"]), (Real, ["float4", "real"]), (SqlType.Double, ["float8", "double precision", "float"]),
+        (Numeric, ["numeric", "numeric", "decimal", "dec"]), (SqlType.String, ["text"]), (Varchar, ["varchar", "character varying"]),
+        (Bpchar, ["bpchar", "character"]), (Char, ["char", "\"char\""]), (Name, ["name", "name", "sql_identifier"]), (SqlType.Bytes, ["bytea"]),
+        (SqlType.Date, ["date"]), (SqlType.Time, ["time", "time without time zone"]),
+        (SqlType.Timestamp, ["timestamp", "timestamp without time zone"]), (TimestampTz, ["timestamptz", "timestamp with time zone"]),
+        (Interval, ["interval"]), (Oid, ["oid"]), (Xid, ["xid"]), (RegClass, ["regclass"]), (RegType, ["regtype"]),
+        (RegProc, ["regproc", "regproc", "regprocedure"]), (RegNamespace, ["regnamespace"]), (RegRole, ["regrole"]), (Uuid, ["uuid"]),
+        (Json, ["json"]), (Jsonb, ["jsonb"]), (NodeTree, ["pg_node_tree"]), (AclItem, ["aclitem"]), (Void, ["void"]),
+        (Int2Vector, ["int2vector"]), (OidVector, ["oidvector"]),
+    ];
+
+    /// <summary>Finds a type by one of its names in lower case. An underscore before a name means an array.</summary>
+    public static SqlType? Find(string name) => name is ['_', not '_', ..]
+        ? Find(name[1..]) is { } item ? new ArrayType(item) : null
+        : Array.Find(All, one => one.Names.Contains(name)).Type;
+
+    /// <summary>The name in the catalogue, such as <c>int4</c> or <c>_text</c>.</summary>
+    public static string NameOf(SqlType type) => type is ArrayType array && !IsShownAsJson(array) ? $"_{NameOf(array.Item)}" : NamesOf(type)[0];
+
+    /// <summary>The name in messages, such as <c>integer</c> or <c>text[]</c>.</summary>
+    public static string Display(SqlType? type) => type is null ? "unknown"
+        : type is ArrayType array && !IsShownAsJson(array) ? $"{Display(array.Item)}[]"
+        : NamesOf(type).Take(2).Last();
+
+    /// <summary>Whether PostgreSQL has no such type. Its arrays are rectangular, so arrays of arrays are among these.</summary>
+    public static bool IsShownAsJson(SqlType type) => type is MapType or StructType or ArrayType { Item: MapType or StructType or ArrayType };
+
+    public static bool IsInteger(SqlType type) => RankOf(type) is >= 0 and <= 2;
+
+    public static bool IsNumber(SqlType type) => RankOf(type) >= 0;
+
+    /// <summary>A number becomes one of a higher rank without a cast. Other types have -1.</summary>
+    public static int RankOf(SqlType type) =>
+        type == Smallint ? 0 : type == SqlType.Integer ? 1 : type == SqlType.Bigint ? 2 : type is DecimalType ? 3 : type == Real ? 4
+            : type == SqlType.Double ? 5 : -1;
+
+    public static bool IsText(SqlType type) =>
+        type == SqlType.String || type == Varchar || type == Name || type == Char || type == Bpchar || type == NodeTree;
+
+    public static bool IsOid(SqlType type) => type == Oid || type == Xid || IsReg(type);
+
+    /// <summary>Whether values are oids that are shown as the names of their objects.</summary>
+    public static bool IsReg(SqlType type) => type == RegClass || type == RegType || type == RegProc || type == RegNamespace || type == RegRole;
+
+    public static bool IsTimestamp(SqlType type) => type == SqlType.Timestamp || type == TimestampTz;
+
+    public static bool IsJson(SqlType type) => type == Json || type == Jsonb;
+
+    /// <returns>Null unless the type is an array or a vector.</returns>
+    public static SqlType? ItemOf(SqlType? type) => type == Int2Vector ? Smallint : type == OidVector ? Oid : (type as ArrayType)?.Item;
+
+    /// <summary>The index of the first item.</summary>
+    public static int FirstIndexOf(SqlType? type) => type == Int2Vector || type == OidVector ? 0 : 1;
+
+    /// <summary>The type without limits on digits. A literal or parameter keeps all its digits beside a column that has fewer.</summary>
+    public static SqlType Unlimited(SqlType type) => type switch
+    {
+        DecimalType => Numeric,
+        _ when IsShownAsJson(type) => Jsonb,
+        ArrayType array => new ArrayType(Unlimited(array.Item)),
+        _ => type,
+    };
+
+    private static string[] NamesOf(SqlType type) =>
+        Unlimited(type) is var plain ? Array.Find(All, one => one.Type == plain).Names ?? [$"{type}"] : [];
+
+    private sealed record Own(string TypeName) : SqlType
+    {
+        protected override string Text => TypeName;
+
+        public bool Equals(Own? other) => ReferenceEquals(this, other);
+
+        public override int GetHashCode() => TypeName.GetHashCode(StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,162 @@
+using System.Buffers.Binary;
+using System.Collections;
+using System.Globalization;
+using System.Text;
+using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Server.Postgres;
+
+/// <summary>The binary forms of values. Those of text types, and of JSON, are their text in UTF-8.</summary>
+internal static class BinaryValues
+{
+    /// <summary>From 1970, where the engine counts from, to 2000, where PostgreSQL does.</summary>
+    private const int EpochDays = 10_957;
+    private const long MicrosPerDay = 86_400_000_000;
+
+    private const byte JsonbVersion = 1;
+    private const int Negative = 0x4000;
+
+    /// <summary>The decimal digits in one digit of a numeric, whose base is 10,000.</summary>
+    private const int Group = 4;
+
+    private static readonly CultureInfo Plain = CultureInfo.InvariantCulture;
+
+    public static Action<object> WriterOf(Output output, SqlType type, PgContext context) => PgTypes.NameOf(type) switch
+    {
+        "bool" => value => output.Byte((byte)((bool)value ? 1 : 0)),
+        "int2" => value => output.Int16(Convert.ToInt16(value, Plain)),
+        "int4" => value => output.Int32(Convert.ToInt32(value, Plain)),
+        "int8" => value => output.Int64(Convert.ToInt64(value, Plain)),
+        "oid" or "xid" or ['r', 'e', 'g', ..] => value => output.Int32(unchecked((int)Convert.ToInt64(value, Plain))),
+        "float4" => value => output.Int32(BitConverter.SingleToInt32Bits((float)(double)value)),
+        "float8" => value => output.Int64(BitConverter.DoubleToInt64Bits((double)value)),
+        "numeric" => value => WriteNumeric(output, PgText.Format(value, type, context)),
+        "bytea" => value => output.Bytes((byte[])value),
+        "char" => value => output.Byte((string)value is [var letter, ..] ? (byte)letter : (byte)0),
+        "uuid" => value => output.Bytes(Guid.Parse((string)value).ToByteArray(bigEndian: true)),
+        "date" => value => output.Int32(Shifted((int)value, -EpochDays)),
+        "time" => value => output.Int64(PgTimes.MicrosOf(value)),
+        "timestamp" or "timestamptz" => value => output.Int64(Shifted(PgTimes.MicrosOf(value), -EpochDays * MicrosPerDay)),
+        "interval" => value => output.Int64(((Interval)value).Micros).Int32(((Interval)value).Days).Int32(((Interval)value).Months),
+        "jsonb" => value => output.Byte(JsonbVersion).Utf8(PgText.Format(value, type, context)),
+        "int2vector" => ArrayWriterOf(output, PgTypes.Smallint, firstIndex: 0, context),
+        "oidvector" => ArrayWriterOf(output, PgTypes.Oid, firstIndex: 0, context),
+        _ when type is ArrayType array => ArrayWriterOf(output, array.Item, firstIndex: 1, context),
+        _ => value => output.Utf8(PgText.Format(value, type, context)),
+    };
+
+    /// <exception cref="SqlException">The bytes are no value of the type.</exception>
+    public static object Read(ReadOnlyMemory<byte> value, SqlType type, PgContext context)
+    {
+        var bytes = value.Span;
+        return (PgTypes.NameOf(type), bytes.Length) switch
+        {
+            ("bool", 1) => bytes[0] != 0,
+            ("int2", 2) => (int)BinaryPrimitives.ReadInt16BigEndian(bytes),
+            ("int4", 4) => BinaryPrimitives.ReadInt32BigEndian(bytes),
+            ("int8", 8) => BinaryPrimitives.ReadInt64BigEndian(bytes),
+            ("oid" or "xid" or ['r', 'e', 'g', ..], 4) => (long)BinaryPrimitives.ReadUInt32BigEndian(bytes),
+            ("float4", 4) => (double)BinaryPrimitives.ReadSingleBigEndian(bytes),
+            ("float8", 8) => BinaryPrimitives.ReadDoubleBigEndian(bytes),
+            ("numeric", >= 8) => PgText.Parse(NumericText(new Message('\0', value)) ?? throw Invalid(type), type, context),
+            ("bytea", _) => bytes.ToArray(),
+            ("uuid", 16) => new Guid(bytes, bigEndian: true).ToString(),
+            ("date", 4) => Shifted(BinaryPrimitives.ReadInt32BigEndian(bytes), EpochDays),
+            ("time", 8) when BinaryPrimitives.ReadInt64BigEndian(bytes) is >= 0 and <= MicrosPerDay and var micros => PgTimes.Time(micros),
+            ("timestamp" or "timestamptz", 8) => PgTimes.Timestamp(Shifted(BinaryPrimitives.ReadInt64BigEndian(bytes), EpochDays * MicrosPerDay)),
+            ("interval", 16) => new Interval(
+                BinaryPrimitives.ReadInt32BigEndian(bytes[12..]), BinaryPrimitives.ReadInt32BigEndian(bytes[8..]),
+                BinaryPrimitives.ReadInt64BigEndian(bytes)),
+            ("jsonb", > 0) when bytes[0] == JsonbVersion => PgText.Parse(Message.Decode(bytes[1..]), type, context),
+            ("text" or "varchar" or "bpchar" or "name" or "char" or "json", _) => PgText.Parse(Message.Decode(bytes), type, context),
+            (['_', ..], >= 12) when type is ArrayType array => ReadArray(new Message('\0', value), array, context),
+            _ => throw Invalid(type),
+        };
+    }
+
+    private static SqlException Invalid(SqlType type) =>
+        SqlError.Of(States.InvalidBinary, $"incorrect binary data format for type {PgTypes.Display(type)}");
+
+    /// <summary>The ends of the range stand for infinity, and stay.</summary>
+    private static T Shifted<T>(T value, T by)
+        where T : System.Numerics.IBinaryInteger<T>, System.Numerics.IMinMaxValue<T> =>
+        value == T.MaxValue || value == T.MinValue ? value : checked(value + by);
+
+    /// <remarks>Dimensions, whether it has nulls, the items' type, length and first index of each dimension, and the items.</remarks>
+    private static Action<object> ArrayWriterOf(Output output, SqlType item, int firstIndex, PgContext context)
+    {
+        var (oid, write) = (PgOids.Of(item).Oid, WriterOf(output, item, context));
+        return value =>
+        {
+            var items = (IList)value;
+            output.Int32(items.Count > 0 ? 1 : 0).Int32(items.Contains(null) ? 1 : 0).Int32(oid);
+            if (items.Count > 0)
+            {
+                output.Int32(items.Count).Int32(firstIndex);
+            }
+
+            foreach (var one in items)
+            {
+                output.Value(one, write);
+            }
+        };
+    }
+
+    private static List<object?> ReadArray(Message bytes, ArrayType type, PgContext context)
+    {
+        var (dimensions, _, oid) = (bytes.Int32(), bytes.Int32(), bytes.Int32());
+        var (count, firstIndex) = dimensions == 0 ? (0, 1) : (bytes.Int32(), bytes.Int32());
+        if (dimensions is not (0 or 1) || firstIndex != 1)
+        {
+            throw SqlError.Of(SqlError.FeatureNotSupported, "arrays must have one dimension, and begin at the index 1");
+        }
+
+        var items = new List<object?>();
+        while (items.Count < count)
+        {
+            items.Add(bytes.Value() is { } item ? Read(item, type.Item, context) : null);
+        }
+
+        return count >= 0 && oid == PgOids.Of(type.Item).Oid && bytes.Rest().IsEmpty ? items : throw Invalid(type);
+    }
+
+    /// <remarks>The number of digits, the power of the first, the sign, the decimal digits behind the point, and the digits.</remarks>
+    private static void WriteNumeric(Output output, string text)
+    {
+        var (whole, fraction) = text.TrimStart('-').Split('.') is [var before, var after] ? (before, after) : (text.TrimStart('-'), "");
+        var wholeGroups = (whole.Length + Group - 1) / Group;
+        var all = whole.PadLeft(wholeGroups * Group, '0') + fraction.PadRight((fraction.Length + Group - 1) / Group * Group, '0');
+        var groups = all.Chunk(Group).Select(digits => int.Parse(digits, Plain)).ToArray();
+        var rest = groups.AsSpan().TrimStart(0);
+        var digits = rest.TrimEnd(0);
+        output.Int16(digits.Length).Int16(digits.IsEmpty ? 0 : wholeGroups - 1 - (groups.Length - rest.Length));
+        output.Int16(text.StartsWith('-') && !digits.IsEmpty ? Negative : 0).Int16(fraction.Length);
+        foreach (var digit in digits)
+        {
+            output.Int16(digit);
+        }
+    }
+
+    /// <returns>Null for NaN, infinity and wrong bytes.</returns>
+    private static string? NumericText(Message bytes)
+    {
+        var (count, weight, sign, scale) = (bytes.Count(), unchecked((short)bytes.Count()), bytes.Count(), bytes.Count());
+        var digits = Enumerable.Range(0, count).Select(_ => bytes.Count()).ToList();
+        if (sign is not (0 or Negative) || digits.Exists(digit => digit > 9999) || !bytes.Rest().IsEmpty)
+        {
+            return null;
+        }
+
+        var (whole, fraction) = (new StringBuilder("0"), new StringBuilder());
+        for (var power = Math.Max((int)weight, 0); power >= 0 || fraction.Length < scale; power--)
+        {
+            (power >= 0 ? whole : fraction).Append(Plain, $"{digits.ElementAtOrDefault(weight - power):0000}");
+        }
+
+        var number = whole.ToString().TrimStart('0').PadLeft(1, '0');
+        return $"{(sign == Negative ? "-" : "")}{number}{(scale > 0 ? "." : "")}{fraction.ToString(0, scale)}";
+    }
+}

@@ -1,0 +1,185 @@
+using System.Collections.Concurrent;
+using Milena.Client;
+using Milena.Model;
+using Milena.Schemas;
+using Milena.Sql.Postgres.Catalogs.Topics;
+using Milena.Sql.Server.Running;
+
+namespace Milena.Sql.Server.Postgres.Catalogs;
+
+/// <summary>Reads the first and the last records of topics to guess their columns, and keeps the guesses for all sessions of a node.</summary>
+/// <param name="schemas">Null if there is no schema registry.</param>
+internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas)
+{
+    /// <summary>How many offsets are read at each end of a partition.</summary>
+    public const int Records = 100;
+
+    private const int MaxPartitions = 8;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    /// <summary>How long a sample serves statements that list the columns of many topics.</summary>
+    private static readonly TimeSpan ListAge = TimeSpan.FromMinutes(1);
+
+    private static readonly ConsumerOptions Options =
+        QueryOptions.Reading with { MaxPartitionBytes = 64 << 10, MaxWait = TimeSpan.FromMilliseconds(20) };
+
+    private readonly ConcurrentDictionary<string, Sample> _samples = [];
+
+    public ISchemaRegistry? Schemas => schemas;
+
+    /// <summary>The names of all topics but Kafka's internal ones. Guesses for deleted topics are dropped.</summary>
+    public async Task<IReadOnlyCollection<string>> ListAsync(CancellationToken cancellation)
+    {
+        var names = (await client.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).ToHashSet();
+        foreach (var gone in _samples.Where(sample => !names.Contains(sample.Key)))
+        {
+            _samples.TryRemove(gone);
+        }
+
+        return names;
+    }
+
+    /// <param name="mayRead">Topics for which this is false are not read, and get an empty guess.</param>
+    /// <returns>Only the topics that exist.</returns>
+    /// <exception cref="ClientException">The cluster does not answer.</exception>
+    /// <exception cref="SqlException">The records do not arrive in time.</exception>
+    public async Task<IReadOnlyDictionary<string, TopicGuess>> GuessAsync(
+        IReadOnlyCollection<string> topics, Func<string, bool> mayRead, CancellationToken cancellation)
+    {
+        var (guesses, due) = (new Dictionary<string, TopicGuess>(), new Dictionary<string, (Sample Sample, TopicDescription Topic)>());
+        if (topics.Count == 0)
+        {
+            return guesses;
+        }
+
+        var found = await client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation);
+        if (found.Errors.Values.FirstOrDefault(error => error.Code is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException))
+            is { } failure)
+        {
+            throw failure;
+        }
+
+        foreach (var (name, topic) in found.Values.Where(one => !one.Value.IsInternal))
+        {
+            // A topic that was deleted and created again has another id, and starts with a new guess.
+            var sample = mayRead(name)
+                ? _samples.AddOrUpdate(name, _ => new Sample(topic.Id), (_, known) => known.Id == topic.Id ? known : new Sample(topic.Id))
+                : null;
+            guesses[name] = sample?.Guess ?? new TopicGuess();
+            if (sample is not null && (topics.Count == 1 || sample.Ends.IsEmpty || TimeProvider.System.GetElapsedTime(sample.Taken) > ListAge))
+            {
+                due[name] = (sample, topic);
+            }
+        }
+
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limit.CancelAfter(Patience);
+        try
+        {
+            await SampleAsync(due, limit.Token);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw SqlError.Of("57014", $"The records from which the columns of topics are guessed did not arrive in {Patience.TotalSeconds} s.");
+        }
+
+        return guesses;
+    }
+
+    private async Task SampleAsync(Dictionary<string, (Sample Sample, TopicDescription Topic)> due, CancellationToken cancellation)
+    {
+        // A partition without a leader is left out, so that one such topic does not hide the columns of all others.
+        var partitions = due.Values.SelectMany(one => one.Topic.Partitions.Where(partition => partition.Leader is not null)
+            .Select(partition => new TopicPartition(one.Topic.Name, partition.Partition))).ToList();
+        if (partitions.Count == 0)
+        {
+            return;
+        }
+
+        var starts = await OffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
+        var ends = await OffsetsAsync(partitions, OffsetSpec.Latest, cancellation);
+        var unread = partitions.Where(partition => starts.ContainsKey(partition) && ends.ContainsKey(partition))
+            .Select(partition => (
+                Partition: partition,
+                Start: Math.Max(starts[partition], due[partition.Topic].Sample.Ends.GetValueOrDefault(partition.Partition)),
+                End: ends[partition]))
+            .Where(span => span.Start < span.End)
+            .GroupBy(span => span.Partition.Topic)
+            .SelectMany(topic => topic.OrderBy(span => span.Partition.Partition).Take(MaxPartitions))
+            .ToList();
+        var payloads = new Payloads(schemas);
+        void Learn(ConsumedRecord<byte[], byte[]> record) => due[record.Topic].Sample.Guess.Learn(record.Stored(), payloads);
+        await ReadAsync(unread.Select(span => span with { End = Math.Min(span.End, span.Start + Records) }), Learn, cancellation);
+        await ReadAsync(unread.Select(span => span with { Start = Math.Max(span.Start + Records, span.End - Records) }), Learn, cancellation);
+        unread.ForEach(span => due[span.Partition.Topic].Sample.Ends[span.Partition.Partition] = span.End);
+        foreach (var (sample, _) in due.Values)
+        {
+            sample.Taken = TimeProvider.System.GetTimestamp();
+        }
+    }
+
+    /// <returns>Nothing for a topic that was deleted meanwhile.</returns>
+    private async Task<Dictionary<TopicPartition, long>> OffsetsAsync(
+        List<TopicPartition> partitions, OffsetSpec which, CancellationToken cancellation)
+    {
+        var found = await client.Admin.ListOffsetsAsync(
+            partitions.ToDictionary(partition => partition, _ => which), readCommitted: true, cancellation);
+        return found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } failure
+            ? throw failure
+            : found.Values.ToDictionary(one => one.Key, one => one.Value.Offset ?? 0);
+    }
+
+    private async Task ReadAsync(
+        IEnumerable<(TopicPartition Partition, long Start, long End)> spans,
+        Action<ConsumedRecord<byte[], byte[]>> take,
+        CancellationToken cancellation)
+    {
+        var left = spans.Where(span => span.Start < span.End).ToDictionary(span => span.Partition);
+        if (left.Count == 0)
+        {
+            return;
+        }
+
+        await using var consumer = client.CreateConsumer<byte[], byte[]>(null, Options);
+        consumer.Assign(left.ToDictionary(span => span.Key, span => span.Value.Start));
+        var seen = new HashSet<TopicPartition>();
+        while (left.Count > 0)
+        {
+            try
+            {
+                foreach (var record in await consumer.PollAsync(cancellation))
+                {
+                    // Compaction may have removed all records of a span. The next record then stands for them.
+                    if (left.TryGetValue(record.TopicPartition, out var span) && (seen.Add(span.Partition) || record.Offset < span.End))
+                    {
+                        take(record);
+                    }
+                }
+            }
+            catch (UnreadableRecordException e)
+            {
+                // Drivers read the catalog when they connect, so one damaged batch must not fail it. A query of that topic reports the damage.
+                consumer.Seek(e.Partition, e.NextOffset);
+            }
+
+            foreach (var (partition, _) in left.Where(span => consumer.Position(span.Key) >= span.Value.End).ToList())
+            {
+                left.Remove(partition);
+                consumer.Unassign(partition);
+            }
+        }
+    }
+
+    private sealed class Sample(Guid id)
+    {
+        public Guid Id => id;
+
+        public TopicGuess Guess { get; } = new();
+
+        /// <summary>By partition, the offset from which records are new to the guess.</summary>
+        public ConcurrentDictionary<int, long> Ends { get; } = [];
+
+        public long Taken { get; set; }
+    }
+}

@@ -1,0 +1,277 @@
+using Milena.Sql.Execution;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Server.Postgres.Catalogs;
+using Milena.Sql.Server.Running;
+
+namespace Milena.Sql.Server.Postgres;
+
+/// <summary>What a connection keeps between statements: settings, prepared statements, portals, and its transaction.</summary>
+/// <remarks>A transaction only holds back inserted rows and settings. Its queries see no snapshot.</remarks>
+internal sealed class ClientSession : IPgSession, IAsyncDisposable
+{
+    private const int MaxPortals = 100;
+    private const int MaxStatements = 10_000;
+    private const int MaxSavepoints = 10_000;
+    private const int MaxSavepointName = 1000;
+
+    /// <summary>The limit for the rows that a transaction holds back, and for the texts of all prepared statements.</summary>
+    private const int MaxBytes = 64 << 20;
+
+    /// <summary>What a row costs besides its key and value.</summary>
+    private const int RowOverhead = 100;
+
+    private readonly Dictionary<string, Portal> _portals = [];
+    private readonly Dictionary<string, Prepared> _statements = [];
+    private readonly List<InsertedRecord> _rows = [];
+    private readonly List<(string Name, int Rows, SessionSettings Settings)> _savepoints = [];
+    private readonly SessionMemory _memory;
+    private SessionSettings _settings;
+    private SessionSettings _committed;
+    private long _rowBytes;
+    private long _statementBytes;
+
+    /// <param name="startup">The parameters of the startup message.</param>
+    public ClientSession(
+        SqlNode node, UserRights rights, int id, string user, IReadOnlyDictionary<string, string> startup, PostgresListener listener)
+    {
+        (Node, Rights, ProcessId, User, _memory, Sampler) = (node, rights, id, user, listener.Memory, listener.SamplerOf(node));
+        Database = startup.GetValueOrDefault("database") is { Length: > 0 } database ? database : user;
+        _settings = _committed = SessionSettings.Of(user, startup);
+        Zone = PgZones.Find(_settings[SessionSettings.TimeZone]!);
+    }
+
+    public SqlNode Node { get; }
+
+    public TopicSampler Sampler { get; }
+
+    public UserRights Rights { get; }
+
+    public int ProcessId { get; }
+
+    public string User { get; }
+
+    public string Database { get; }
+
+    public TimeZoneInfo Zone { get; private set; }
+
+    public DateTimeOffset TransactionStart { get; private set; } = DateTimeOffset.UtcNow;
+
+    /// <summary>Between BEGIN and its end. Otherwise a transaction lasts for one Query message, or until Sync.</summary>
+    public bool IsInBlock { get; set; }
+
+    /// <summary>Whether a statement of the block has failed, so that only a rollback is accepted.</summary>
+    public bool HasFailed { get; private set; }
+
+    public IEnumerable<string> SettingNames => _settings.Current.Keys.Order(StringComparer.OrdinalIgnoreCase);
+
+    public SessionSettings Settings
+    {
+        get => _settings;
+        set
+        {
+            if (value[SessionSettings.TimeZone] is { } zone && zone != _settings[SessionSettings.TimeZone])
+            {
+                Zone = PgZones.Find(zone);
+            }
+
+            _settings = value;
+        }
+    }
+
+    public string? Setting(string name) => _settings[name];
+
+    public void Set(string name, string value, bool isLocal) => Change(name, value, isLocal);
+
+    /// <param name="value">Null for the initial one.</param>
+    public void Change(string name, string? value, bool isLocal)
+    {
+        var changed = _settings.With(name, value, isLocal);
+        QueryOptions.CheckGiven(changed.OfQueries, Node.Engine.Settings);
+        Settings = changed;
+    }
+
+    /// <summary>Called when a client sends the first message after ReadyForQuery.</summary>
+    public void Wake() => TransactionStart = IsInBlock ? TransactionStart : DateTimeOffset.UtcNow;
+
+    public Prepared StatementOf(string name) =>
+        _statements.GetValueOrDefault(name) ?? throw SqlError.Of(States.UnknownStatement, $"prepared statement \"{name}\" does not exist");
+
+    public void Add(string name, Prepared statement)
+    {
+        if (_statements.Count >= MaxStatements || _statementBytes + statement.Length > MaxBytes)
+        {
+            throw SqlError.Of(
+                SqlError.ProgramLimitExceeded, $"a session may have {MaxStatements} prepared statements of {MaxBytes} characters together");
+        }
+
+        if (_statements.ContainsKey(name))
+        {
+            throw SqlError.Of(States.DuplicateStatement, $"prepared statement \"{name}\" already exists");
+        }
+
+        _memory.Take(statement.Length);
+        _statementBytes += statement.Length;
+        _statements[name] = statement;
+    }
+
+    /// <param name="name">Null for all that have a name.</param>
+    public void Deallocate(string? name)
+    {
+        foreach (var one in name is null ? _statements.Keys.Where(known => known.Length > 0).ToList() : [name])
+        {
+            var length = _statements.Remove(one, out var statement) ? statement.Length : 0;
+            _statementBytes -= length;
+            _memory.Return(length);
+        }
+    }
+
+    public Portal PortalOf(string name) =>
+        _portals.GetValueOrDefault(name) ?? throw SqlError.Of(States.UnknownCursor, $"cursor \"{name}\" does not exist");
+
+    /// <summary>Opens a portal. One without a name replaces the previous one.</summary>
+    public async Task<Portal> AddAsync(string name, Func<Task<Portal>> open)
+    {
+        if (name.Length == 0)
+        {
+            await CloseAsync(name);
+        }
+
+        return _portals.ContainsKey(name) ? throw SqlError.Of(States.DuplicateCursor, $"cursor \"{name}\" already exists")
+            : _portals.Count >= MaxPortals && name.Length > 0
+                ? throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a session may have {MaxPortals} open cursors")
+            : _portals[name] = await open();
+    }
+
+    /// <param name="name">Null for all.</param>
+    public async Task CloseAsync(string? name)
+    {
+        foreach (var one in name is null ? _portals.Keys.ToList() : [name])
+        {
+            if (_portals.Remove(one, out var portal))
+            {
+                await portal.DisposeAsync();
+            }
+        }
+    }
+
+    /// <exception cref="SqlException">The transaction is read-only.</exception>
+    public void CheckWritable(string what)
+    {
+        if (_settings[SessionSettings.ReadOnly] == "on")
+        {
+            throw SqlError.Of(States.ReadOnly, $"{what} writes, and this transaction is read-only");
+        }
+    }
+
+    /// <summary>Keeps a row until the transaction commits.</summary>
+    public void Insert(InsertedRecord row)
+    {
+        RecordSize.Check("row", SizeOf(row) - RowOverhead);
+        if (_rowBytes + SizeOf(row) > MaxBytes)
+        {
+            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a transaction may insert {MaxBytes >> 20} MiB. Commit more often.");
+        }
+
+        _memory.Take(SizeOf(row));
+        _rowBytes += SizeOf(row);
+        _rows.Add(row);
+    }
+
+    /// <summary>Whether a query names the topic of a row that is held back, or a stream or table of that topic.</summary>
+    public bool HasRowsFor(Select select)
+    {
+        var topics = _rows.Select(row => row.Topic).ToHashSet();
+        return topics.Count > 0 && Node.Engine.Catalog.Sources.Values.Where(source => topics.Contains(source.Topic))
+            .SelectMany(source => new[] { source.Name, PgNames.Shown(source.Name) })
+            .Concat(topics)
+            .Intersect(select.Relations.Select(relation => relation.Name))
+            .Any();
+    }
+
+    /// <summary>Writes the rows that are held back. If one is refused, others may be written all the same.</summary>
+    public async Task WriteRowsAsync(CancellationToken closing)
+    {
+        var rows = _rows.ToList();
+        Forget(kept: 0);
+        foreach (var topic in rows.Select(row => row.Topic).Distinct())
+        {
+            Rights.RequireStill(Security.Operation.Write, topic);
+        }
+
+        foreach (var some in rows.Chunk(1000))
+        {
+            await Task.WhenAll(some.Select(row => Node.InsertAsync(row, closing)));
+        }
+    }
+
+    /// <summary>Ends the transaction. If its rows cannot be written, it is rolled back.</summary>
+    public async Task FinishAsync(bool commits, CancellationToken closing)
+    {
+        var isKept = false;
+        try
+        {
+            await (commits ? WriteRowsAsync(closing) : Task.CompletedTask);
+            isKept = commits;
+        }
+        finally
+        {
+            Forget(kept: 0);
+            _savepoints.Clear();
+            (IsInBlock, HasFailed, TransactionStart) = (false, false, DateTimeOffset.UtcNow);
+            Settings = _committed = (isKept ? _settings : _committed).AfterTransaction();
+            foreach (var (name, portal) in _portals.ToList())
+            {
+                portal.IsCommitted |= isKept && portal.IsHeld;
+                await (portal.IsCommitted ? Task.CompletedTask : CloseAsync(name));
+            }
+        }
+    }
+
+    /// <summary>Called after an error.</summary>
+    public Task FailAsync()
+    {
+        HasFailed = IsInBlock;
+        return IsInBlock ? Task.CompletedTask : FinishAsync(commits: false, CancellationToken.None);
+    }
+
+    public void Save(string name) => _savepoints.Add(
+        _savepoints.Count < MaxSavepoints && name.Length <= MaxSavepointName
+            ? (name, _rows.Count, _settings)
+            : throw SqlError.Of(
+                SqlError.ProgramLimitExceeded, $"a transaction may have {MaxSavepoints} savepoints, with names of {MaxSavepointName} characters"));
+
+    /// <summary>Drops the savepoints after this one. With a rollback, this one stays.</summary>
+    public void Leave(string savepoint, bool rollsBack)
+    {
+        var index = _savepoints.FindLastIndex(one => one.Name == savepoint) is >= 0 and var found
+            ? found
+            : throw SqlError.Of(States.UnknownSavepoint, $"savepoint \"{savepoint}\" does not exist");
+        if (rollsBack)
+        {
+            Forget(_savepoints[index].Rows);
+            (Settings, HasFailed) = (_savepoints[index++].Settings, false);
+        }
+
+        _savepoints.RemoveRange(index, _savepoints.Count - index);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _memory.Return(_rowBytes + _statementBytes);
+        await CloseAsync(null);
+    }
+
+    private static long SizeOf(InsertedRecord row) => (long)(row.Key?.Length ?? 0) + (row.Value?.Length ?? 0) + RowOverhead;
+
+    private void Forget(int kept)
+    {
+        var bytes = _rows.Skip(kept).Sum(SizeOf);
+        _memory.Return(bytes);
+        _rowBytes -= bytes;
+        _rows.RemoveRange(kept, _rows.Count - kept);
+        _rows.TrimExcess();
+    }
+}

@@ -1,0 +1,53 @@
+using Milena.Sql.Postgres;
+using Milena.Sql.Server.Running;
+
+namespace Milena.Sql.Server.Postgres;
+
+/// <summary>The rows of a query, which one statement or several read. They are computed as they are read.</summary>
+/// <param name="ending">Ends the query. The cursor disposes it.</param>
+internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerable<object?[]> rows, PgContext context, CancellationTokenSource ending)
+    : IAsyncDisposable
+{
+    private readonly IAsyncEnumerator<object?[]> _rows = rows.GetAsyncEnumerator(ending.Token);
+
+    /// <summary>The move to the next row. It stays at the end and after a failure, so that a failed cursor does not look complete.</summary>
+    private Task<bool>? _next;
+    private bool _isClosed;
+
+    public IReadOnlyList<ResultColumn> Columns => columns;
+
+    public PgContext Context => context;
+
+    /// <summary>Whether it is a push query, whose rows are sent as they come.</summary>
+    public bool IsPush { get; init; }
+
+    /// <summary>Whether it is a push query without a limit.</summary>
+    public bool IsEndless { get; init; }
+
+    /// <summary>Begins to compute the next row, unless that has begun.</summary>
+    /// <returns>False at the end.</returns>
+    public Task<bool> HasNextAsync() => _isClosed
+        ? throw SqlError.Of(States.UnknownCursor, "the cursor is closed")
+        : _next ??= _rows.MoveNextAsync().AsTask();
+
+    /// <summary>The row that <see cref="HasNextAsync"/> has found.</summary>
+    public object?[] Take()
+    {
+        ending.Token.ThrowIfCancellationRequested();
+        _next = null;
+        return _rows.Current;
+    }
+
+    /// <summary>Ends the query if a statement is cancelled while it reads.</summary>
+    public CancellationTokenRegistration EndWith(CancellationToken statement) => statement.Register(ending.Cancel);
+
+    public async ValueTask DisposeAsync()
+    {
+        _isClosed = true;
+        await ending.CancelAsync();
+        // The enumerator can be disposed only when no row is being computed.
+        await ((Task?)_next ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _rows.DisposeAsync();
+        ending.Dispose();
+    }
+}

@@ -1,0 +1,126 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.NetworkInformation;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Milena.Http;
+using Milena.Model;
+using Milena.Sql.Server.Postgres.Catalogs;
+using Milena.Sql.Server.Running;
+
+namespace Milena.Sql.Server.Postgres;
+
+/// <summary>Accepts the connections of PostgreSQL's clients. A failure in one connection ends no other.</summary>
+internal sealed partial class PostgresListener : IAsyncDisposable
+{
+    private readonly ListeningSockets _sockets;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly ConcurrentDictionary<int, Connection> _connections = [];
+    private readonly ConcurrentDictionary<Task, bool> _serving = [];
+    private readonly Task _accepting;
+    private TopicSampler? _sampler;
+    private int _lastId;
+
+    /// <param name="node">Returns the node once it is ready.</param>
+    /// <exception cref="IOException">The address cannot be listened on.</exception>
+    public PostgresListener(
+        IPEndPoint listen, Func<CancellationToken, Task<SqlNode>> node, HttpSecurity security, PostgresLogins? logins, ILogger log)
+    {
+        (NodeAsync, Security, Logins, Log) = (node, security, logins, log);
+        _sockets = Bind(listen);
+        Address = _sockets.EndPoint;
+        _accepting = SupervisedLoop.GoesOn((error, pause) => NotAccepting(log, pause, error.Message)).Start(AcceptAsync, _stopping.Token);
+    }
+
+    /// <summary>The same as those of the HTTP interface.</summary>
+    public static HttpLimits Limits { get; } = new();
+
+    public IPEndPoint Address { get; }
+
+    public Func<CancellationToken, Task<SqlNode>> NodeAsync { get; }
+
+    public HttpSecurity Security { get; }
+
+    public PostgresLogins? Logins { get; }
+
+    public ILogger Log { get; }
+
+    public SessionMemory Memory { get; } = new(maxBytes: 256 << 20);
+
+    public bool IsFull => _connections.Count > Limits.MaxConnections;
+
+    /// <summary>The one sampler that all sessions share.</summary>
+    public TopicSampler SamplerOf(SqlNode node) => LazyInitializer.EnsureInitialized(ref _sampler, () => new TopicSampler(node.Client, node.Schemas));
+
+    /// <summary>Cancels the running statement of a connection, if the secret is that connection's.</summary>
+    public void Cancel(int id, int secret) => _connections.GetValueOrDefault(id)?.Cancel(secret);
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync();
+        await _accepting;
+        _sockets.Dispose();
+        // A statement may be blocked by a registry that is gone.
+        await Task.WhenAll(_serving.Keys).WaitAsync(Limits.StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private static ListeningSockets Bind(IPEndPoint listen)
+    {
+        // Windows and macOS let one address be bound while a database listens on all addresses, whose clients would then come here.
+        if (!OperatingSystem.IsLinux() && IsTakenOnAllAddresses(listen.Port))
+        {
+            throw new IOException("Address already in use");
+        }
+
+        try
+        {
+            return ListeningSockets.Bind(listen);
+        }
+        catch (SocketException e)
+        {
+            throw new IOException(e.Message, e);
+        }
+    }
+
+    private static bool IsTakenOnAllAddresses(int port) => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
+        .Any(other => other.Port == port && (other.Address.Equals(IPAddress.Any) || other.Address.Equals(IPAddress.IPv6Any)));
+
+    private async Task AcceptAsync()
+    {
+        // Some connections beyond the limit are still read, to tell their clients why they are refused, and to let them cancel statements.
+        const int Spare = 50;
+        while (true)
+        {
+            var socket = await _sockets.AcceptAsync(_stopping.Token);
+            if (_connections.Count >= Limits.MaxConnections + Spare)
+            {
+                socket.Dispose();
+                continue;
+            }
+
+            do
+            {
+                _lastId = (_lastId % int.MaxValue) + 1;
+            }
+            while (_connections.ContainsKey(_lastId));
+            Serve(socket, _lastId);
+        }
+    }
+
+    private void Serve(Socket socket, int id)
+    {
+        var connection = _connections[id] = new Connection(this, socket, id);
+        var serving = SupervisedLoop.Ends(error => Failed(Log, error)).Start(() => connection.RunAsync(_stopping.Token), _stopping.Token);
+        _serving[serving] = true;
+        serving.ContinueWith(ended => (_connections.TryRemove(id, out _), _serving.TryRemove(ended, out _)), TaskScheduler.Default);
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The PostgreSQL listener accepts no connections for {Pause}: {Reason}")]
+    private static partial void NotAccepting(ILogger log, TimeSpan pause, string reason);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "A client of PostgreSQL's protocol could not be answered")]
+    public static partial void Failed(ILogger log, Exception cause);
+
+    [LoggerMessage(Level = LogLevel.Debug, Message = "PostgreSQL connection {Id}: {Text}")]
+    public static partial void Note(ILogger log, int id, string text);
+}

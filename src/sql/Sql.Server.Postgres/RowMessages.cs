@@ -1,0 +1,49 @@
+using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Server.Running;
+
+namespace Milena.Sql.Server.Postgres;
+
+/// <summary>Writes RowDescription and DataRow.</summary>
+internal static class RowMessages
+{
+    /// <param name="columns">Null for a statement without rows.</param>
+    public static void Describe(Output output, IReadOnlyList<ResultColumn>? columns, IReadOnlyList<ushort> formats)
+    {
+        if (columns is null)
+        {
+            output.Send('n');
+            return;
+        }
+
+        output.Begin('T').Int16(columns.Count);
+        foreach (var (index, column) in columns.Index())
+        {
+            var type = PgOids.Of(column.Type);
+            // The zeros say that the column belongs to no table, so that tools do not offer to edit it.
+            output.Text(column.Name).Int32(0).Int16(0).Int32(type.Oid).Int16(type.Length).Int32(PgOids.ModifierOf(column.Type));
+            output.Int16(Portal.IsBinary(formats, index) ? 1 : 0);
+        }
+
+        output.End();
+    }
+
+    /// <param name="begin">Begins the message of a row: DataRow, or CopyData of a binary COPY, which has the same body.</param>
+    public static Action<object?[]> Rows(Output output, Cursor rows, IReadOnlyList<ushort> formats, Action begin)
+    {
+        var writers = rows.Columns.Select((column, index) => Portal.IsBinary(formats, index)
+            ? BinaryValues.WriterOf(output, column.Type, rows.Context)
+            : value => output.Utf8(PgText.Format(value, column.Type, rows.Context))).ToArray();
+        return row =>
+        {
+            begin();
+            output.Int16(writers.Length);
+            for (var i = 0; i < writers.Length; i++)
+            {
+                output.Value(row[i], writers[i]);
+            }
+
+            output.End();
+        };
+    }
+}

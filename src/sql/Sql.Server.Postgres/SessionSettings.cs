@@ -1,0 +1,179 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Server.Running;
+
+namespace Milena.Sql.Server.Postgres;
+
+/// <summary>The settings of a session at one moment, which SET, SHOW and ROLLBACK work with.</summary>
+/// <param name="Initial">What the client sent when it connected. RESET returns to it.</param>
+/// <param name="Lasting">What stays when the transaction commits.</param>
+/// <param name="Current">The same, with the values of SET LOCAL.</param>
+internal sealed partial record SessionSettings(
+    ImmutableDictionary<string, string> Initial, ImmutableDictionary<string, string> Lasting, ImmutableDictionary<string, string> Current)
+{
+    public const string TimeZone = "TimeZone";
+    public const string StatementTimeout = "statement_timeout";
+    public const string ReadOnly = "transaction_read_only";
+    public const string Isolation = "transaction_isolation";
+
+    /// <summary>In front of a transaction's setting, it names the one that new transactions begin with.</summary>
+    public const string DefaultPrefix = "default_";
+
+    private const int MaxNames = 1000;
+    private const int MaxLength = 10_000;
+
+    /// <summary>Settings that cannot be set.</summary>
+    private static readonly ImmutableDictionary<string, string> Facts = Table(
+        "server_version=16.4", "server_version_num=160004", "server_encoding=UTF8", "integer_datetimes=on", "is_superuser=off", "in_hot_standby=off",
+        "max_identifier_length=63", "max_index_keys=32", "max_function_args=100", "block_size=8192", "lc_collate=C", "lc_ctype=C.UTF-8",
+        $"max_connections={PostgresListener.Limits.MaxConnections}");
+
+    /// <summary>Settings that can only be set to the value that they have.</summary>
+    private static readonly ImmutableDictionary<string, string> Fixed = Table(
+        "client_encoding=UTF8", "DateStyle=ISO, MDY", "IntervalStyle=postgres", "standard_conforming_strings=on", "bytea_output=hex", "role=none");
+
+    /// <summary>Settings that can be set. Those from the third line on are kept because tools set them, and have no effect.</summary>
+    private static readonly ImmutableDictionary<string, string> Free = Table(
+        $"{TimeZone}=UTC", $"{StatementTimeout}=0", $"{ReadOnly}=off", $"{DefaultPrefix}{ReadOnly}=off",
+        "application_name=", "search_path=\"$user\", public",
+        $"{Isolation}=read committed", $"{DefaultPrefix}{Isolation}=read committed", "transaction_deferrable=off",
+        "default_transaction_deferrable=off", "extra_float_digits=1", "client_min_messages=notice", "lock_timeout=0", "idle_session_timeout=0",
+        "idle_in_transaction_session_timeout=0", "transaction_timeout=0", "row_security=on", "jit=off", "geqo=on", "work_mem=4MB",
+        "synchronous_commit=on", "synchronize_seqscans=on", "enable_seqscan=on", "enable_nestloop=on", "enable_mergejoin=on", "enable_hashjoin=on",
+        "max_parallel_workers_per_gather=2", "escape_string_warning=on", "check_function_bodies=on", "xmloption=content", "lc_messages=C",
+        "lc_monetary=C", "lc_numeric=C", "lc_time=C", "default_tablespace=", "default_table_access_method=heap");
+
+    /// <summary>The settings whose values a client is told at the start and after each change.</summary>
+    public static IReadOnlyList<string> Reported { get; } =
+    [
+        "server_version", "server_encoding", "client_encoding", "application_name", "default_transaction_read_only", "in_hot_standby", "is_superuser",
+        "session_authorization", "DateStyle", "IntervalStyle", TimeZone, "integer_datetimes", "standard_conforming_strings",
+    ];
+
+    /// <summary>The settings for queries, by ksqlDB's names.</summary>
+    public IReadOnlyDictionary<string, string> OfQueries => Current.Where(one => KnownSettings.Has(one.Key)).ToDictionary();
+
+    public string? this[string name] => Current.GetValueOrDefault(name);
+
+    /// <param name="startup">The parameters of the startup message.</param>
+    /// <exception cref="SqlException">One of them is unknown, or has a wrong value.</exception>
+    public static SessionSettings Of(string user, IReadOnlyDictionary<string, string> startup)
+    {
+        if (startup.GetValueOrDefault("replication") is not (null or "false" or "off" or "no" or "0"))
+        {
+            throw SqlError.Of(SqlError.FeatureNotSupported, "replication is not supported");
+        }
+
+        var all = Facts.AddRange(Fixed).AddRange(Free).Add("session_authorization", user);
+        var settings = new SessionSettings(all, all, all);
+        var options = Option().Matches(startup.GetValueOrDefault("options") ?? "")
+            .Select(option => KeyValuePair.Create(option.Groups[1].Value.Replace('-', '_'), Escape().Replace(option.Groups[2].Value, "$1")));
+        // Clients propose their own encoding and styles, and follow those that the server reports.
+        foreach (var (name, value) in options.Concat(startup)
+            .Where(one => one.Key is not ("user" or "database" or "options" or "replication") && !Fixed.ContainsKey(one.Key)))
+        {
+            settings = settings.With(name, value, isLocal: false);
+        }
+
+        return (settings with { Initial = settings.Lasting }).AfterTransaction();
+    }
+
+    /// <summary>A duration such as 500, 500ms, 30s or 2min; a bare number is in milliseconds.</summary>
+    /// <exception cref="SqlException">The text is none.</exception>
+    public static TimeSpan DurationOf(string name, string text)
+    {
+        var parts = Duration().Match(text);
+        var unit = parts.Groups[2].Value switch { "s" => 1000, "min" => 60_000, "h" => 3_600_000, "d" => 86_400_000, _ => 1 };
+        return parts.Success && double.Parse(parts.Groups[1].Value, CultureInfo.InvariantCulture) * unit is <= int.MaxValue and var ms
+            ? TimeSpan.FromMilliseconds(Math.Ceiling(ms))
+            : throw Invalid(name, text);
+    }
+
+    public static bool FlagOf(string name, string text) => text.ToUpperInvariant() switch
+    {
+        "ON" or "TRUE" or "YES" or "1" or "T" => true,
+        "OFF" or "FALSE" or "NO" or "0" or "F" => false,
+        _ => throw Invalid(name, text),
+    };
+
+    public static SqlException Unknown(string name) => SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\"");
+
+    /// <param name="value">Null for the initial one.</param>
+    /// <exception cref="SqlException">The setting is unknown, or cannot have the value.</exception>
+    public SessionSettings With(string name, string? value, bool isLocal)
+    {
+        // As in PostgreSQL, applications may keep values of their own under names with a dot.
+        if (!Current.TryGetKey(name, out var known) && !name.Contains('.', StringComparison.Ordinal) && !KnownSettings.Has(name))
+        {
+            throw Unknown(name);
+        }
+
+        if (Current.Count >= MaxNames && !Current.ContainsKey(name) || name.Length + value?.Length > MaxLength)
+        {
+            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a session may have {MaxNames} settings of {MaxLength} characters each");
+        }
+
+        value = value is null ? Initial.GetValueOrDefault(known) : Checked(known, value);
+        return this with { Lasting = isLocal ? Lasting : Changed(Lasting), Current = Changed(Current) };
+
+        ImmutableDictionary<string, string> Changed(ImmutableDictionary<string, string> all) =>
+            value is null ? all.Remove(known) : all.SetItem(known, value);
+    }
+
+    public SessionSettings Reset() => this with { Lasting = Initial, Current = Initial.SetItem(ReadOnly, Current[ReadOnly]) };
+
+    /// <summary>Drops the local values, and gives the next transaction its modes.</summary>
+    public SessionSettings AfterTransaction() => this with
+    {
+        Current = Lasting.SetItem(ReadOnly, Lasting[DefaultPrefix + ReadOnly]).SetItem(Isolation, Lasting[DefaultPrefix + Isolation]),
+    };
+
+    private string Checked(string name, string value)
+    {
+        if (Facts.ContainsKey(name))
+        {
+            throw SqlError.Of(States.FixedSetting, $"parameter \"{name}\" cannot be changed");
+        }
+
+        switch (name)
+        {
+            case TimeZone:
+                PgZones.Find(value);
+                return value;
+            case StatementTimeout:
+                DurationOf(name, value);
+                return value;
+            case ReadOnly or DefaultPrefix + ReadOnly:
+                return FlagOf(name, value) ? "on" : "off";
+            case "session_authorization":
+                return value == Current[name]
+                    ? value
+                    : throw SqlError.Of(SqlError.InsufficientPrivilege, "a session cannot change its user; connect again as that user");
+            case var _ when Fixed.TryGetValue(name, out var only):
+                return Plain(value) == Plain(only) || (name, Plain(value)) is ("DateStyle", "ISO") or ("client_encoding", "UNICODE" or "SQLASCII")
+                    ? only
+                    : throw SqlError.Of(SqlError.FeatureNotSupported, $"parameter \"{name}\" can only be \"{only}\"");
+            default:
+                return value;
+        }
+
+        static string Plain(string text) => string.Concat(text.Where(char.IsLetterOrDigit)).ToUpperInvariant();
+    }
+
+    private static SqlException Invalid(string name, string value) =>
+        SqlError.Of(SqlError.InvalidParameterValue, $"invalid value for parameter \"{name}\": \"{value}\"");
+
+    private static ImmutableDictionary<string, string> Table(params string[] settings) =>
+        settings.Select(one => one.Split('=', 2)).ToImmutableDictionary(one => one[0], one => one[1], StringComparer.OrdinalIgnoreCase);
+
+    [GeneratedRegex(@"(?:-c\s*|--)([^\s=]+)=((?:\\.|[^\s\\])*)")]
+    private static partial Regex Option();
+
+    [GeneratedRegex(@"\\(.)")]
+    private static partial Regex Escape();
+
+    [GeneratedRegex(@"^\s*([0-9]{1,12}(?:\.[0-9]+)?)\s*(ms|s|min|h|d)?\s*$")]
+    private static partial Regex Duration();
+}

@@ -1,0 +1,63 @@
+using Microsoft.AspNetCore.Http;
+using Milena.Model;
+using Milena.Sql.Postgres;
+using Milena.Sql.Server.Api;
+
+namespace Milena.Sql.Server.Postgres;
+
+/// <summary>An error that ends the connection.</summary>
+internal sealed class FatalException(string state, string message, string? hint = null) : Exception(message)
+{
+    public string State => state;
+
+    public string? Hint => hint;
+}
+
+/// <summary>The SQLSTATE codes of connections and sessions. Those of queries are in <see cref="PgErrors"/>.</summary>
+internal static class States
+{
+    public const string Success = "00000";
+    public const string Warning = "01000";
+    public const string ProtocolViolation = "08P01";
+    public const string InvalidBinary = "22P03";
+    public const string InTransaction = "25001";
+    public const string ReadOnly = "25006";
+    public const string NoTransaction = "25P01";
+    public const string FailedTransaction = "25P02";
+    public const string UnknownStatement = "26000";
+    public const string InvalidAuthorization = "28000";
+    public const string InvalidPassword = "28P01";
+    public const string UnknownCursor = "34000";
+    public const string UnknownSavepoint = "3B001";
+    public const string DuplicateColumn = "42701";
+    public const string DuplicateCursor = "42P03";
+    public const string DuplicateStatement = "42P05";
+    public const string TooManyConnections = "53300";
+    public const string ConfiguredLimit = "53400";
+    public const string WrongState = "55000";
+    public const string FixedSetting = "55P02";
+    public const string Canceled = "57014";
+    public const string Shutdown = "57P01";
+    public const string CannotConnectNow = "57P03";
+    public const string Internal = "XX000";
+
+    private const string Refused = "42000";
+    private const string SystemError = "58000";
+
+    /// <returns>Null if neither the statement nor the cluster caused the error.</returns>
+    public static string? Of(Exception error) => error switch
+    {
+        _ when Causes.IsLackOfMemory(error) => SqlError.OutOfMemory,
+        SqlException wrong => wrong.State ?? Refused,
+        OverflowException => SqlError.NumericValueOutOfRange,
+        ApiException { InnerException: SqlException wrong } => Of(wrong),
+        ApiException { Code: ApiException.TooManyReaders } => ConfiguredLimit,
+        _ => (SqlRoutes.ErrorOf(error)?.Code / 100) switch
+        {
+            null => null,
+            StatusCodes.Status403Forbidden => SqlError.InsufficientPrivilege,
+            StatusCodes.Status413PayloadTooLarge => SqlError.ProgramLimitExceeded,
+            _ => SystemError,
+        },
+    };
+}
