@@ -105,7 +105,7 @@ function Pack {
 function Release {
     $folder = if ($Output) { $Output } else { 'out/release' }
     if (-not $Output) { Remove $folder }
-    Run bash deploy/release.sh $folder -c $Configuration @More
+    Run bash deploy/packaging/release.sh $folder -c $Configuration @More
 }
 
 # Projects lie at several depths.

@@ -6,7 +6,7 @@ namespace Milena.Faults.Tests;
 /// <summary>A test's own copy of a release in <c>deploy/releases.md</c>; deleted when disposed.</summary>
 /// <remarks>
 /// Each release is built once, and kept as <c>milena-COMMIT</c> in the folder MILENA_RELEASES, or else beside the tests.
-/// A test gets a copy because <c>deploy/rolling-upgrade.sh</c> replaces every node on the machine that runs the program.
+/// A test gets a copy because <c>deploy/scripts/rolling-upgrade.sh</c> replaces every node on the machine that runs the program.
 /// </remarks>
 internal sealed partial class ReleaseBuild : IDisposable
 {

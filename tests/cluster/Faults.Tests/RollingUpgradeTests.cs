@@ -52,7 +52,7 @@ public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
         await using var client = MilenaClient.Connect(cluster.Bootstrap);
         using var ending = new CancellationTokenSource();
         var user = AddUserAsync(client, ending.Token);
-        var script = Command.Run(Checkout.PathOf("deploy", "rolling-upgrade.sh"), release.Program, NodeProcess.Program);
+        var script = Command.Run(Checkout.PathOf("deploy", "scripts", "rolling-upgrade.sh"), release.Program, NodeProcess.Program);
         output.WriteLine(script.Output);
         var replaced = Replacement().Matches(script.Output);
         try

@@ -24,7 +24,7 @@ public sealed class BuildScriptTests
     [InlineData("test --filter 'Name~a b'", "dotnet test Cluster.sln -c Release --filter 'Name~a b'")]
     [InlineData("publish", "dotnet publish src/Node -c Release -o out/milena")]
     [InlineData("pack", "dotnet pack Cluster.sln -c Release -o out/packages")]
-    [InlineData("release", "bash deploy/release.sh out/release -c Release")]
+    [InlineData("release", "bash deploy/packaging/release.sh out/release -c Release")]
     [InlineData("publish -c Debug -Output:here", "dotnet publish src/Node -c Debug -o here")]
     [InlineData("pack -Conf Debug --output here", "dotnet pack Cluster.sln -c Debug -o here")]
     [InlineData("build -target:Rebuild -o here", "dotnet build Cluster.sln -c Release -o here -target:Rebuild")]

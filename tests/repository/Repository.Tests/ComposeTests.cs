@@ -13,7 +13,7 @@ public sealed class ComposeTests
     [InlineData("compose.services.yaml")]
     public void HTTP_services_without_logins_are_published_on_this_machine_alone(string file)
     {
-        var ports = ComposeFile.Read(Checkout.PathOf("deploy", file)).SelectMany(service => service.Value!["ports"]!.AsArray())
+        var ports = ComposeFile.Read(Checkout.PathOf("deploy", "compose", file)).SelectMany(service => service.Value!["ports"]!.AsArray())
             .Where(port => (int)port!["target"]! is not (9092 or 9093 or 9094)).ToList();
         Assert.NotEmpty(ports);
         Assert.All(ports, port => Assert.Equal("127.0.0.1", (string?)port!["host_ip"]));
@@ -22,7 +22,7 @@ public sealed class ComposeTests
     [SkippableFact]
     public void No_node_with_TLS_has_the_key_of_the_certificate_authority_or_the_volume_of_another()
     {
-        var nodes = ComposeFile.Read(Checkout.PathOf("deploy", "compose.tls.yaml")).Where(service => service.Key != "setup").ToList();
+        var nodes = ComposeFile.Read(Checkout.PathOf("deploy", "compose", "compose.tls.yaml")).Where(service => service.Key != "setup").ToList();
         Assert.Equal(3, nodes.Count);
         Assert.All(nodes, node => Assert.Equal(node.Key, (string?)Assert.Single(node.Value!["volumes"]!.AsArray())!["source"]));
     }
@@ -30,7 +30,7 @@ public sealed class ComposeTests
     [SkippableFact]
     public void Three_nodes_become_a_cluster_that_the_machine_and_containers_reach()
     {
-        using var host = Up(Checkout.PathOf("deploy", "compose.yaml"));
+        using var host = Up(Checkout.PathOf("deploy", "compose", "compose.yaml"));
         host.Await("for port in 9404 9405 9406; do curl -fsS localhost:$port/health/ready; done");
         AssertServes(host, "-b localhost:9093");
         host.Connect("client");
@@ -41,7 +41,7 @@ public sealed class ComposeTests
     [SkippableFact]
     public void The_cluster_with_TLS_lets_in_only_those_that_log_in_and_keeps_its_passwords_at_the_next_start()
     {
-        var file = Checkout.PathOf("deploy", "compose.tls.yaml");
+        var file = Checkout.PathOf("deploy", "compose", "compose.tls.yaml");
         using var host = Up(file);
         host.Run("cp volumes/secured/clients/* .");
         AssertServes(host, "-F librdkafka.properties");
@@ -56,7 +56,7 @@ public sealed class ComposeTests
     [SkippableFact]
     public void Separate_services_work_on_the_records_of_the_brokers_and_keep_none_themselves()
     {
-        using var host = Up(Checkout.PathOf("deploy", "compose.services.yaml"));
+        using var host = Up(Checkout.PathOf("deploy", "compose", "compose.services.yaml"));
         AssertServes(host, "-b localhost:9094");
         host.Await("curl -fsS localhost:8082/topics | grep probe; curl -fsS localhost:8083/connectors; curl -fsS localhost:9021");
         host.Await("""milena sql -e "CREATE STREAM IF NOT EXISTS s (n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO', PARTITIONS=10);" """);

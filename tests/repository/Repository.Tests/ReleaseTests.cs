@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The version that <c>deploy/releases.md</c> names, and the files that <c>deploy/release.sh</c> builds.</summary>
+/// <summary>The version that <c>deploy/releases.md</c> names, and the files that <c>deploy/packaging/release.sh</c> builds.</summary>
 public sealed class ReleaseTests : IDisposable
 {
     private const string Notice = "THIRD-PARTY-NOTICES.txt";
@@ -98,7 +98,7 @@ public sealed class ReleaseTests : IDisposable
     {
         const string Script = """
             git -C "$0" ls-files -z | tar -C "$0" --null -T - -c | tar -C "$1" -x
-            "$1/deploy/release.sh" >&2
+            "$1/deploy/packaging/release.sh" >&2
             """;
         Clients.Run("bash", null, ["-ec", Script, Checkout.Root, _folder], TimeSpan.FromMinutes(35));
         return Path.Combine(_folder, "out", "release");

@@ -8,7 +8,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The packages that <c>deploy/package.sh</c> builds, in folders of their own and not on this machine's system.</summary>
+/// <summary>The packages that <c>deploy/packaging/package.sh</c> builds, in folders of their own and not on this machine's system.</summary>
 [Trait("Set", "Full")]
 public sealed class SystemPackageTests : IDisposable
 {
@@ -53,10 +53,10 @@ public sealed class SystemPackageTests : IDisposable
         var nextPackage = await NextVersionAsync(package, next);
         Assert.Contains("systemctl restart milena", await InstallAsync("--install", nextPackage), StringComparison.Ordinal);
         Assert.EndsWith(changed, await File.ReadAllTextAsync(configuration), StringComparison.Ordinal);
-        await UpgradeAsync($"deploy/rolling-upgrade.sh {program} {program}", runsFrom: installed);
+        await UpgradeAsync($"deploy/scripts/rolling-upgrade.sh {program} {program}", runsFrom: installed);
         // An archive has the files of the package's folder.
         var unpacked = Path.Combine(next, "opt/milena");
-        await UpgradeAsync($"deploy/rolling-upgrade.sh {installed} {unpacked}/lib/milena", runsFrom: unpacked);
+        await UpgradeAsync($"deploy/scripts/rolling-upgrade.sh {installed} {unpacked}/lib/milena", runsFrom: unpacked);
         Assert.Equal(("k", "v"), ConfluentClient.ReadFirst(node.Address, "kept"));
 
         await InstallAsync("--remove", "milena");
@@ -125,7 +125,8 @@ public sealed class SystemPackageTests : IDisposable
     {
         Skip.IfNot(TestProfile.IsNightly && OperatingSystem.IsLinux(), "publishing takes a minute; PROFILE=nightly has it on Linux");
         Clients.Need("sqlite3", "apt-get install sqlite3");
-        string[] pack = [Checkout.PathOf("deploy", "package.sh"), "file", _folder, "-c", Checkout.Configuration, "-p:BuildProjectReferences=false"];
+        string[] pack =
+            [Checkout.PathOf("deploy/packaging/package.sh"), "file", _folder, "-c", Checkout.Configuration, "-p:BuildProjectReferences=false"];
         var program = (await RunAsync("bash", pack)).Trim();
         Compile(Page.OfPackage("Connect.Api").TheBlock("csharp", "class GreetingSource").Text, "plugins/greetings/Shop.Greetings.dll");
         // As a package for an older framework brings it. The program's own must win over this empty one.
@@ -205,7 +206,7 @@ public sealed class SystemPackageTests : IDisposable
 
     /// <remarks>The tests' own build is packed: building again would replace files that other tests are running.</remarks>
     private async Task<string> PackAsync(string kind, params string[] variables) => (await RunAsync(
-        "env", [.. variables, "bash", Checkout.PathOf("deploy", "package.sh"), kind, _folder, "--no-build", "-c", Checkout.Configuration]))
+        "env", [.. variables, "bash", Checkout.PathOf("deploy/packaging/package.sh"), kind, _folder, "--no-build", "-c", Checkout.Configuration]))
         .Trim().Split('\n')[^1];
 
     /// <summary>The same files under a higher version.</summary>

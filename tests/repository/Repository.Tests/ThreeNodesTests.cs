@@ -58,7 +58,8 @@ public sealed class ThreeNodesTests : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    private Process Start(int port, bool readsErrors = false) => Process.Start(new ProcessStartInfo("sh", [Path.Combine(AppContext.BaseDirectory, "deploy", "three-nodes.sh"), _folder.FullName])
+    private Process Start(int port, bool readsErrors = false) => Process.Start(new ProcessStartInfo(
+        "sh", [Path.Combine(AppContext.BaseDirectory, "deploy", "scripts", "three-nodes.sh"), _folder.FullName])
     {
         Environment =
         {

@@ -19,5 +19,5 @@ public sealed class WindowsServiceTests
     }
 
     private static Task<BuildScript.Result> RunAsync(string arguments) =>
-        BuildScript.RunAsync(arguments, Checkout.PathOf("deploy/windows-service.ps1"));
+        BuildScript.RunAsync(arguments, Checkout.PathOf("deploy/scripts/windows-service.ps1"));
 }

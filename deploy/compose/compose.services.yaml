@@ -1,6 +1,6 @@
 # Three nodes that only keep records, and two that run the other services, so that a heavy query or connector does not slow a broker.
 #   docker build -f deploy/image/Dockerfile -t milena .
-#   docker compose -f deploy/compose.services.yaml up
+#   docker compose -f deploy/compose/compose.services.yaml up
 # Clients on this machine connect to localhost:9092, 9093 or 9094, clients in containers of the same network to broker1:19092.
 # The schema registry is at http://localhost:8081, the REST proxy at 8082, connectors at 8083, SQL at 8088 and the console at 9021.
 # psql -h localhost -p 15432 asks SQL too.

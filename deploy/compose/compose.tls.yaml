@@ -1,7 +1,7 @@
 # Three nodes where everything is encrypted and every client logs in, also over HTTP. The first start makes certificates and passwords.
 #   docker build -f deploy/image/Dockerfile -t milena .
-#   docker compose -f deploy/compose.tls.yaml up -d
-#   docker compose -f deploy/compose.tls.yaml cp setup:/secured/clients . && cd clients
+#   docker compose -f deploy/compose/compose.tls.yaml up -d
+#   docker compose -f deploy/compose/compose.tls.yaml cp setup:/secured/clients . && cd clients
 #   milena topic list --config client.properties; kcat -F librdkafka.properties -L
 # These files have the password of the user admin. The console is at https://localhost:9021; deploy/containers.md says more.
 name: milena-tls

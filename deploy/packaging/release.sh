@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # Builds all files of a release for this machine's kind of processor: NuGet packages, archives, the third-party notice and SHA256SUMS.
-#   deploy/release.sh [FOLDER [OPTIONS]]   into out/release unless said otherwise; the folder must be new or empty
+#   deploy/packaging/release.sh [FOLDER [OPTIONS]]   into out/release unless said otherwise; the folder must be new or empty
 # The options are for dotnet pack and dotnet publish, -c Release where there are none. Needs the .NET SDK, dpkg-deb and rpmbuild.
 set -euo pipefail
 export MSBUILDDISABLENODEREUSE=1
 
-output=$(realpath -m "${1:-$(dirname "$0")/../out/release}")
+output=$(realpath -m "${1:-$(dirname "$0")/../../out/release}")
 options=("${@:2}")
 [ ${#options[@]} -gt 0 ] || options=(-c Release)
 # No file names a folder of this machine. Packages have this setting anyway, so the code is compiled only once.
 options+=(-p:ContinuousIntegrationBuild=true)
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 for program in dotnet dpkg-deb rpmbuild; do
   command -v "$program" >/dev/null || { echo "milena: a release needs $program, which is not on the path." >&2; exit 2; }
@@ -22,7 +22,7 @@ mkdir -p "$output"
 dotnet pack Cluster.sln "${options[@]}" -p:MilenaBuild=0 -o "$output" -v quiet
 dotnet msbuild src/Node -t:WriteNotice -p:NoticeCoversPackages=true -p:NoticeFile="$output/THIRD-PARTY-NOTICES.txt" -v:quiet
 for kind in tar deb rpm file; do
-  deploy/package.sh "$kind" "$output" "${options[@]}"
+  deploy/packaging/package.sh "$kind" "$output" "${options[@]}"
 done
 
 cd "$output"

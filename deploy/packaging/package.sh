@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds packages of the node that bring the .NET runtime with them, for this machine's kind of processor:
-#   deploy/package.sh file|tar|deb|rpm [FOLDER [OPTIONS]]   into out/ unless said otherwise; prints the file's name
+#   deploy/packaging/package.sh file|tar|deb|rpm [FOLDER [OPTIONS]]   into out/ unless said otherwise; prints the file's name
 # The options are for dotnet publish, -c Release where there are none.
 # "file" is the whole program as one executable, and its notice beside it; with PROCESSOR=aarch64 or x86_64 it is for that processor.
 # Needs the .NET SDK, dpkg-deb for a Debian package, and rpmbuild for an rpm, whose release is RPM_RELEASE or 1.
@@ -10,10 +10,10 @@ export MSBUILDDISABLENODEREUSE=1
 
 kind=${1:-}
 [[ $kind =~ ^(file|tar|deb|rpm)$ ]] || { sed -n '2,6s/^# *//p' "$0" >&2; exit 2; }
-output=$(realpath -m "${2:-$(dirname "$0")/../out}")
+output=$(realpath -m "${2:-$(dirname "$0")/../../out}")
 options=("${@:3}")
 [ ${#options[@]} -gt 0 ] || options=(-c Release)
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 chmod 755 "$tree"
@@ -89,16 +89,16 @@ share() { install -D -m 644 /dev/stdin "$tree/usr/share/$1"; }
 
 if [ "$kind" = rpm ]; then
   rpmbuild -bb --quiet --define "_topdir $tree/rpm" --define "_rpmdir $output" --define "tree $tree" --define "milena_version $version" \
-    --define "milena_release ${RPM_RELEASE:-1}" --define "_build_name_fmt milena-$version-${RPM_RELEASE:-1}.$processor.rpm" deploy/milena.spec >&2
+    --define "milena_release ${RPM_RELEASE:-1}" --define "_build_name_fmt milena-$version-${RPM_RELEASE:-1}.$processor.rpm" deploy/packaging/milena.spec >&2
   echo "$output/milena-$version-${RPM_RELEASE:-1}.$processor.rpm"
   exit
 fi
 
 mkdir "$tree/DEBIAN"
-cp deploy/debian/* "$tree/DEBIAN/"
+cp deploy/packaging/debian/* "$tree/DEBIAN/"
 architecture=$(dpkg --print-architecture)
 {
-  cat deploy/debian/control
+  cat deploy/packaging/debian/control
   echo "Version: $version"
   echo "Architecture: $architecture"
   echo "Installed-Size: $(du -sk "$tree" | cut -f1)"

@@ -1,4 +1,4 @@
-# The rpm of deploy/package.sh, which has laid its files out in the folder that the macro "tree" names.
+# The rpm of deploy/packaging/package.sh, which has laid its files out in the folder that the macro "tree" names.
 # Stripping would damage the assemblies, and the runtime's libraries are for this program alone.
 %global __os_install_post %{nil}
 %global debug_package %{nil}

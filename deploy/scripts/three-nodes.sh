@@ -1,6 +1,6 @@
 #!/bin/sh
 # Starts a cluster of three nodes on this machine. Ctrl-C stops it. Data goes to FOLDER (default: three-nodes).
-# usage: deploy/three-nodes.sh [FOLDER]
+# usage: deploy/scripts/three-nodes.sh [FOLDER]
 # Environment: MILENA is the program. PORT (9092), CLUSTER_PORT (4053), HEALTH_PORT (9404), REGISTRY_PORT (8081), REST_PORT (8082), CONNECT_PORT (8083), SQL_PORT (8088) and CONSOLE_PORT (9021) are
 # the first node's ports for clients, nodes, health, the schema registry, the REST proxy, connectors, SQL and the console. The other nodes serve the last five at ports that are 10 and 20 higher.
 # Takes node 1 out of service before a stop, and back into service:
@@ -8,7 +8,7 @@
 #   curl -X DELETE http://127.0.0.1:9404/drain
 set -eu
 here=$(dirname "$0")
-program=${MILENA:-$here/../src/Node/bin/Release/net10.0/milena}
+program=${MILENA:-$here/../../src/Node/bin/Release/net10.0/milena}
 folder=${1:-three-nodes}
 port=${PORT:-9092}
 cluster=${CLUSTER_PORT:-4053}
@@ -23,7 +23,7 @@ nodes=""
 stop() { kill $nodes 2>/dev/null || true; }
 trap stop INT TERM
 for id in 1 2 3; do
-  "$program" start --config "$here/../config/cluster/node.conf" --node-id "$id" --data "$folder/$id" \
+  "$program" start --config "$here/../../config/cluster/node.conf" --node-id "$id" --data "$folder/$id" \
     --listen "127.0.0.1:$((port + id - 1))" --cluster-listen "127.0.0.1:$((cluster + 2 * (id - 1)))" \
     --metrics-listen "127.0.0.1:$((health + id - 1))" --registry-listen "127.0.0.1:$((registry + 10 * (id - 1)))" \
     --rest-listen "127.0.0.1:$((rest + 10 * (id - 1)))" --connect-listen "127.0.0.1:$((connect + 10 * (id - 1)))" \

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Replaces the program of a running cluster on this machine, node after node, while clients go on. Data, settings and logs stay where they are.
-# usage: deploy/rolling-upgrade.sh OLD NEW
+# usage: deploy/scripts/rolling-upgrade.sh OLD NEW
 # OLD and NEW are programs or their folders: unpacked archives, installed packages or builds. After a package was installed over OLD, name it twice.
 # Every node that runs OLD is stopped when GET /health/safe-to-restart allows it, and started as NEW with the same arguments, variables and folder.
 # The next one follows when it is ready. The same command with both names exchanged goes back. Nodes need --metrics-listen, or its setting.
