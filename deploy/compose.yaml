@@ -1,0 +1,3 @@
+# Releases have documented this path. The name is that of the included file, so both use the same volumes.
+name: deploy
+include: [compose/compose.yaml]

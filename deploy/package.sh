@@ -1,0 +1,3 @@
+#!/bin/sh
+# Releases have documented this path.
+exec bash "$(dirname "$0")/packaging/package.sh" "$@"

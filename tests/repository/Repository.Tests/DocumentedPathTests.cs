@@ -1,0 +1,56 @@
+using System.Text.Json.Nodes;
+using Milena.Conformance.Tests;
+using Milena.Support;
+
+namespace Milena.Repository.Tests;
+
+/// <summary>The paths in <c>deploy</c> that the pages of releases name. Users have them in their own scripts.</summary>
+public sealed class DocumentedPathTests
+{
+    [Theory]
+    [InlineData("milena.service")]
+    [InlineData("image/Dockerfile")]
+    [InlineData("helm/Chart.yaml")]
+    [InlineData("helm/values.yaml")]
+    [InlineData("monitoring/prometheus.yml")]
+    public void A_file_that_cannot_forward_stays_in_its_place(string file) => Assert.True(File.Exists(Checkout.PathOf("deploy", file)));
+
+    [SkippableTheory]
+    [Trait("Set", "Full")]
+    [InlineData("compose.yaml", "deploy")]
+    [InlineData("compose.tls.yaml", "milena-tls")]
+    [InlineData("compose.services.yaml", "milena-services")]
+    public void A_compose_file_starts_the_same_services_on_the_volumes_of_the_releases(string file, string project)
+    {
+        DeploymentTools.Need("docker-compose");
+        var (documented, current) = (Read(Checkout.PathOf("deploy", file)), Read(Checkout.PathOf("deploy", "compose", file)));
+        Assert.All(["name", "services", "volumes"], part => Assert.Equal(current[part]!.ToJsonString(), documented[part]!.ToJsonString()));
+        Assert.All(documented["volumes"]!.AsObject(), volume => Assert.Equal($"{project}_{volume.Key}", (string?)volume.Value!["name"]));
+        var mounts = documented["services"]!.AsObject().SelectMany(service => service.Value!["volumes"]!.AsArray());
+        Assert.All(mounts.Where(mount => (string?)mount!["type"] == "bind"), mount => Assert.True(File.Exists((string?)mount!["source"])));
+
+        static JsonNode Read(string path) => JsonNode.Parse(Clients.Run("docker-compose", null, ["-f", path, "config", "--format", "json"]))!;
+    }
+
+    [Theory]
+    [Trait("Set", "Full")]
+    [InlineData("package.sh", "no kind", 2, "package.sh file|tar|deb|rpm")]
+    [InlineData("rolling-upgrade.sh", "no program", 2, "rolling-upgrade.sh OLD NEW")]
+    [InlineData("three-nodes.sh", "a folder", 0, "--node-id 3 --data a folder/3")]
+    public async Task A_shell_script_gets_its_arguments_and_gives_its_exit_code(string script, string argument, int exitCode, string output)
+    {
+        var result = await BuildScript.StartAsync("env", "MILENA=echo", Checkout.PathOf("deploy", script), argument);
+        Assert.Contains(output, result.Text + result.Error, StringComparison.Ordinal);
+        Assert.Equal(exitCode, result.ExitCode);
+    }
+
+    [Fact]
+    [Trait("Set", "Full")]
+    public async Task The_script_for_Windows_gets_its_named_arguments()
+    {
+        var script = Checkout.PathOf("deploy", "windows-service.ps1");
+        var result = await BuildScript.RunAsync("install -Program milena.exe -Data 'a folder' -DryRun", script);
+        Assert.Equal("", result.Error);
+        Assert.EndsWith("a folder\"", result.Output[0], StringComparison.Ordinal);
+    }
+}
