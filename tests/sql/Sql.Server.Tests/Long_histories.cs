@@ -4,7 +4,8 @@ using System.Text;
 using Milena.Client;
 using Milena.Model;
 using Milena.Sql.Execution;
-using Milena.Sql.Parsing;
+using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Server.Running;
 using Milena.Sql.Testing;
@@ -186,7 +187,7 @@ public sealed class Long_histories(MilenaFixture milena) : IClassFixture<MilenaF
     private static async Task<List<string>> AskAsync(Engine engine, string query, ITopicReader topics)
     {
         var context = PlainSession.Of(engine.Catalog, now: DateTimeOffset.FromUnixTimeMilliseconds(BeginMs + 300_000));
-        var rows = await engine.Ask(PgParser.ParseSelect(query), topics, context).Rows
+        var rows = await engine.Ask(PgParser.ParseSelect(query), topics, new PgDialect(context)).Rows
             .Select(row => string.Join(' ', row.Select(value => value is List<object?> items ? string.Join(',', items) : value)))
             .ToListAsync();
         return query.Contains("ORDER BY", StringComparison.Ordinal) ? rows : [.. rows.Order(StringComparer.Ordinal)];

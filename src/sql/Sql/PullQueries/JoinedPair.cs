@@ -12,7 +12,7 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
     public override Relation Filter(IReadOnlyList<Expression> conditions)
     {
         var (keepsLeft, keepsRight) = (clause.Kind is "LEFT" or "OUTER", clause.Kind is "RIGHT" or "OUTER");
-        var isPostgres = functions.Postgres is not null;
+        var reorders = functions.Dialect.Rules.ReordersJoins;
         List<Expression> ofLeft = [], ofRight = [], ofJoin = [], after = [];
 
         // WHERE cannot filter a side whose missing rows become nulls, and ON cannot filter a side whose rows are all kept.
@@ -20,20 +20,20 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
         {
             (left.Decides(condition) && !keepsRight ? ofLeft
                 : right.Decides(condition) && !keepsLeft ? ofRight
-                : isPostgres && !keepsLeft && !keepsRight ? ofJoin
+                : reorders && !keepsLeft && !keepsRight ? ofJoin
                 : after).Add(condition);
         }
 
         foreach (var condition in on)
         {
-            (isPostgres && left.Decides(condition) && !keepsLeft ? ofLeft
-                : isPostgres && right.Decides(condition) && !keepsRight ? ofRight
+            (reorders && left.Decides(condition) && !keepsLeft ? ofLeft
+                : reorders && right.Decides(condition) && !keepsRight ? ofRight
                 : ofJoin).Add(condition);
         }
 
         var rows = right.Lateral is not { } outer ? new Joining(left.Filter(ofLeft), right.Filter(ofRight), clause, ofJoin, functions, run).Rows
             : keepsRight
-                ? throw PgErrors.Of(PgErrors.InvalidColumnReference,
+                ? throw SqlError.Of(SqlError.InvalidColumnReference,
                     "a LATERAL query that reads the left side cannot be in a RIGHT or FULL join; use JOIN or LEFT JOIN")
             : Joining.Lateral(left.Filter(ofLeft), right.Filter(ofRight), outer, keepsLeft, ofJoin, functions);
         return Where(rows, after, functions);

@@ -1,7 +1,9 @@
 using Milena.Sql.Analysis;
 using Milena.Sql.Execution;
 using Milena.Sql.Functions;
-using Milena.Sql.Parsing;
+using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.Types;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Types;
 
@@ -104,7 +106,7 @@ public sealed class Expressions_beside_PostgreSQL
             new ScopeColumn("t", "tags", new MapType(SqlType.String, SqlType.Integer)),
         ]);
         var value = PgParser.ParseSelect($"SELECT {expression} AS v").Query.Items[0].Value!;
-        return new ExpressionCompiler(scope, FunctionCatalog.Standard.With(context)).Compile(value);
+        return FunctionCatalog.Standard.With(new PgDialect(context)).CreateCompiler(scope).Compile(value);
     }
 
     private static string Answer(string expression, Session session)

@@ -4,9 +4,11 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
+using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Postgres.Types;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Testing;
-using Milena.Sql.Types;
 using Milena.Support;
 
 namespace Milena.Sql.Tests.PullQueries;
@@ -174,7 +176,8 @@ public sealed partial class Answers_of_relations
     }
 
     private static Milena.Sql.PullQueries.Answer Ask(Engine engine, string query, Topics topics, string? maxBytes = null) =>
-        engine.Ask(PgParser.ParseSelect(query), topics, PlainSession.Of(engine.Catalog), engine.Settings.With(Run.MaxBytesSetting, maxBytes));
+        engine.Ask(
+            PgParser.ParseSelect(query), topics, new PgDialect(PlainSession.Of(engine.Catalog)), engine.Settings.With(Run.MaxBytesSetting, maxBytes));
 
     private static async Task<string[]> AskAsync(Engine engine, string query, Topics topics)
     {
