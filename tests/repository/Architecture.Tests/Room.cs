@@ -16,6 +16,9 @@ public sealed record Room(string Name, IReadOnlyList<string> MayDependOn, bool M
 
     public string Folder => Checkout.InProject(Name);
 
+    /// <summary>The folder of <c>src</c> that it lies in.</summary>
+    public string Layer => Path.GetRelativePath(Checkout.PathOf("src"), Folder).Split(Path.DirectorySeparatorChar)[0];
+
     public string Project => Path.Combine(Folder, $"{Name}.csproj");
 
     public string Namespace => $"Milena.{Name}";
