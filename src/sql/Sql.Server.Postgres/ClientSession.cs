@@ -3,7 +3,6 @@ using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Postgres.Types;
-using Milena.Sql.Server.Postgres.Catalogs;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres;
@@ -34,18 +33,15 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     private long _statementBytes;
 
     /// <param name="startup">The parameters of the startup message.</param>
-    public ClientSession(
-        SqlNode node, UserRights rights, int id, string user, IReadOnlyDictionary<string, string> startup, PostgresListener listener)
+    public ClientSession(SqlNode node, UserRights rights, int id, string user, IReadOnlyDictionary<string, string> startup, SessionMemory memory)
     {
-        (Node, Rights, ProcessId, User, _memory, Sampler) = (node, rights, id, user, listener.Memory, listener.SamplerOf(node));
+        (Node, Rights, ProcessId, User, _memory) = (node, rights, id, user, memory);
         Database = startup.GetValueOrDefault("database") is { Length: > 0 } database ? database : user;
         _settings = _committed = SessionSettings.Of(user, startup);
         Zone = PgZones.Find(_settings[SessionSettings.TimeZone]!);
     }
 
     public SqlNode Node { get; }
-
-    public TopicSampler Sampler { get; }
 
     public UserRights Rights { get; }
 

@@ -91,12 +91,12 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         closing.CancelAfter(Timeout.InfiniteTimeSpan);
         var node = await listener.NodeAsync(token);
         var rights = new UserRights(login is null ? null : login.Caller with { Audit = listener.Security.Audit, Request = ("SQL.postgres", null) });
-        await using var session = new ClientSession(node, rights, id, login?.Caller.Principal.Name ?? user, startup, listener);
+        await using var session = new ClientSession(node, rights, id, login?.Caller.Principal.Name ?? user, startup, listener.Memory);
         _output!.Begin('R').Int32(0).End();
         _output.Begin('K').Int32(id).Int32(_secret).End();
 
         var pipe = new Pipe(new PipeOptions(useSynchronizationContext: false));
-        _conversation = new Conversation(session, _output, CheckLoginAsync, listener.Log);
+        _conversation = new Conversation(session, listener.SamplerOf(node), _output, CheckLoginAsync, listener.Log);
         Task[] watching = [ReceiveAsync(pipe.Writer, closing), WatchLoginAsync(login, closing)];
         try
         {

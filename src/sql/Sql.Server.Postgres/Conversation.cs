@@ -3,17 +3,18 @@ using Milena.Sql.Parsing;
 using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Postgres.Types;
+using Milena.Sql.Server.Postgres.Catalogs;
 
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>Answers the messages of a client that has logged in, one after another: the simple and the extended query protocol.</summary>
 /// <param name="checkLogin">Throws if the login is no longer accepted. Called as often as an HTTP client would log in.</param>
-internal sealed class Conversation(ClientSession session, Output output, Func<ValueTask> checkLogin, ILogger log)
+internal sealed class Conversation(ClientSession session, TopicSampler sampler, Output output, Func<ValueTask> checkLogin, ILogger log)
 {
     /// <summary>The type of a parameter that the client leaves open, besides 0.</summary>
     private const int UnknownOid = 705;
 
-    private readonly Planning _planning = new(session);
+    private readonly Planning _planning = new(session, sampler);
     private readonly Dictionary<string, string?> _reported = [];
     private readonly Lock _gate = new();
     private CancellationTokenSource? _running;

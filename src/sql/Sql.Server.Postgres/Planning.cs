@@ -13,12 +13,12 @@ using static Milena.Sql.Server.Postgres.PgStatement;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>Finds the parameters and columns of statements, and opens their rows, with the rights of the session's user.</summary>
-internal sealed class Planning(ClientSession session)
+internal sealed class Planning(ClientSession session, TopicSampler sampler)
 {
     public PgContext ContextOf(PgParameters? parameters, CancellationToken cancellation)
     {
         var engine = session.Node.Engine;
-        var topics = new UserTopics(session.Sampler, session.Rights, engine.Settings, cancellation);
+        var topics = new UserTopics(sampler, session.Rights, engine.Settings, cancellation);
         var catalog = new PgCatalog(session.Rights.SeenOf(engine.Catalog), session, topics);
         return new PgContext(session, catalog, parameters) { Cancellation = cancellation };
     }
