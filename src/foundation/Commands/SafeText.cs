@@ -2,10 +2,10 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 
-namespace Milena.Cli;
+namespace Milena.Commands;
 
 /// <summary>Escapes the characters in user data that a terminal would interpret instead of display.</summary>
-internal static class SafeText
+public static class SafeText
 {
     /// <summary>Control characters, and those that change the direction of what follows.</summary>
     private static readonly SearchValues<char> Unsafe = SearchValues.Create(
