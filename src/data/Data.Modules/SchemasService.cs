@@ -1,5 +1,4 @@
 using Milena.Client;
-using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Host.Remote;
 using Milena.Host.Services;
@@ -11,8 +10,8 @@ using Milena.Schemas.Serdes;
 
 namespace Milena.Data.Modules;
 
-/// <summary>The registries that mirrors copy schemas from.</summary>
-public interface IRegistryMirrors
+/// <summary>The registries that mirrors copy schemas from. They are disposed after the registry that asks them.</summary>
+public interface IRegistryMirrors : IDisposable
 {
     IReadOnlyList<RegistryMirror> All();
 }
@@ -36,7 +35,9 @@ public sealed class SchemasService(NodeContext node) : INodeService
         if (node.Configuration.Remote is { } remote && remote.UrlOf(RemoteSettings.RegistryUrl) is { } url
             && node.Configuration.AddressOf(RegistryModule.Port) is null)
         {
-            Connect(remote, url);
+            _remoteHandler = remote.CreateHandler();
+            // SQL takes a stream's columns from the latest version for good, so that is asked for each time.
+            _remote = new SchemaRegistryClient(url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler, LatestMaxAge = TimeSpan.Zero });
         }
 
         return Task.CompletedTask;
@@ -88,24 +89,9 @@ public sealed class SchemasService(NodeContext node) : INodeService
         }
 
         await (_registry?.DisposeAsync() ?? ValueTask.CompletedTask);
+        node.Find<IRegistryMirrors>()?.Dispose();
         await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
         (_remote as IDisposable)?.Dispose();
         _remoteHandler?.Dispose();
-    }
-
-    private void Connect(RemoteSettings remote, Uri url)
-    {
-        try
-        {
-            var login = SchemaRegistryOptions.From(remote.Find);
-            _remoteHandler = remote.CreateHandler();
-            _remote = new SchemaRegistryClient(
-                url.ToString(),
-                new SchemaRegistryOptions { BasicAuth = login.BasicAuth, BearerToken = login.BearerToken, Handler = _remoteHandler });
-        }
-        catch (FormatException e)
-        {
-            throw new StartupException($"The client settings for the schema registry cannot be used: {e.Message}");
-        }
     }
 }

@@ -63,7 +63,8 @@ public sealed class GivenSettings
                 : ServiceAddress.Parse(Own.GetValueOrDefault(port.Setting), port.Setting, port.DefaultAddress);
             if (address is not null)
             {
-                _addresses[port.Key] = address;
+                // A node without a broker is there for its services alone, so it does not go on without one.
+                _addresses[port.Key] = HasBroker || !port.IsHttp ? address : address with { IsDefault = false };
             }
         }
     }

@@ -44,7 +44,7 @@ public sealed record NodeConfiguration
         Remote = hasBroker ? null : RemoteSettings.Read(given);
         if (hasBroker)
         {
-            RemoteSettings.WarnIfSet(given);
+            RemoteSettings.CheckOnBroker(given);
         }
 
         given.ChooseAddresses(modules.SelectMany(module => module.Ports).Where(port => roles.Contains(port.Role)));

@@ -24,7 +24,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
     private readonly Lazy<ServiceDirectory> _directory;
     private readonly Lazy<ActorSystem> _system;
     private Task _watching = Task.CompletedTask;
-    private volatile string? _problem;
+    private volatile string? _lastError;
 
     public RemoteCluster(NodeConfiguration configuration, RemoteSettings settings, ILoggerFactory logs, TimeProvider time)
     {
@@ -40,7 +40,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 
     public string Name => "cluster";
 
-    public string? Problem => _problem;
+    public string? Problem => _lastError is null ? null : $"It cannot reach the cluster at {_settings.Servers}";
 
     /// <summary>Empty until the start.</summary>
     public string ClusterId { get; private set; } = "";
@@ -109,22 +109,22 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
         try
         {
             ClusterId = (await _client.Admin.DescribeClusterAsync(cancellation: cancellation)).Id ?? "";
-            if (_problem is not null)
+            if (_lastError is not null)
             {
                 IsReachable(_log, _settings.Servers);
             }
 
-            _problem = null;
+            _lastError = null;
             return null;
         }
         catch (ClientException e)
         {
-            if (_problem is null)
+            if (_lastError != e.Message)
             {
                 IsUnreachable(_log, _settings.Servers, e.Message);
             }
 
-            _problem = $"It cannot reach the cluster at {_settings.Servers}";
+            _lastError = e.Message;
             return e;
         }
     }

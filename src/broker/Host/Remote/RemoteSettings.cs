@@ -43,9 +43,6 @@ public sealed partial class RemoteSettings
 
     internal ClientSecurity Security { get; }
 
-    /// <returns>Null if the client setting is missing or empty.</returns>
-    public string? Find(string key) => _settings.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
-
     /// <param name="key"><see cref="RegistryUrl"/>, <see cref="ConnectUrl"/> or <see cref="SqlUrl"/>.</param>
     public Uri? UrlOf(string key) => _urls.GetValueOrDefault(key);
 
@@ -79,9 +76,17 @@ public sealed partial class RemoteSettings
         }
     }
 
-    internal static void WarnIfSet(GivenSettings given) => given.Warnings.AddRange(
-        ClientKeys(given).Concat(given.Own.Keys.Where(key => key == NodeKeys.ClientConfig))
-            .Select(key => $"{key} has no effect on a node with the role '{NodeRoles.Broker}'. Leave that out of --roles to use another cluster."));
+    /// <summary>Nodes of all roles may share a file or an environment, so a broker that was asked for by name only warns.</summary>
+    /// <exception cref="StartupException">The node has client settings and no roles, and would start a cluster of its own.</exception>
+    internal static void CheckOnBroker(GivenSettings given)
+    {
+        foreach (var key in ClientKeys(given).Concat(given.Own.Keys.Where(key => key == NodeKeys.ClientConfig)))
+        {
+            given.Warnings.Add(given.Own.ContainsKey(NodeKeys.Roles)
+                ? $"{key} has no effect on a node with the role '{NodeRoles.Broker}'."
+                : throw new StartupException($"{key} is for a node without a broker: name its services, as in --roles sql,connect."));
+        }
+    }
 
     private static IEnumerable<string> ClientKeys(GivenSettings given) =>
         given.Own.Keys.Where(key => key.StartsWith(NodeKeys.Client.Prefix, StringComparison.Ordinal));
@@ -121,6 +126,8 @@ public sealed partial class RemoteSettings
         }
     }
 
+    private string? Find(string key) => _settings.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
+
     /// <remarks>The error leaves the value out, because it may have a password in it.</remarks>
     private Uri ParseUrl(string key) =>
         Find(key) is { } text && !text.Contains(',', StringComparison.Ordinal)
@@ -128,7 +135,6 @@ public sealed partial class RemoteSettings
             ? url
             : throw new FormatException($"{key} must be one URL with http or https and without a user.");
 
-    [GeneratedRegex(@"^(bootstrap\.servers|security\.protocol|(schema\.registry|connect|ksql)\.url"
-        + @"|(sasl|ssl|(schema\.registry\.)?(basic|bearer)\.auth)\..*)$")]
+    [GeneratedRegex(@"^(bootstrap\.servers|security\.protocol|(schema\.registry|connect|ksql)\.url|(sasl|ssl|basic\.auth)\..*)$")]
     private static partial Regex Understood();
 }

@@ -27,7 +27,7 @@ public sealed class BasicLoginHandler : DelegatingHandler
 
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        request.Headers.Authorization = _login ?? request.Headers.Authorization;
+        request.Headers.Authorization = _login;
         return base.SendAsync(request, cancellationToken);
     }
 }

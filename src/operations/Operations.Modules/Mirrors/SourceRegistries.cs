@@ -1,5 +1,4 @@
 using Milena.Data.Modules;
-using Milena.Host.Services;
 using Milena.Metadata.Image;
 using Milena.Operations.Mirrors.Services;
 using Milena.SchemaRegistry;
@@ -9,14 +8,12 @@ using Milena.Wire;
 namespace Milena.Operations.Modules.Mirrors;
 
 /// <summary>The schema registries of the mirrors' sources, as the metadata names them now. Every node's registry asks them. Thread-safe.</summary>
-internal sealed class SourceRegistries(MetadataStore metadata, Func<LocalRegistry> registry) : IRegistryMirrors, INodeService
+internal sealed class SourceRegistries(MetadataStore metadata, Func<LocalRegistry> registry) : IRegistryMirrors
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, (MirrorSettings Settings, HttpClient Http, RegistryMirror Mirror)> _open = [];
     private MirrorsImage _known = MirrorsImage.Empty;
     private IReadOnlyList<RegistryMirror> _all = [];
-
-    public string Name => "source-registries";
 
     public IReadOnlyList<RegistryMirror> All()
     {
@@ -37,16 +34,12 @@ internal sealed class SourceRegistries(MetadataStore metadata, Func<LocalRegistr
         }
     }
 
-    public Task StartAsync(CancellationToken stopping) => Task.CompletedTask;
-
-    public Task StopAsync()
+    public void Dispose()
     {
         lock (_gate)
         {
             _open.Values.ToList().ForEach(open => open.Http.Dispose());
         }
-
-        return Task.CompletedTask;
     }
 
     private void Follow()
