@@ -25,7 +25,8 @@ public sealed class SchemasService(NodeContext node) : INodeService
     private volatile bool _hasStopped;
 
     /// <summary>The registry that a node without the broker role is told to use; null where the node reads the topic itself.</summary>
-    private ISchemaRegistry? _remote;
+    private SchemaRegistryClient? _remote;
+    private SchemaRegistryClient? _remoteCached;
     private HttpMessageHandler? _remoteHandler;
 
     public string Name => "schemas";
@@ -38,13 +39,17 @@ public sealed class SchemasService(NodeContext node) : INodeService
             _remoteHandler = remote.CreateHandler();
             // SQL takes a stream's columns from the latest version for good, so that is asked for each time.
             _remote = new SchemaRegistryClient(url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler, LatestMaxAge = TimeSpan.Zero });
+            _remoteCached = new SchemaRegistryClient(url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler });
         }
 
         return Task.CompletedTask;
     }
 
     /// <summary>The registry with all rights.</summary>
-    public ISchemaRegistry ForServices() => _remote ?? Open();
+    public ISchemaRegistry ForServices() => (ISchemaRegistry?)_remote ?? Open();
+
+    /// <summary>The same for callers that ask for the latest version with each record. They may get one that is a minute old.</summary>
+    public ISchemaRegistry ForRecords() => (ISchemaRegistry?)_remoteCached ?? Open();
 
     /// <summary>The registry with the rights of a user.</summary>
     public ISchemaRegistry For(HttpCaller caller) => _remote ?? Open().For(caller);
@@ -91,7 +96,8 @@ public sealed class SchemasService(NodeContext node) : INodeService
         await (_registry?.DisposeAsync() ?? ValueTask.CompletedTask);
         node.Find<IRegistryMirrors>()?.Dispose();
         await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
-        (_remote as IDisposable)?.Dispose();
+        _remote?.Dispose();
+        _remoteCached?.Dispose();
         _remoteHandler?.Dispose();
     }
 }
