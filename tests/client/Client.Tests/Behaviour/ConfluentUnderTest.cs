@@ -2,7 +2,7 @@ using System.Text;
 using Confluent.Kafka;
 using Librdkafka = Confluent.Kafka.Partitioner;
 
-namespace Milena.Client.Tests;
+namespace Milena.Client.Tests.Behaviour;
 
 /// <summary>The library that most .NET applications use with Kafka today: what it and Milena.Client do differently is a fault.</summary>
 internal sealed class ConfluentUnderTest(string address) : IClientUnderTest

@@ -1,4 +1,4 @@
-namespace Milena.Client.Tests;
+namespace Milena.Client.Tests.Behaviour;
 
 /// <summary>A record as the tests of behaviour see it, whatever library carries it.</summary>
 public sealed record TestRecord(string? Key, string? Value, int Partition = 0, long Offset = -1, string? Header = null, DateTimeOffset? Time = null);

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Milena.Client.Tests;
+namespace Milena.Client.Tests.Behaviour;
 
 internal sealed class MilenaUnderTest(MilenaClient client) : IClientUnderTest
 {

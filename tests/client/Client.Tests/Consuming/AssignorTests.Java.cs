@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Milena.Model;
 
-namespace Milena.Client.Tests;
+namespace Milena.Client.Tests.Consuming;
 
 // Assignors against what the Java client's gave for the same groups: Assignments.java writes the file.
 public sealed partial class AssignorTests

@@ -1,6 +1,6 @@
 using Milena.Model;
 
-namespace Milena.Client.Tests;
+namespace Milena.Client.Tests.Consuming;
 
 /// <summary>The properties of KIP-54, KIP-429 and KIP-881, on seeded groups. Small groups are compared with all their assignments.</summary>
 public sealed partial class AssignorTests

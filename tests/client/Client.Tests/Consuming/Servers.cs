@@ -3,7 +3,7 @@ using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;
 
-namespace Milena.Client.Tests;
+namespace Milena.Client.Tests.Consuming;
 
 /// <summary>Apache Kafka for the tests that a node passes too; none without the jars.</summary>
 public sealed class KafkaFixture : IDisposable

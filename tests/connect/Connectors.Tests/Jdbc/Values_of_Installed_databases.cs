@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using Milena.Connect.Api;
 using Milena.Connectors.Jdbc;
-using Milena.Values.Tests;
+using Milena.Data.Integration.Tests.RoundTrips;
 
 namespace Milena.Connectors.Tests.Jdbc;
 

@@ -2,8 +2,8 @@ using System.Buffers;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Model;
-using Milena.Streams.Tests.Beside_Kafka;
-using Milena.Streams.Tests.Joins_beside_Kafka;
+using Milena.Streams.Tests.KafkaJoinParity;
+using Milena.Streams.Tests.KafkaParity;
 
 namespace Milena.Streams.Tests.Windows;
 

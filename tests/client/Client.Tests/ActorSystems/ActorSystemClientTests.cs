@@ -1,0 +1,87 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Milena.Client.Akka;
+using Milena.Support;
+
+namespace Milena.Client.Tests.ActorSystems;
+
+public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
+{
+    [Fact]
+    public async Task Actors_use_the_client_that_their_system_was_given()
+    {
+        var builder = Host.CreateApplicationBuilder();
+        builder.Services.AddAkka("given", akka => akka
+            .WithActors((system, registry) => registry.Register<Greeter>(system.ActorOf(Props.Create(() => new Greeter()))))
+            .WithMilenaClient(Address));
+        using var host = builder.Build();
+        await host.StartAsync(Patience);
+        var sender = await host.Services.GetRequiredService<IRequiredActor<Greeter>>().GetAsync(Patience);
+        Assert.Equal(new RecordPosition("given", 0, 0), await sender.Ask<RecordPosition>("hello", Patience));
+        var client = host.Services.GetRequiredService<ActorSystem>().GetMilenaClient();
+        await host.StopAsync(Patience);
+        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await client.SendAsync("given", "key", "value", Patience));
+    }
+
+    [Fact]
+    public async Task A_client_among_the_services_is_that_of_the_actor_system()
+    {
+        var builder = Host.CreateApplicationBuilder();
+        builder.Services.AddSingleton(Client);
+        builder.Services.AddAkka("found", _ => { });
+        using var host = builder.Build();
+        await host.StartAsync(Patience);
+        Assert.Same(Client, host.Services.GetRequiredService<ActorSystem>().GetMilenaClient());
+        await host.StopAsync(Patience);
+    }
+
+    [Fact]
+    public void An_actor_system_without_a_client_says_how_to_get_one() =>
+        Assert.Contains("WithMilenaClient", Assert.Throws<InvalidOperationException>(() => System.GetMilenaClient()).Message);
+
+    [Fact]
+    public async Task The_configuration_on_the_page_gives_a_client_and_settings()
+    {
+        var page = await File.ReadAllTextAsync(Checkout.InProject("Client.Akka", "README.md"), Patience);
+        // The address lies over the page's, as in a configuration that is merged from several files.
+        using var system = ActorSystem.Create("configured", ConfigurationFactory
+            .ParseString($"milena.client.kafka-clients {{ \"bootstrap.servers\" = \"{Address}\", max.request.size = 1000 }}")
+            .WithFallback(page.Split("```hocon")[1].Split("```")[0]).WithFallback("milena.committer.max-interval = 1s"));
+        var (usual, audit) = (ConsumerSettings<string, string>.Create(system), ConsumerSettings<string, string>.Create(system, "audit-consumer"));
+        Assert.Equal(("billing", false, TimeSpan.FromSeconds(2)), (usual.Group, usual.Options.ReadCommitted, usual.RevokeTimeout));
+        Assert.Equal(("audit", true, 100), (audit.Group, audit.Options.ReadCommitted, audit.Options.MaxBatchRecords));
+        Assert.Equal(TimeSpan.FromMilliseconds(50), ProducerSettings<string, string>.Create(system).TransactionInterval);
+        Assert.Equal(new CommitterSettings { MaxBatch = 200, MaxInterval = TimeSpan.FromSeconds(1) }, CommitterSettings.Create(system));
+        await usual.Client.SendAsync("configured", "key", "value", Patience);
+        await Assert.ThrowsAsync<ClientException>(async () => await usual.Client.SendAsync("configured", "key", new string('x', 2000), Patience));
+        await system.Terminate();
+        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await usual.Client.SendAsync("configured", "key", "value", Patience));
+    }
+
+    [Theory]
+    [InlineData("milena.consumer.stop-timout = 1s", "milena.consumer.stop-timout")]
+    [InlineData("milena.consumer.stop-timeout = soon", "milena.consumer.stop-timeout")]
+    [InlineData("mine.kafka-clients.max.poll.records = many", "mine.kafka-clients.max.poll.records")]
+    [InlineData("milena.client.kafka-clients.security.protocol = TLS", "security.protocol")]
+    [InlineData("mine = 3", "no section mine")]
+    public void A_wrong_setting_is_named(string setting, string named)
+    {
+        using var system = ActorSystem.Create("wrong", ConfigurationFactory.ParseString(setting)
+            .WithFallback($"milena.client.kafka-clients.bootstrap.servers = \"{Address}\""));
+        var error = Assert.Throws<ConfigurationException>(
+            () => ConsumerSettings<string, string>.Create(system, setting.StartsWith("mine", StringComparison.Ordinal) ? "mine" : null));
+        Assert.Contains(named, error.Message, StringComparison.Ordinal);
+    }
+
+    private sealed class Greeter : ReceiveActor
+    {
+        public Greeter()
+        {
+            var client = Context.System.GetMilenaClient();
+            Receive<string>(text => client.SendAsync("given", "key", text, CancellationToken.None).AsTask().PipeTo(Sender));
+        }
+    }
+}

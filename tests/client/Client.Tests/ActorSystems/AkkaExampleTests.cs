@@ -1,0 +1,207 @@
+using Akka;
+using Akka.Actor;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using Milena.Client.Akka;
+using Milena.Support;
+
+namespace Milena.Client.Tests.ActorSystems;
+
+/// <summary>The examples of the room's page, each with what it must do.</summary>
+[Trait("Set", "Full")]
+public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
+{
+    private readonly TaskCompletionSource _billed = new();
+    private int _orders;
+
+    [Fact]
+    public void Each_example_of_the_page_is_code_of_this_file() => Assert.Empty(PageExamples.MissingHere("Client.Akka"));
+
+    [Fact]
+    public async Task Records_are_processed_and_committed()
+    {
+        var (client, system) = (Client, System);
+        await SendOrdersAsync("orders");
+
+        var settings = new ConsumerSettings<string, string>(client, Group: "billing");
+        var stream = MilenaConsumer.CommittableSource(settings, Subscriptions.Topics("orders"))
+            .SelectAsync(8, async message =>
+            {
+                await BillAsync(message.Record);
+                return message.CommittableOffset;
+            })
+            .ToMaterialized(Committer.Sink(), DrainingControl.Create)
+            .Run(system.Materializer());
+
+        await _billed.Task.WaitAsync(Patience);
+
+        await stream.DrainAndShutdownAsync();
+
+        Assert.Equal([3L], await CommittedAsync("billing"));
+    }
+
+    [Fact]
+    public async Task Offsets_travel_as_the_context()
+    {
+        var (system, sending) = (System, new ProducerSettings<string, string>(Client));
+        await SendOrdersAsync("orders-paid");
+        var (settings, orders) = (new ConsumerSettings<string, string>(Client, Group: "receipting"), Subscriptions.Topics("orders-paid"));
+
+        var stream = MilenaConsumer.SourceWithOffsetContext(settings, orders)
+            .Select(order => ProducerMessage.Single(new ProducerRecord<string, string>("receipts", order.Key, $"Paid: {order.Value}")))
+            .Via(MilenaProducer.FlowWithContext<string, string, ICommittable>(sending))
+            .AsSource()
+            .ToMaterialized(Committer.SinkWithOffsetContext<ProducerResult<string, string, ICommittable>>(), DrainingControl.Create)
+            .Run(system.Materializer());
+
+        await using var reader = Client.CreateConsumer<string, string>(["receipts"], group: null);
+        Assert.Equal("Paid: 1 apples", (await reader.NextAsync(Patience)).Value);
+        await reader.NextAsync(Patience);
+        await reader.NextAsync(Patience);
+        await stream.DrainAndShutdownAsync();
+        Assert.Equal([3L], await CommittedAsync("receipting"));
+    }
+
+    [Fact]
+    public async Task Records_are_sent_in_transactions()
+    {
+        var (system, sending) = (System, new ProducerSettings<string, string>(Client));
+        await SendOrdersAsync("orders-due");
+        var (settings, orders) = (new ConsumerSettings<string, string>(Client, Group: "charging"), Subscriptions.Topics("orders-due"));
+
+        var stream = MilenaConsumer.TransactionalSource(settings, orders)
+            .Select(message => ProducerMessage.Single(
+                new ProducerRecord<string, string>("payments", message.Record.Key, $"Charge {message.Record.Value}"), message.PartitionOffset))
+            .ToMaterialized(MilenaProducer.TransactionalSink(sending), DrainingControl.Create)
+            .Run(system.Materializer());
+
+        await using var reader = Client.CreateConsumer<string, string>(["payments"], group: null, new ConsumerOptions { ReadCommitted = true });
+        Assert.Equal("Charge 1 apples", (await reader.NextAsync(Patience)).Value);
+        await reader.NextAsync(Patience);
+        await reader.NextAsync(Patience);
+        await stream.DrainAndShutdownAsync();
+        Assert.Equal([3L], await CommittedAsync("charging"));
+    }
+
+    [Fact]
+    public async Task Records_are_sent_from_topic_to_topic()
+    {
+        var system = System;
+        await SendOrdersAsync("orders-2");
+        var settings = new ConsumerSettings<string, string>(Client, Group: "mailing");
+        var orders = Subscriptions.Topics("orders-2");
+
+        var mails = new ProducerSettings<string, string>(settings.Client);
+        var stream = MilenaConsumer.CommittableSource(settings, orders)
+            .Select(message => ProducerMessage.Single(
+                new ProducerRecord<string, string>("mails", message.Record.Key, $"Thank you for {message.Record.Value}"), message.CommittableOffset))
+            .ToMaterialized(MilenaProducer.CommittableSink(mails), DrainingControl.Create)
+            .Run(system.Materializer());
+
+        await using var reader = Client.CreateConsumer<string, string>(["mails"], group: null);
+        Assert.Equal("Thank you for 1 apples", (await reader.NextAsync(Patience)).Value);
+        await stream.DrainAndShutdownAsync();
+    }
+
+    [Fact]
+    public async Task Partitions_are_processed_side_by_side()
+    {
+        var system = System;
+        await SendOrdersAsync("orders-3");
+        var settings = new ConsumerSettings<string, string>(Client, Group: "billing-3");
+        var orders = Subscriptions.Topics("orders-3");
+
+        var stream = MilenaConsumer.CommittablePartitionedSource(settings, orders)
+            .MergeMany(100, partition => partition.Records.SelectAsync(1, async message =>
+            {
+                await BillAsync(message.Record);
+                return message.CommittableOffset;
+            }))
+            .ToMaterialized(Committer.Sink(), DrainingControl.Create)
+            .Run(system.Materializer());
+
+        await _billed.Task.WaitAsync(Patience);
+        await stream.DrainAndShutdownAsync();
+        Assert.Equal([3L], await CommittedAsync("billing-3"));
+    }
+
+    [Fact]
+    public async Task A_stream_that_fails_begins_again()
+    {
+        var system = System;
+        await SendOrdersAsync("orders-4");
+        var settings = new ConsumerSettings<string, string>(Client, Group: "billing-4");
+        var orders = Subscriptions.Topics("orders-4");
+
+        IConsumerControl? running = null;
+        var completion = RestartSource.OnFailuresWithBackoff(
+                () => MilenaConsumer.CommittableSource(settings, orders)
+                    .MapMaterializedValue(control =>
+                    {
+                        running = control;
+                        return NotUsed.Instance;
+                    })
+                    .SelectAsync(8, async message =>
+                    {
+                        await BillAsync(message.Record);
+                        return message.CommittableOffset;
+                    })
+                    .Via(Committer.Flow()),
+                RestartSettings.Create(minBackoff: TimeSpan.FromSeconds(1), maxBackoff: TimeSpan.FromMinutes(1), randomFactor: 0.2))
+            .RunWith(Sink.Ignore<Done>(), system.Materializer());
+
+        await _billed.Task.WaitAsync(Patience);
+        await running!.DrainAndShutdownAsync(completion);
+        Assert.Equal([3L], await CommittedAsync("billing-4"));
+    }
+
+    [Fact]
+    public async Task An_actor_is_given_batches_and_acknowledges_them()
+    {
+        var system = System;
+        await SendOrdersAsync("orders-5");
+        var settings = new ConsumerSettings<string, string>(Client, Group: "billing-5");
+        var orders = Subscriptions.Topics("orders-5");
+        var actor = System.ActorOf(Props.Create(() => new Clerk(_billed)));
+
+        var stream = MilenaConsumer.CommittableSource(settings, orders)
+            .GroupedWithin(500, TimeSpan.FromMilliseconds(100))
+            .SelectAsync(1, async messages =>
+            {
+                await actor.Ask<Done>(messages.Select(message => message.Record).ToList(), TimeSpan.FromSeconds(10));
+                return CommittableOffsetBatch.Of(messages.Select(message => message.CommittableOffset));
+            })
+            .ToMaterialized(Committer.Sink(), DrainingControl.Create)
+            .Run(system.Materializer());
+
+        await _billed.Task.WaitAsync(Patience);
+        await stream.DrainAndShutdownAsync();
+        Assert.Equal([3L], await CommittedAsync("billing-5"));
+    }
+
+    private async Task SendOrdersAsync(string topic)
+    {
+        for (var apples = 1; apples <= 3; apples++) await Client.SendAsync(topic, "alice", $"{apples} apples", Patience);
+    }
+
+    private Task BillAsync(ConsumedRecord<string, string> order)
+    {
+        Assert.EndsWith("apples", order.Value, StringComparison.Ordinal);
+        if (Interlocked.Increment(ref _orders) == 3) _billed.SetResult();
+        return Task.CompletedTask;
+    }
+
+    private sealed class Clerk : ReceiveActor
+    {
+        public Clerk(TaskCompletionSource billed)
+        {
+            var orders = 0;
+            Receive<List<ConsumedRecord<string, string>>>(batch =>
+            {
+                orders += batch.Count;
+                if (orders == 3) billed.SetResult();
+                Sender.Tell(Done.Instance);
+            });
+        }
+    }
+}

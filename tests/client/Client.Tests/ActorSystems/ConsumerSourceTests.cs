@@ -1,0 +1,281 @@
+using System.Collections.Concurrent;
+using Akka;
+using Akka.Actor;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using Milena.Client.Akka;
+using Milena.Model;
+using Directive = Akka.Streams.Supervision.Directive;
+
+namespace Milena.Client.Tests.ActorSystems;
+
+public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
+{
+    [Fact]
+    public async Task A_stream_that_is_drained_commits_all_that_it_processed_and_leaves_its_group()
+    {
+        await FillAsync("drain", 2, 1000);
+        var processed = new ConcurrentQueue<int>();
+        var some = new TaskCompletionSource();
+        var control = MilenaConsumer.CommittableSource(Reading("drainers"), Subscriptions.Topics("drain"))
+            .SelectAsync(4, async message =>
+            {
+                await Task.Yield();
+                return message;
+            })
+            .Select(message =>
+            {
+                processed.Enqueue(message.Record.Value);
+                if (processed.Count == 700) some.SetResult();
+                return message.CommittableOffset;
+            })
+            .ToMaterialized(Committer.Sink(), DrainingControl.Create).Run(Materializer);
+        await some.Task.WaitAsync(Patience);
+        await control.DrainAndShutdownAsync().WaitAsync(Patience);
+        Assert.Equal(processed.Count, (await CommittedAsync("drainers")).Sum());
+        Assert.Equal(0, await MembersAsync("drainers"));
+    }
+
+    [Fact]
+    public async Task A_stream_that_fails_begins_again_at_the_record_that_it_failed_at()
+    {
+        await FillAsync("fail", 1, 10);
+        var processed = new ConcurrentQueue<int>();
+        var hasFailed = false;
+        var source = RestartSource.OnFailuresWithBackoff(
+            () => MilenaConsumer.CommittableSource(Reading("failers"), Subscriptions.Topics("fail")).MapMaterializedValue(_ => NotUsed.Instance)
+                .Select(message =>
+                {
+                    if (message.Record.Value == 6 && !hasFailed)
+                    {
+                        hasFailed = true;
+                        throw new InvalidOperationException("six");
+                    }
+
+                    processed.Enqueue(message.Record.Value);
+                    return message.CommittableOffset;
+                })
+                .Via(Committer.BatchFlow(new CommitterSettings { MaxInterval = TimeSpan.FromMilliseconds(20) })),
+            RestartSettings.Create(TimeSpan.FromMilliseconds(10), TimeSpan.FromSeconds(1), 0.2));
+        await source.TakeWhile(_ => processed.Count < 10).RunWith(Sink.Ignore<ICommittable>(), Materializer).WaitAsync(Patience);
+        Assert.Equal(Enumerable.Range(0, 10), processed);
+    }
+
+    [Fact]
+    public async Task Each_partition_has_a_source_that_ends_when_another_member_gets_it()
+    {
+        await FillAsync("parts", 4, 100);
+        var (first, second) = (new Share(), new Share());
+        var drainFirst = RunEachPartition("sharers", "parts", first);
+        await first.UntilAsync(() => first.Sources == 4).WaitAsync(Patience);
+        var drainSecond = RunEachPartition("sharers", "parts", second);
+        await second.UntilAsync(() => second.Sources == 2).WaitAsync(Patience);
+        await first.UntilAsync(() => first.Sources == 2).WaitAsync(Patience);
+        for (var partition = 0; partition < 4; partition++) await SendAsync("parts", partition, 100, 1);
+        await first.UntilAsync(() => first.Values.Count(value => value == 100) == 2).WaitAsync(Patience);
+        await second.UntilAsync(() => second.Values.Count(value => value == 100) == 2).WaitAsync(Patience);
+        await drainFirst.DrainAndShutdownAsync().WaitAsync(Patience);
+        await second.UntilAsync(() => second.Sources == 4).WaitAsync(Patience);
+        await drainSecond.DrainAndShutdownAsync().WaitAsync(Patience);
+        Assert.Equal([101L, 101, 101, 101], await CommittedAsync("sharers"));
+        await first.UntilAsync(() => first.Sources == 0).WaitAsync(Patience);
+        await second.UntilAsync(() => second.Sources == 0).WaitAsync(Patience);
+    }
+
+    [Fact]
+    public async Task A_source_begins_where_the_application_has_kept_its_offsets()
+    {
+        await FillAsync("kept", 2, 10);
+        var offsets = new ConcurrentDictionary<TopicPartition, long> { [new("kept", 0)] = 7, [new("kept", 1)] = 9 };
+        var revoked = new TaskCompletionSource<int>();
+        var source = MilenaConsumer.PlainPartitionedManualOffsetSource(
+            Reading("keepers"),
+            Subscriptions.Topics("kept"),
+            partitions => Task.FromResult<IReadOnlyDictionary<TopicPartition, long>>(
+                partitions.ToDictionary(partition => partition, partition => offsets[partition])),
+            partitions =>
+            {
+                revoked.SetResult(partitions.Count);
+                return Task.CompletedTask;
+            });
+        var values = await source.MergeMany(2, partition => partition.Records).Select(record => record.Value).Take(4)
+            .RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Patience);
+        Assert.Equal([7, 8, 9, 9], values.Order());
+        Assert.Equal(2, await revoked.Task.WaitAsync(Patience));
+        Assert.Empty(await CommittedAsync("keepers"));
+    }
+
+    [Fact]
+    public async Task A_stream_that_stands_still_takes_part_in_its_group_and_loses_nothing()
+    {
+        await FillAsync("still", 2, 3000);
+        var slow = MilenaConsumer.CommittableSource(Reading("standers"), Subscriptions.Topics("still"))
+            .ToMaterialized(Sink.Queue<CommittableMessage<string, int>>(), Keep.Both).Run(Materializer);
+        var first = (await slow.Item2.PullAsync().WaitAsync(Patience)).Value;
+        // It asks for nothing more, and another member gets its partition all the same.
+        await using var other = Client.CreateConsumer<string, int>(["still"], "standers", Reading("standers").Options);
+        var record = await other.NextAsync(Patience);
+        Assert.Single(other.Assignment);
+        Assert.Equal(0, record.Value);
+        var own = new List<int>();
+        while (own.Count < 2999 || own[^1] != 2999)
+        {
+            var next = (await slow.Item2.PullAsync().WaitAsync(Patience)).Value;
+            if (next.Record.Partition != record.Partition) own.Add(next.Record.Value);
+        }
+
+        Assert.Equal(Enumerable.Range(0, 3000), own.Distinct().Order());
+        await slow.Item1.ShutdownAsync().WaitAsync(Patience);
+        Assert.NotNull(first);
+    }
+
+    [Theory]
+    [InlineData(Directive.Resume)]
+    [InlineData(Directive.Stop)]
+    public async Task The_supervision_strategy_decides_about_a_record_that_cannot_be_read(Directive directive)
+    {
+        var topic = $"odd-{directive}";
+        await Client.Admin.CreateTopicAsync(topic, 1, cancellation: Patience);
+        await Client.SendAsync(topic, "key", 1, Patience);
+        await Client.SendAsync(topic, "key", "no number", Patience);
+        await Client.SendAsync(topic, "key", 3, Patience);
+        var values = MilenaConsumer.PlainSource(Reading("odds"), Subscriptions.Assignment(new TopicPartition(topic, 0)))
+            .WithAttributes(ActorAttributes.CreateSupervisionStrategy(_ => directive))
+            .Select(record => record.Value).Take(2).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Patience);
+        if (directive == Directive.Resume)
+        {
+            Assert.Equal([1, 3], await values);
+        }
+        else
+        {
+            Assert.Equal(1, (await Assert.ThrowsAsync<UnreadableRecordException>(() => values)).Offset);
+        }
+    }
+
+    [Fact]
+    public async Task A_stream_that_has_had_enough_commits_that_and_no_more()
+    {
+        await FillAsync("enough", 1, 100);
+        var (control, done) = MilenaConsumer.CommittableSource(Reading("modest"), Subscriptions.Topics("enough"))
+            .Take(30).Select(message => message.CommittableOffset).ToMaterialized(Committer.Sink(), Keep.Both).Run(Materializer);
+        await done.WaitAsync(Patience);
+        // Nothing is under way any more, and so it does not wait for its time-out.
+        await control.IsShutdown.WaitAsync(Patience);
+        Assert.Equal([30L], await CommittedAsync("modest"));
+    }
+
+    [Fact]
+    public async Task An_actor_system_that_ends_takes_its_sources_out_of_their_groups()
+    {
+        await FillAsync("end", 1, 5);
+        var system = ActorSystem.Create("ending");
+        var all = new TaskCompletionSource();
+        _ = MilenaConsumer.CommittableSource(Reading("enders"), Subscriptions.Topics("end"))
+            .Select(message =>
+            {
+                if (message.Record.Value == 4) all.SetResult();
+                return message.CommittableOffset;
+            })
+            .RunWith(Committer.Sink(), system.Materializer());
+        await all.Task.WaitAsync(Patience);
+        await system.Terminate().WaitAsync(Patience);
+        Assert.Equal([5L], await CommittedAsync("enders"));
+        Assert.Equal(0, await MembersAsync("enders"));
+    }
+
+    [Fact]
+    public async Task Each_record_is_processed_once_while_streams_come_and_go()
+    {
+        await Client.Admin.CreateTopicAsync("traffic", 5, cancellation: Patience);
+        var isOver = false;
+        var sending = Task.Run(async () =>
+        {
+            var count = 0;
+            for (; !Volatile.Read(ref isOver); count += 100) await SendAsync("traffic", count / 100 % 5, count, 100);
+            return count;
+        });
+        var shares = new List<Share>();
+        var running = new Queue<DrainingControl<Done>>();
+        for (var round = 0; round < 6; round++)
+        {
+            var share = new Share();
+            shares.Add(share);
+            running.Enqueue(round % 2 == 0 ? RunAllPartitions("travellers", "traffic", share) : RunEachPartition("travellers", "traffic", share));
+            await share.UntilAsync(() => share.Values.Count > 500).WaitAsync(Patience);
+            if (round % 3 > 0) await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Patience);
+        }
+
+        Volatile.Write(ref isOver, true);
+        var count = await sending.WaitAsync(Patience);
+        var last = new Share();
+        running.Enqueue(RunAllPartitions("travellers", "traffic", last));
+        while (running.Count > 1) await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Patience);
+        var before = shares.Sum(share => share.Values.Count);
+        await last.UntilAsync(() => before + last.Values.Count >= count).WaitAsync(Patience);
+        await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Patience);
+        Assert.Equal(Enumerable.Range(0, count), shares.Append(last).SelectMany(share => share.Values).Order());
+        Assert.Equal(count, (await CommittedAsync("travellers")).Sum());
+    }
+
+    [Fact]
+    public void A_committable_source_without_a_group_is_refused_when_it_runs()
+    {
+        var source = MilenaConsumer.CommittableSource(new ConsumerSettings<string, int>(Client, Group: null), Subscriptions.Topics("any"));
+        Assert.Contains(
+            "group",
+            Assert.Throws<ArgumentException>(() => { _ = source.RunWith(Sink.Ignore<CommittableMessage<string, int>>(), Materializer); }).Message);
+    }
+
+    private DrainingControl<Done> RunAllPartitions(string group, string topic, Share share) =>
+        MilenaConsumer.CommittableSource(Patiently(group), Subscriptions.Topics(topic))
+            .Select(message =>
+            {
+                share.Change(() => share.Values.Add(message.Record.Value));
+                return message.CommittableOffset;
+            })
+            .ToMaterialized(Committer.Sink(), DrainingControl.Create).Run(Materializer);
+
+    /// <summary>Partitions go only when all that is under way is processed, however busy this machine is.</summary>
+    private ConsumerSettings<string, int> Patiently(string group) => Reading(group) with { RevokeTimeout = TimeSpan.FromMinutes(2) };
+
+    private DrainingControl<Done> RunEachPartition(string group, string topic, Share share) =>
+        MilenaConsumer.CommittablePartitionedSource(Patiently(group), Subscriptions.Topics(topic))
+            .MergeMany(16, partition => partition.Records.WatchTermination((control, ended) =>
+            {
+                share.Change(() => share.Sources++);
+                ended.ContinueWith(_ => share.Change(() => share.Sources--), TaskScheduler.Default);
+                return control;
+            }))
+            .Select(message =>
+            {
+                share.Change(() => share.Values.Add(message.Record.Value));
+                return message.CommittableOffset;
+            })
+            .ToMaterialized(Committer.Sink(), DrainingControl.Create).Run(Materializer);
+
+    /// <summary>What one of several streams has of a topic.</summary>
+    private sealed class Share
+    {
+        private readonly List<(Func<bool> Condition, TaskCompletionSource Met)> _awaited = [];
+
+        public int Sources { get; set; }
+
+        public List<int> Values { get; } = [];
+
+        public void Change(Action change)
+        {
+            lock (_awaited)
+            {
+                change();
+                _awaited.Where(one => one.Condition()).ToList().ForEach(one => one.Met.TrySetResult());
+            }
+        }
+
+        public Task UntilAsync(Func<bool> condition)
+        {
+            var met = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            Change(() => _awaited.Add((condition, met)));
+            return met.Task;
+        }
+    }
+}

@@ -1,0 +1,81 @@
+using Akka;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using Akka.Streams.Supervision;
+using Milena.Client.Akka;
+using Milena.Model;
+
+namespace Milena.Client.Tests.ActorSystems;
+
+[Trait("Set", "Full")]
+public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
+{
+    private ProducerSettings<string, int> Writing => new(Client);
+
+    [Fact]
+    public async Task Records_are_written_in_the_order_of_the_stream()
+    {
+        await Client.Admin.CreateTopicAsync("order", 1, cancellation: Patience);
+        await Source.From(Enumerable.Range(0, 5000)).Select(number => new ProducerRecord<string, int>("order", "key", number))
+            .RunWith(MilenaProducer.PlainSink(Writing), Materializer).WaitAsync(Patience);
+        var values = await MilenaConsumer.PlainSource(new ConsumerSettings<string, int>(Client, Group: null), Subscriptions.Topics("order"))
+            .Select(record => record.Value).Take(5000).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Patience);
+        Assert.Equal(Enumerable.Range(0, 5000), values);
+    }
+
+    [Fact]
+    public async Task What_came_with_records_goes_on_behind_them()
+    {
+        await Client.Admin.CreateTopicAsync("pass", 2, cancellation: Patience);
+        ProducerRecord<string, int> To(int partition, int value) => new("pass", "key", value) { Partition = partition };
+        var results = await Source.From([
+                ProducerMessage.Single(To(0, 1), "one"),
+                ProducerMessage.Multi([To(0, 2), To(1, 3)], "two"),
+                ProducerMessage.PassThrough<string, int, string>("none"),
+            ])
+            .Via(MilenaProducer.FlexiFlow<string, int, string>(Writing)).RunWith(Sink.Seq<ProducerResult<string, int, string>>(), Materializer)
+            .WaitAsync(Patience);
+        Assert.Equal(["one", "two", "none"], results.Select(result => result.PassThrough));
+        Assert.Equal([new("pass", 0, 0), new("pass", 0, 1), new RecordPosition("pass", 1, 0)], results.SelectMany(result => result.Positions));
+    }
+
+    [Fact]
+    public async Task Records_go_from_topic_to_topic_and_are_committed_when_they_have_arrived()
+    {
+        await FillAsync("from", 2, 200);
+        await Client.Admin.CreateTopicAsync("to", 1, cancellation: Patience);
+        var control = MilenaConsumer.CommittableSource(Reading("movers"), Subscriptions.Topics("from"))
+            .Select(
+                message => ProducerMessage.Single(
+                    new ProducerRecord<string, int>("to", message.Record.Key, message.Record.Value), message.CommittableOffset))
+            .ToMaterialized(MilenaProducer.CommittableSink(Writing, new CommitterSettings { MaxBatch = 50 }), DrainingControl.Create)
+            .Run(Materializer);
+        var arrived = await MilenaConsumer.PlainSource(new ConsumerSettings<string, int>(Client, Group: null), Subscriptions.Topics("to"))
+            .Select(record => record.Value).Take(400).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Patience);
+        await control.DrainAndShutdownAsync().WaitAsync(Patience);
+        Assert.Equal(Enumerable.Range(0, 200).SelectMany(number => new[] { number, number }), arrived.Order());
+        Assert.Equal([200L, 200], await CommittedAsync("movers"));
+    }
+
+    [Theory]
+    [InlineData(Directive.Resume)]
+    [InlineData(Directive.Stop)]
+    public async Task The_supervision_strategy_decides_about_a_record_that_the_cluster_refuses(Directive directive)
+    {
+        var topic = $"refuse-{directive}";
+        await Client.Admin.CreateTopicAsync(topic, 1, cancellation: Patience);
+        var results = Source.From(["small", new string('x', 2_000_000), "last"])
+            .Select(text => ProducerMessage.Single(new ProducerRecord<string, string>(topic, "key", text), text.Length))
+            .Via(MilenaProducer.FlexiFlow<string, string, int>(new ProducerSettings<string, string>(Client)))
+            .WithAttributes(ActorAttributes.CreateSupervisionStrategy(_ => directive))
+            .Select(result => result.PassThrough).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Patience);
+        if (directive == Directive.Resume)
+        {
+            Assert.Equal([5, 4], await results);
+        }
+        else
+        {
+            Assert.Equal(ErrorCode.MessageTooLarge, (await Assert.ThrowsAsync<ClientException>(() => results)).Code);
+        }
+    }
+}

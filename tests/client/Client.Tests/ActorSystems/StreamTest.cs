@@ -1,0 +1,67 @@
+using Akka.Actor;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using Milena.Client.Akka;
+using Milena.Model;
+using Milena.Support;
+
+namespace Milena.Client.Tests.ActorSystems;
+
+public sealed class NodeFixture : IDisposable
+{
+    private readonly NodeProcess _node = new NodeProcess()
+        .Start("--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4");
+
+    public string Address => _node.Address;
+
+    public void Dispose() => _node.Dispose();
+}
+
+/// <summary>An actor system and a client for one test.</summary>
+public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
+{
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
+
+    protected string Address => node.Address;
+
+    protected MilenaClient Client { get; } = MilenaClient.Connect(node.Address);
+
+    protected ActorSystem System { get; } = ActorSystem.Create("streams", "akka.loglevel = WARNING");
+
+    protected IMaterializer Materializer => System.Materializer();
+
+    /// <summary>Ends what would wait for ever.</summary>
+    protected CancellationToken Patience => _patience.Token;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await System.Terminate();
+        await Client.DisposeAsync();
+        _patience.Dispose();
+    }
+
+    protected ConsumerSettings<string, int> Reading(string group) =>
+        new(Client, group) { Options = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) } };
+
+    /// <summary>Creates a topic with these numbers in each partition.</summary>
+    protected async Task FillAsync(string topic, int partitions, int count)
+    {
+        await Client.Admin.CreateTopicAsync(topic, partitions, cancellation: Patience);
+        for (var partition = 0; partition < partitions; partition++)
+        {
+            await SendAsync(topic, partition, 0, count);
+        }
+    }
+
+    protected Task SendAsync(string topic, int partition, int from, int count) =>
+        Task.WhenAll(
+            Enumerable.Range(from, count)
+                .Select(number => Client.SendAsync(topic, "key", number, partition: partition, cancellation: Patience).AsTask()));
+
+    protected async Task<IEnumerable<long>> CommittedAsync(string group) =>
+        (await Client.Admin.ListGroupOffsetsAsync(group, Patience)).OrderBy(one => one.Key.Partition).Select(one => one.Value.Offset);
+
+    protected async Task<int> MembersAsync(string group) => (await Client.Admin.DescribeGroupAsync(group, cancellation: Patience)).Members.Count;
+}

@@ -1,0 +1,210 @@
+using Akka;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using Akka.Streams.Supervision;
+using Milena.Client.Akka;
+using Milena.Model;
+
+namespace Milena.Client.Tests.ActorSystems;
+
+public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node)
+{
+    private const int Count = 100;
+
+    private readonly string _name = $"t{Guid.NewGuid():N}";
+
+    private string Output => $"{_name}-out";
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Records_that_are_under_way_when_their_partition_moves_are_written_once(bool isCooperative)
+    {
+        await FillAsync(_name, partitions: 4, Count);
+        var settings = Reading(_name) with { RevokeTimeout = TimeSpan.FromMilliseconds(20) };
+        settings = settings with { Options = settings.Options with { Assignors = [isCooperative ? Assignor.CooperativeSticky : Assignor.Range] } };
+        var (allRead, moved, taken, passed) = (Signal(), Signal(), 0, 0);
+        var first = Run(MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name))
+            .Select(message => Note(message, ++taken == 4 * Count ? allRead : null))
+            .Buffer(4 * Count, OverflowStrategy.Backpressure)
+            .SelectAsync(1, async message =>
+            {
+                await (++passed > Count / 2 ? moved.Task : Task.CompletedTask);
+                return message;
+            }));
+        await allRead.Task.WaitAsync(Patience);
+        var second = Run(MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name)).Select(message => Note(message, moved)));
+
+        await UntilCommittedAsync(4 * Count, first, second);
+        await Task.WhenAll(first.DrainAndShutdownAsync(), second.DrainAndShutdownAsync()).WaitAsync(Patience);
+        var written = await WrittenAsync();
+        Assert.Equal(4, written.Count);
+        Assert.All(written, ofPartition => Assert.Equal(Enumerable.Range(0, Count), ofPartition));
+
+        static TransactionalMessage<string, int> Note(TransactionalMessage<string, int> message, TaskCompletionSource? signal)
+        {
+            signal?.TrySetResult();
+            return message;
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_refused_record_takes_its_transaction_with_it_and_is_never_skipped(bool restartsFlow)
+    {
+        await FillAsync(_name, partitions: 1, Count);
+        var flow = MilenaProducer.TransactionalFlow(new ProducerSettings<string, int>(Client) { Parallelism = 10 });
+        var soon = TimeSpan.FromMilliseconds(10);
+        var source = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name));
+        var failing = source.Select(message => ProducerMessage.Single(
+                new ProducerRecord<string, int>(Output, message.Record.Value == 25 ? new string('x', 2 << 20) : "0", message.Record.Value),
+                message.PartitionOffset))
+            .Via(restartsFlow ? RestartFlow.OnFailuresWithBackoff(() => flow, RestartSettings.Create(soon, soon, 0)) : flow)
+            .ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create)
+            .WithAttributes(ActorAttributes.CreateSupervisionStrategy(Deciders.ResumingDecider)).Run(Materializer);
+        await Assert.ThrowsAsync<ClientException>(() => failing.StreamCompletion.WaitAsync(Patience));
+        await failing.Control.IsShutdown.WaitAsync(Patience);
+        Assert.InRange((await CommittedAsync(_name)).Single(), 16, 25);
+
+        var again = Run(source);
+        await UntilCommittedAsync(Count, again);
+        await again.DrainAndShutdownAsync().WaitAsync(Patience);
+        Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await WrittenAsync()));
+    }
+
+    [Theory]
+    [InlineData("reorders")]
+    [InlineData("restarts")]
+    [InlineData("filters")]
+    public async Task No_commit_passes_a_record_that_has_not_reached_the_sink(string fault)
+    {
+        await FillAsync(_name, partitions: 1, Count);
+        var flow = MilenaProducer.TransactionalFlow(new ProducerSettings<string, int>(Client) { Parallelism = fault == "reorders" ? 1 : 10 });
+        var source = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name));
+        var soon = TimeSpan.FromMilliseconds(10);
+        var copying = Flow.Create<TransactionalMessage<string, int>>()
+            .Select(message => message.Record.Value == 25 ? throw new FormatException("It fails at one record.") : Copy(message));
+        var failing = (fault switch
+        {
+            "reorders" => source.Grouped(2).SelectMany(pair => pair.Reverse()).Select(Copy).Via(flow),
+            "restarts" => source.Via(RestartFlow.OnFailuresWithBackoff(() => copying.Via(flow), RestartSettings.Create(soon, soon, 0))),
+            _ => source.Where(message => message.Record.Value != 25).Select(Copy).Via(flow),
+        }).ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create).Run(Materializer);
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => UntilCommittedAsync(Count, failing));
+        await failing.Control.IsShutdown.WaitAsync(Patience);
+
+        var again = Run(source);
+        await UntilCommittedAsync(Count, again);
+        await again.DrainAndShutdownAsync().WaitAsync(Patience);
+        Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await WrittenAsync()));
+        Assert.Contains("ProducerMessage.PassThrough", error.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_member_that_has_lost_its_place_commits_nothing(bool notices)
+    {
+        await FillAsync(_name, partitions: 1, Count);
+        var options = Reading(_name).Options with { InstanceId = "first" };
+        options = notices ? options : options with { HeartbeatInterval = TimeSpan.FromMinutes(4), SessionTimeout = TimeSpan.FromMinutes(20) };
+        var (read, lost, goesOn) = (Signal(), Signal(), Signal());
+        var subscription = Subscriptions.Topics(_name) with { OnRevoke = _ => Task.FromResult(lost.TrySetResult()) };
+        var first = Run(MilenaConsumer.TransactionalSource(Reading(_name) with { Options = options }, subscription).SelectAsync(1, async message =>
+        {
+            read.TrySetResult();
+            await goesOn.Task;
+            return message;
+        }));
+        await read.Task.WaitAsync(Patience);
+        Assert.Empty((await Client.Admin.RemoveMembersAsync(_name, ["first"], cancellation: Patience)).Errors);
+        var second = Run(MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name)));
+        await (notices ? lost.Task.WaitAsync(Patience) : UntilCommittedAsync(Count, second));
+        goesOn.SetResult();
+
+        if (notices)
+        {
+            await UntilCommittedAsync(Count, first, second);
+            await first.DrainAndShutdownAsync().WaitAsync(Patience);
+        }
+        else
+        {
+            await Assert.ThrowsAnyAsync<ClientException>(() => first.StreamCompletion.WaitAsync(Patience));
+        }
+
+        await second.DrainAndShutdownAsync().WaitAsync(Patience);
+        Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await WrittenAsync()));
+    }
+
+    [Fact]
+    public async Task The_flow_emits_what_is_committed_and_reads_no_aborted_record()
+    {
+        await Client.Admin.CreateTopicAsync(_name, 1, cancellation: Patience);
+        await using (var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = _name }))
+        {
+            await using var aborted = await producer.BeginTransactionAsync(Patience);
+            await producer.SendAsync(_name, "key", -1, Serdes.For<string>(), Serdes.For<int>(), cancellation: Patience);
+        }
+
+        await SendAsync(_name, 0, 7, 1);
+        var result = await MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name)).Select(Copy)
+            .Via(MilenaProducer.TransactionalFlow(new ProducerSettings<string, int>(Client), $"{_name}-copier"))
+            .RunWith(Sink.First<ProducerResult<string, int, PartitionOffset>>(), Materializer).WaitAsync(Patience);
+        Assert.Equal((7, new RecordPosition(Output, 0, 0)), (result.Message.Records[0].Value, result.Positions[0]));
+        Assert.Equal([7], Assert.Single(await WrittenAsync()));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(10)]
+    public async Task Two_messages_for_one_record_fail_the_stream(int ofTransaction)
+    {
+        await FillAsync(_name, partitions: 1, 1);
+        var stream = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name))
+            .SelectMany(message => new[] { Copy(message), Copy(message) })
+            .RunWith(MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client) { Parallelism = ofTransaction }), Materializer);
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => stream.WaitAsync(Patience));
+        Assert.Contains("ProducerMessage.Multi", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Settings_that_cannot_keep_the_promise_are_refused()
+    {
+        Assert.Throws<ArgumentException>(() => MilenaConsumer.TransactionalSource(Reading("g") with { Group = null }, Subscriptions.Topics("t")));
+        Assert.Throws<ArgumentException>(
+            () => MilenaConsumer.TransactionalSource(Reading("g"), Subscriptions.Assignment(new TopicPartition("t", 0))));
+        Assert.Throws<ArgumentException>(
+            () => MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client) { Producer = Client.Producer }));
+    }
+
+    private static TaskCompletionSource Signal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private ProducerMessage<string, int, PartitionOffset> Copy(TransactionalMessage<string, int> message) =>
+        ProducerMessage.Single(new ProducerRecord<string, int>(Output, $"{message.Record.Partition}", message.Record.Value), message.PartitionOffset);
+
+    private DrainingControl<Done> Run(Source<TransactionalMessage<string, int>, IConsumerControl> source) => source.Select(Copy)
+        .ToMaterialized(MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client)), DrainingControl.Create).Run(Materializer);
+
+    private async Task UntilCommittedAsync(long count, params DrainingControl<Done>[] streams)
+    {
+        while ((await CommittedAsync(_name)).Sum() < count)
+        {
+            await await Task.WhenAny(streams.Select(stream => (Task)stream.StreamCompletion).Append(Task.Delay(20, Patience)));
+        }
+    }
+
+    /// <summary>The committed values by the partition that they were read from. A last record marks the end.</summary>
+    private async Task<ILookup<string?, int>> WrittenAsync()
+    {
+        await Client.SendAsync(Output, "end", 0, Patience);
+        await using var reader = Client.CreateConsumer<string, int>([Output], group: null, new ConsumerOptions { ReadCommitted = true });
+        var records = new List<ConsumedRecord<string, int>>();
+        while (await reader.NextAsync(Patience) is { Key: not "end" } record)
+        {
+            records.Add(record);
+        }
+
+        return records.ToLookup(record => record.Key, record => record.Value);
+    }
+}

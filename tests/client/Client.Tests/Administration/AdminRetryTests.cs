@@ -1,0 +1,229 @@
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Client.Tests.Administration;
+
+public sealed class AdminRetryTests
+{
+    private const string Hint = "earlier try";
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_topic_that_exists_after_a_lost_answer_may_be_this_calls_own_and_the_error_says_so(bool isLost)
+    {
+        var cluster = new ScriptedCluster
+        {
+            Script = (_, request) => isLost && !(isLost = false)
+                ? throw new IOException("The connection is lost.")
+                : new CreateTopicsResponse
+                {
+                    Topics = [new() { Name = "orders", ErrorCode = ErrorCode.TopicAlreadyExists, ErrorMessage = "It is there." }]
+                },
+        };
+        var wasLost = isLost;
+        var error = await Assert.ThrowsAsync<ClientException>(() => cluster.Connect().CreateTopicAsync("orders"));
+        Assert.Equal((ErrorCode.TopicAlreadyExists, wasLost), (error.Code, error.Message.Contains(Hint, StringComparison.Ordinal)));
+        Assert.StartsWith("Cannot create the topic 'orders': It is there.", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_broker_that_did_not_answer_is_not_asked_what_another_can_answer()
+    {
+        var cluster = new ScriptedCluster
+        {
+            Script = (broker, _) => broker == 1 ? throw new IOException("The connection is lost.") : new DescribeClusterResponse(),
+        };
+        var admin = cluster.Connect();
+        for (var call = 0; call < 40; call++)
+        {
+            await admin.DescribeClusterAsync();
+        }
+
+        Assert.InRange(cluster.Asked.Count(one => one.Broker == 1), 0, 1);
+    }
+
+    [Fact]
+    public async Task The_cluster_is_described_while_a_call_waits_for_the_controller()
+    {
+        var cluster = new ScriptedCluster { Waits = request => request is CreateTopicsRequest, Script = (_, _) => new DescribeClusterResponse() };
+        var admin = cluster.Connect();
+        await admin.DescribeClusterAsync();
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var creating = admin.CreateTopicAsync("orders", cancellation: patience.Token);
+        for (var call = 0; call < 40; call++)
+        {
+            await admin.DescribeClusterAsync(cancellation: patience.Token);
+        }
+
+        await patience.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => creating);
+    }
+
+    [Fact]
+    public async Task A_call_follows_the_controller()
+    {
+        ScriptedCluster cluster = null!;
+        cluster = new ScriptedCluster
+        {
+            Script = (broker, _) =>
+            {
+                cluster.Controller = 2;
+                return new CreateTopicsResponse
+                {
+                    Topics = [new() { Name = "orders", ErrorCode = broker == 2 ? ErrorCode.None : ErrorCode.NotController }]
+                };
+            },
+        };
+        await cluster.Connect().CreateTopicAsync("orders");
+        Assert.Equal([1, 2], cluster.Asked.Select(one => one.Broker));
+    }
+
+    [Fact]
+    public async Task A_call_about_a_group_follows_its_coordinator()
+    {
+        var coordinator = 1;
+        var cluster = new ScriptedCluster
+        {
+            Script = (broker, request) => request switch
+            {
+                FindCoordinatorRequest => new FindCoordinatorResponse { Coordinators = [new() { Key = "readers", NodeId = coordinator }] },
+                _ => new DeleteGroupsResponse
+                {
+                    Results = [new() { GroupId = "readers", ErrorCode = broker == 2 ? ErrorCode.None : Moved(ref coordinator) }]
+                },
+            },
+        };
+        await cluster.Connect().DeleteGroupAsync("readers");
+        Assert.Equal([1, 2], cluster.Asked.Where(one => one.Request is DeleteGroupsRequest).Select(one => one.Broker));
+
+        static ErrorCode Moved(ref int coordinator)
+        {
+            coordinator = 2;
+            return ErrorCode.NotCoordinator;
+        }
+    }
+
+    [Fact]
+    public async Task Only_partitions_without_a_final_answer_are_asked_for_again_each_at_its_leader()
+    {
+        var isFirst = true;
+        var cluster = new ScriptedCluster
+        {
+            Script = (_, request) =>
+            {
+                if (request is MetadataRequest)
+                {
+                    MetadataResponse.MetadataResponsePartition[] leaders =
+                    [
+                        new() { PartitionIndex = 0, LeaderId = 1 }, new() { PartitionIndex = 1, LeaderId = isFirst ? 1 : 2 }
+                    ];
+                    return new MetadataResponse { Topics = [new() { Name = "orders", Partitions = [.. leaders] }] };
+                }
+
+                var partitions = ((DeleteRecordsRequest)request).Topics.Single().Partitions;
+                var answer = partitions.ConvertAll(one => new DeleteRecordsResponse.DeleteRecordsPartitionResult
+                {
+                    PartitionIndex = one.PartitionIndex,
+                    LowWatermark = one.Offset,
+                    ErrorCode = isFirst && one.PartitionIndex == 1 ? ErrorCode.NotLeaderOrFollower : ErrorCode.None,
+                });
+                isFirst = false;
+                return new DeleteRecordsResponse { Topics = [new() { Name = "orders", Partitions = answer }] };
+            },
+        };
+        var deleted = await cluster.Connect()
+            .DeleteRecordsAsync(new Dictionary<TopicPartition, long?> { [new("orders", 0)] = 5, [new("orders", 1)] = 6 });
+        Assert.Equal((5, 6), (deleted[new("orders", 0)], deleted[new("orders", 1)]));
+        Assert.Equal(
+            ["1: 0 1", "2: 1"],
+            cluster.Asked.Where(one => one.Request is DeleteRecordsRequest)
+                .Select(one => $"{one.Broker}: {string.Join(' ', ((DeleteRecordsRequest)one.Request).Topics[0].Partitions.Select(partition => partition.PartitionIndex))}"));
+    }
+
+    [Fact]
+    public async Task A_call_ends_with_the_last_reason_when_its_time_is_over()
+    {
+        var cluster = new ScriptedCluster
+        {
+            AnswerTime = TimeSpan.FromSeconds(20),
+            Script = (_, _) => new FindCoordinatorResponse
+            {
+                Coordinators = [new() { Key = "readers", ErrorCode = ErrorCode.CoordinatorNotAvailable, ErrorMessage = "It starts." }]
+            },
+        };
+        var error = await Assert.ThrowsAsync<ClientException>(() => cluster.Connect().DeleteGroupAsync("readers"));
+        Assert.Equal(
+            (ErrorCode.CoordinatorNotAvailable, true, "Cannot delete the group 'readers': It starts."),
+            (error.Code, error.IsRetriable, error.Message));
+        Assert.Equal(2, cluster.Asked.Count);
+    }
+
+    [Fact]
+    public async Task Unknown_is_not_yet_known_for_a_topic_that_this_client_has_just_created()
+    {
+        var described = 0;
+        var cluster = new ScriptedCluster
+        {
+            Script = (_, request) => request switch
+            {
+                CreateTopicsRequest => new CreateTopicsResponse { Topics = [new() { Name = "new" }] },
+                DescribeTopicPartitionsRequest asked => new DescribeTopicPartitionsResponse
+                {
+                    Topics =
+                    [
+                        new() { Name = asked.Topics[0].Name, ErrorCode = ++described == 2 ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition }
+                    ],
+                },
+                _ => throw new InvalidDataException(),
+            },
+        };
+        var admin = cluster.Connect();
+        await admin.CreateTopicAsync("new");
+        Assert.Equal("new", (await admin.DescribeTopicAsync("new")).Name);
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, (await Assert.ThrowsAsync<ClientException>(() => admin.DescribeTopicAsync("older"))).Code);
+        Assert.Equal(3, described);
+    }
+
+    [Fact]
+    public async Task A_description_that_comes_in_pieces_is_put_together()
+    {
+        var cluster = new ScriptedCluster
+        {
+            Script = (_, request) => ((DescribeTopicPartitionsRequest)request).Cursor is null
+                ? new DescribeTopicPartitionsResponse
+                {
+                    Topics = [new() { Name = "a", Partitions = [new()] }, new() { Name = "b", Partitions = [new()] }],
+                    NextCursor = new() { TopicName = "b", PartitionIndex = 1 },
+                }
+                : new DescribeTopicPartitionsResponse { Topics = [new() { Name = "b", Partitions = [new() { PartitionIndex = 1 }] }] },
+        };
+        var described = await cluster.Connect().DescribeTopicsAsync(["b", "a"]);
+        Assert.Equal((1, 2), (described["a"].Partitions.Count, described["b"].Partitions.Count));
+    }
+
+    [Fact]
+    public async Task What_an_answer_does_not_mention_has_failed()
+    {
+        var cluster = new ScriptedCluster { Script = (_, _) => new DeleteTopicsResponse { Responses = [new() { Name = "a" }] } };
+        var deleted = await cluster.Connect().DeleteTopicsAsync(["a", "b"]);
+        Assert.Equal(["a"], deleted.Succeeded);
+        Assert.Equal(ErrorCode.UnknownServerError, deleted.Errors["b"].Code);
+    }
+
+    [Fact]
+    public async Task A_cancelled_call_stops_asking()
+    {
+        using var cancelling = new CancellationTokenSource();
+        var cluster = new ScriptedCluster
+        {
+            Script = (_, _) =>
+            {
+                cancelling.Cancel();
+                return new CreateTopicsResponse { Topics = [new() { Name = "orders", ErrorCode = ErrorCode.NotController }] };
+            },
+        };
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cluster.Connect().CreateTopicAsync("orders", cancellation: cancelling.Token));
+        Assert.Single(cluster.Asked);
+    }
+}

@@ -1,0 +1,71 @@
+using Milena.Model;
+using Milena.Support.Nodes;
+
+namespace Milena.Client.Tests.Administration;
+
+/// <summary>What one broker alone cannot show: requests that only some of them answer, and what moves between them.</summary>
+[Trait("Set", "Full")]
+public sealed class AdminRoutingTests
+{
+    [Fact]
+    public async Task Calls_reach_the_leaders_coordinators_and_brokers_that_they_are_about()
+    {
+        await using var cluster = await InProcessCluster.StartedAsync(
+            3, "--set", "offsets.topic.num.partitions=6", "--set", "group.initial.rebalance.delay.ms=0");
+        await using var client = MilenaClient.Connect(cluster.BootstrapServers);
+        var admin = client.Admin;
+
+        // A topic is described at once, whichever broker is asked.
+        var created = await admin.CreateTopicAsync("spread", partitions: 6, replicationFactor: 2);
+        var described = await admin.DescribeTopicAsync("spread");
+        Assert.Equal((created.Id, 6), (described.Id, described.Partitions.Count));
+        Assert.Equal(3, described.Partitions.Select(partition => partition.Leader).Distinct().Count());
+        Assert.Equal(6, (await admin.ListOffsetsAsync("spread", OffsetSpec.Latest)).Count);
+        Assert.Equal(
+            [1, 2, 3],
+            (await admin.DescribeLogDirectoriesAsync(partitions: [new("spread", 0), new("spread", 1), new("spread", 2)])).Succeeded.Order());
+
+        // Their ids belong to partitions of different leaders.
+        var groups = Enumerable.Range(0, 12).Select(number => $"group-{number}").ToList();
+        await Task.WhenAll(
+            groups.Select(
+                async group =>
+                    (await admin.AlterGroupOffsetsAsync(group, new Dictionary<TopicPartition, long> { [new("spread", 1)] = 1 })).ThrowIfFailed()));
+        Assert.Equal(groups.Order(StringComparer.Ordinal), (await admin.ListGroupsAsync()).Select(group => group.Id));
+        var groupsDescribed = await admin.DescribeGroupsAsync(groups);
+        groupsDescribed.ThrowIfFailed();
+        Assert.True(groupsDescribed.Values.Values.Select(group => group.Coordinator).Distinct().Count() > 1);
+        (await admin.DeleteGroupsAsync(groups)).ThrowIfFailed();
+        Assert.Empty(await admin.ListGroupsAsync());
+
+        // A partition moves, and its new preferred leader takes over.
+        var partition = new TopicPartition("spread", 0);
+        var replicas = described.Partitions[0].Replicas;
+        int[] target = [Enumerable.Range(1, 3).Single(id => !replicas.Contains(id)), replicas[0]];
+        await admin.ReassignPartitionAsync(partition, target);
+        await UntilAsync(cluster, async () => !(await admin.ListReassignmentsAsync()).ContainsKey(partition), "the partition has moved");
+        (await admin.ElectLeadersAsync([partition])).ThrowIfFailed();
+        async Task<bool> HasMoved() =>
+            (await admin.DescribeTopicAsync("spread")).Partitions[0] is var moved && moved.Leader == target[0]
+                && moved.Replicas.SequenceEqual(target);
+        await UntilAsync(cluster, HasMoved, "its preferred leader leads");
+
+        // A voter leaves the quorum; the cluster itself sees to it that there are three again.
+        await UntilAsync(cluster, async () => (await admin.DescribeQuorumAsync()).Voters.Count == 3, "all vote");
+        var quorum = await admin.DescribeQuorumAsync();
+        var voter = quorum.Voters.First(one => one.Id != quorum.Leader);
+        await admin.RemoveVoterAsync(voter.Id, voter.DirectoryId);
+
+        // A broker that does not come back is forgotten.
+        await cluster.StopAsync(voter.Id);
+        await UntilAsync(
+            cluster,
+            async () => (await admin.DescribeClusterAsync(includeFenced: true)).Brokers.Any(broker => broker.Id == voter.Id && broker.IsFenced),
+            "the broker is fenced");
+        await admin.UnregisterBrokerAsync(voter.Id);
+        await UntilAsync(cluster, async () => (await admin.DescribeClusterAsync(includeFenced: true)).Brokers.Count == 2, "the broker is forgotten");
+    }
+
+    private static Task UntilAsync(InProcessCluster cluster, Func<Task<bool>> condition, string what) =>
+        cluster.UntilAsync(() => condition().GetAwaiter().GetResult(), what);
+}

@@ -1,0 +1,93 @@
+using Milena.Model;
+
+namespace Milena.Client.Tests.Administration;
+
+[Collection(MilenaServer.Collection)]
+public sealed class ConfigAdminOnMilenaTests(MilenaServer server) : ConfigAdminTests(server);
+
+[Collection(KafkaServer.Collection)]
+[Trait("Set", "Full")]
+public sealed class ConfigAdminOnKafkaTests(KafkaServer server) : ConfigAdminTests(server)
+{
+    [SkippableFact]
+    public async Task Groups_have_settings_and_are_listed_with_them()
+    {
+        var group = ConfigResource.Group("patient");
+        await Admin.AlterConfigAsync(group, "consumer.session.timeout.ms", "50000");
+        await UntilAsync(
+            async () => (await Admin.DescribeConfigsAsync(group))["consumer.session.timeout.ms"].Value == "50000", "the group has its own time-out");
+        Assert.Contains(group, await Admin.ListConfigResourcesAsync([ConfigResourceType.Group]));
+    }
+}
+
+public abstract class ConfigAdminTests(IServer server) : AdministrationTest(server)
+{
+    [SkippableFact]
+    public async Task One_setting_changes_and_the_others_stay()
+    {
+        var topic = ConfigResource.Topic("set");
+        await Admin.CreateTopicAsync("set", partitions: 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "5000" });
+        await Admin.AlterConfigAsync(topic, "retention.ms", "1234567");
+        await UntilAsync(async () => (await Admin.DescribeConfigsAsync(topic))["retention.ms"].Value == "1234567", "the setting has changed");
+        var settings = await Admin.DescribeConfigsAsync(topic);
+        var retention = settings["retention.ms"];
+        Assert.Equal(
+            ("1234567", ConfigSource.Topic, ConfigType.Long, false), (retention.Value, retention.Source, retention.Type, retention.IsDefault));
+        Assert.Equal("5000", settings["max.message.bytes"].Value);
+
+        await Admin.AlterConfigsAsync(topic, [ConfigChange.Reset("retention.ms"), ConfigChange.Append("cleanup.policy", "compact")]);
+        await UntilAsync(async () => (await Admin.DescribeConfigsAsync(topic))["retention.ms"].IsDefault, "the setting is back at its default");
+        Assert.Equal("delete,compact", (await Admin.DescribeConfigsAsync(topic))["cleanup.policy"].Value);
+        await Admin.AlterConfigsAsync(topic, [ConfigChange.Subtract("cleanup.policy", "delete")]);
+        await UntilAsync(async () => (await Admin.DescribeConfigsAsync(topic))["cleanup.policy"].Value == "compact", "the list is shorter");
+    }
+
+    [SkippableFact]
+    public async Task A_wrong_value_is_refused_beside_a_right_one()
+    {
+        await Admin.CreateTopicAsync("right", partitions: 1);
+        await Admin.CreateTopicAsync("wrong", partitions: 1);
+        var results = await Admin.AlterConfigsAsync(new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>>
+        {
+            [ConfigResource.Topic("right")] = [ConfigChange.Set("retention.ms", "60000")],
+            [ConfigResource.Topic("wrong")] = [ConfigChange.Set("retention.ms", "soon")],
+            [ConfigResource.Topic("absent")] = [ConfigChange.Set("retention.ms", "60000")],
+        });
+        Assert.Equal([ConfigResource.Topic("right")], results.Succeeded);
+        Assert.Equal(ErrorCode.InvalidConfig, results.Errors[ConfigResource.Topic("wrong")].Code);
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, results.Errors[ConfigResource.Topic("absent")].Code);
+        Assert.StartsWith(
+            "Cannot change the settings of the topic 'wrong': ", results.Errors[ConfigResource.Topic("wrong")].Message, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task A_broker_answers_for_its_own_settings_and_says_where_they_come_from()
+    {
+        const string name = "log.cleaner.backoff.ms";
+        var broker = ConfigResource.Broker((await Admin.DescribeClusterAsync()).Brokers.Single().Id);
+        await Admin.AlterConfigAsync(ConfigResource.AllBrokers, name, "14000");
+        await Admin.AlterConfigAsync(broker, name, "13000");
+        async Task<ConfigEntry> Read() =>
+            (await Admin.DescribeConfigsAsync([broker], [name], includeSynonyms: true, includeDocumentation: true))[broker][name];
+        await UntilAsync(async () => (await Read()).Synonyms.Count >= 3, "both values have arrived");
+        var setting = await Read();
+        Assert.Equal(("13000", ConfigSource.Broker), (setting.Value, setting.Source));
+        Assert.Equal(["13000", "14000"], setting.Synonyms.Take(2).Select(synonym => synonym.Value));
+        // Milena has no descriptions of its settings.
+        Assert.Equal(Server is KafkaServer, setting.Documentation is { Length: > 0 });
+
+        var absent = await Assert.ThrowsAsync<ClientException>(() => Admin.DescribeConfigsAsync(ConfigResource.Broker(4711)));
+        Assert.Equal(ErrorCode.BrokerNotAvailable, absent.Code);
+    }
+
+    [SkippableFact]
+    public async Task Resources_that_have_settings_are_listed_by_type()
+    {
+        await Admin.CreateTopicAsync("configured", partitions: 1);
+        await UntilAsync(
+            async () => (await Admin.ListConfigResourcesAsync([ConfigResourceType.Topic])).Contains(ConfigResource.Topic("configured")),
+            "the topic is listed");
+        Assert.All(
+            await Admin.ListConfigResourcesAsync([ConfigResourceType.Topic]), resource => Assert.Equal(ConfigResourceType.Topic, resource.Type));
+    }
+}

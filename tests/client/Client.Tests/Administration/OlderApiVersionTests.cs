@@ -1,0 +1,150 @@
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Wire;
+
+namespace Milena.Client.Tests.Administration;
+
+[Collection(MilenaServer.Collection)]
+public sealed class OlderApiVersionOnMilenaTests(MilenaServer server) : OlderApiVersionTests(server);
+
+[Collection(KafkaServer.Collection)]
+[Trait("Set", "Full")]
+public sealed class OlderApiVersionOnKafkaTests(KafkaServer server) : OlderApiVersionTests(server);
+
+/// <summary>Has a broker of today answer in the versions of older ones.</summary>
+public abstract class OlderApiVersionTests(IServer server) : AdministrationTest(server)
+{
+    /// <summary>Kafka 2.4, the oldest that this client can greet.</summary>
+    private static readonly Dictionary<ApiKey, short> Oldest = new()
+    {
+        [ApiKey.ListOffsets] = 5,
+        [ApiKey.Metadata] = 9,
+        [ApiKey.OffsetCommit] = 8,
+        [ApiKey.OffsetFetch] = 6,
+        [ApiKey.FindCoordinator] = 3,
+        [ApiKey.LeaveGroup] = 4,
+        [ApiKey.DescribeGroups] = 5,
+        [ApiKey.ListGroups] = 3,
+        [ApiKey.ApiVersions] = 3,
+        [ApiKey.CreateTopics] = 5,
+        [ApiKey.DeleteTopics] = 4,
+        [ApiKey.DeleteRecords] = 1,
+        [ApiKey.DescribeConfigs] = 2,
+        [ApiKey.AlterReplicaLogDirs] = 1,
+        [ApiKey.DescribeLogDirs] = 1,
+        [ApiKey.CreatePartitions] = 1,
+        [ApiKey.DeleteGroups] = 2,
+        [ApiKey.ElectLeaders] = 2,
+        [ApiKey.IncrementalAlterConfigs] = 1,
+        [ApiKey.AlterPartitionReassignments] = 0,
+        [ApiKey.ListPartitionReassignments] = 0,
+        [ApiKey.OffsetDelete] = 0,
+    };
+
+    [SkippableTheory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(int.MaxValue)]
+    public async Task Each_call_works_in_versions_that_are_so_much_older(int age)
+    {
+        var address = Server.Address!.Split(':');
+        var port = int.Parse(address[1], System.Globalization.CultureInfo.InvariantCulture);
+        await using var cluster = new ClusterLink(new OlderCarrier(age), [new BrokerView(-1, address[0], port)], new ClientOptions());
+        var admin = new AdminClient(cluster);
+        var (topic, group, partition) = ($"old-{age}", $"old-group-{age}", new TopicPartition($"old-{age}", 0));
+
+        await admin.CreateTopicAsync(topic, partitions: 1, replicationFactor: 1);
+        await admin.CreatePartitionsAsync(topic, total: 2);
+        await UntilAsync(
+            async () => (await admin.DescribeTopicAsync(topic, includeAuthorizedOperations: true)).Partitions.Count == 2,
+            "the topic has two partitions");
+        Assert.Contains(await admin.ListTopicsAsync(), one => one.Name == topic);
+        var broker = Assert.Single((await admin.DescribeClusterAsync(includeAuthorizedOperations: true)).Brokers).Id;
+        await admin.AlterConfigAsync(ConfigResource.Topic(topic), "retention.ms", "60000");
+        await UntilAsync(async () => (await admin.DescribeConfigsAsync([ConfigResource.Topic(topic)], includeDocumentation: true)).Values.Single().Value["retention.ms"].Value == "60000", "it is set");
+        Assert.Equal(0, (await admin.ListOffsetsAsync(topic, OffsetSpec.Latest))[0].Offset);
+        Assert.Equal(0, await admin.DeleteRecordsAsync(partition, before: null));
+        (await admin.ElectLeadersAsync([partition])).ThrowIfFailed();
+        await admin.ReassignPartitionAsync(partition, [broker]);
+        Assert.Empty(await admin.ListReassignmentsAsync([partition]));
+        var home = (await admin.DescribeLogDirectoriesAsync(partitions: [partition]))[broker].Single(directory => directory.Replicas.Count > 0);
+        await admin.MoveReplicaAsync(new Replica(partition, broker), home.Path);
+
+        (await admin.AlterGroupOffsetsAsync(group, new Dictionary<TopicPartition, long> { [partition] = 5 })).ThrowIfFailed();
+        Assert.Equal(5, (await admin.ListGroupOffsetsAsync(group))[partition].Offset);
+        Assert.Contains(await admin.ListGroupsAsync(), one => one.Id == group);
+        Assert.Equal("Empty", (await admin.DescribeGroupAsync(group, includeAuthorizedOperations: true)).State);
+        Assert.Equal(ErrorCode.UnknownMemberId, (await admin.RemoveMembersAsync(group, ["nobody"])).Errors["nobody"].Code);
+        (await admin.DeleteGroupOffsetsAsync(group, [partition])).ThrowIfFailed();
+        Assert.NotEmpty((await admin.DescribeFeaturesAsync()).Supported);
+        await admin.DeleteTopicAsync(topic);
+    }
+
+    [SkippableFact]
+    public async Task A_cluster_that_does_not_serve_newer_groups_is_named_as_the_reason()
+    {
+        await using var client = MilenaClient.Connect(new OlderCarrier(age: 0, absent: ApiKey.ConsumerGroupHeartbeat), Server.Address!);
+        await client.Admin.CreateTopicAsync("old-and-new", partitions: 1, replicationFactor: 1);
+        await using var consumer = client.CreateConsumer<string, int>(
+            ["old-and-new"], "olds", new ConsumerOptions { GroupProtocol = GroupProtocol.Consumer });
+        var failure = await Assert.ThrowsAsync<NotSupportedException>(async () => await consumer.NextAsync());
+        Assert.Contains("KIP-848", failure.Message, StringComparison.Ordinal);
+    }
+
+    /// <param name="absent">A request that the broker does not know at all.</param>
+    private sealed class OlderCarrier(int age, ApiKey? absent = null) : ICarrier
+    {
+        public bool AnswersInOrder => true;
+
+        public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+            Task.FromResult<IBrokerConnection>(new OlderConnection(age, absent, new WireClient(host, port)));
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    }
+
+    private sealed class OlderConnection : IBrokerConnection
+    {
+        private readonly int _age;
+        private readonly ApiKey? _absent;
+        private readonly WireClient _client;
+        private readonly BrokerVersions _versions;
+
+        public OlderConnection(int age, ApiKey? absent, WireClient client)
+        {
+            (_age, _absent, _client) = (age, absent, client);
+            var request = new ApiVersionsRequest { ClientSoftwareName = "milena", ClientSoftwareVersion = "0" };
+            _versions = new BrokerVersions(((ApiVersionsResponse)client.Ask(ApiKey.ApiVersions, 3, request)!).ApiKeys);
+        }
+
+        public bool IsClosed => false;
+
+        public short VersionOf(ApiKey key)
+        {
+            if (!_versions.TryFind(key, out var newest) || key == _absent || (_age == int.MaxValue && !Oldest.ContainsKey(key)))
+            {
+                throw new NotSupportedException($"{key} is not served.");
+            }
+
+            return (short)Math.Max(Oldest.GetValueOrDefault(key), newest - (long)_age);
+        }
+
+        public Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+            where T : IResponseMessage
+        {
+            lock (_client)
+            {
+                return Task.FromResult(new Answer<T>((T)_client.Ask(key, VersionOf(key), request)!));
+            }
+        }
+
+        public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => throw new NotSupportedException();
+
+        public ValueTask DisposeAsync()
+        {
+            _client.Dispose();
+            return ValueTask.CompletedTask;
+        }
+    }
+}

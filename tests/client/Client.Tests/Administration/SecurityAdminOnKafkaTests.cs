@@ -1,0 +1,80 @@
+using Milena.Model;
+
+namespace Milena.Client.Tests.Administration;
+
+/// <summary>What Milena does not serve yet.</summary>
+[Collection(KafkaServer.Collection)]
+[Trait("Set", "Full")]
+public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : AdministrationTest(server)
+{
+    [SkippableFact]
+    public async Task Rules_are_created_listed_and_deleted()
+    {
+        var read = new AclRule(AclResourceType.Topic, "secret", "User:alice", AclOperation.Read);
+        var write = new AclRule(AclResourceType.Topic, "sec", "User:bob", AclOperation.Write, Pattern: AclPattern.Prefixed);
+        (await Admin.CreateAclsAsync([read, write])).ThrowIfFailed();
+        var matching = new AclFilter(AclResourceType.Topic, "secret", Pattern: AclPattern.Match);
+        await UntilAsync(async () => (await Admin.DescribeAclsAsync(matching)).Count == 2, "both rules are there");
+        Assert.Equal([read], await Admin.DescribeAclsAsync(new AclFilter(Principal: "User:alice")));
+        Assert.Equal([write], (await Admin.DeleteAclsAsync([new AclFilter(Principal: "User:bob")])).Values.Single().Value);
+        await UntilAsync(async () => (await Admin.DescribeAclsAsync()).SequenceEqual([read]), "one rule is left");
+        var wrong = read with { ResourceName = "" };
+        Assert.Equal(ErrorCode.InvalidRequest, (await Admin.CreateAclsAsync([wrong])).Errors[wrong].Code);
+    }
+
+    [SkippableFact]
+    public async Task Users_get_passwords_and_lose_them()
+    {
+        await Admin.SetScramPasswordAsync("carol", "a long secret", ScramMechanism.Sha256, iterations: 5000);
+        await UntilAsync(async () => (await Admin.DescribeScramUsersAsync()).ContainsKey("carol"), "the user is known");
+        Assert.Equal([new ScramCredential(ScramMechanism.Sha256, 5000)], (await Admin.DescribeScramUsersAsync())["carol"]);
+        await Admin.DeleteScramPasswordAsync("carol", ScramMechanism.Sha256);
+        await UntilAsync(async () => !(await Admin.DescribeScramUsersAsync()).ContainsKey("carol"), "the user is gone");
+        Assert.Equal(ErrorCode.ResourceNotFound, (await Assert.ThrowsAsync<ClientException>(() => Admin.DeleteScramPasswordAsync("carol"))).Code);
+    }
+
+    [SkippableFact]
+    public async Task Quotas_are_set_for_a_user_a_client_and_everybody_else()
+    {
+        var (alice, others) = (new QuotaEntity(User: "alice", ClientId: "importer"), new QuotaEntity(User: QuotaEntity.Default));
+        await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["producer_byte_rate"] = 1000, ["consumer_byte_rate"] = 2000 });
+        await Admin.AlterQuotasAsync(others, new Dictionary<string, double?> { ["producer_byte_rate"] = 10 });
+        await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["consumer_byte_rate"] = null });
+        await UntilAsync(async () => await Admin.DescribeQuotasAsync() is { Count: 2 } all && all[alice].Count == 1, "the quotas are set");
+        Assert.Equal([KeyValuePair.Create("producer_byte_rate", 1000d)], (await Admin.DescribeQuotasAsync(alice)).Single().Value);
+        Assert.Equal([others], (await Admin.DescribeQuotasAsync(others)).Keys);
+
+        // The tests that share the broker would be held back by them.
+        await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["producer_byte_rate"] = null });
+        await Admin.AlterQuotasAsync(others, new Dictionary<string, double?> { ["producer_byte_rate"] = null });
+        await UntilAsync(async () => (await Admin.DescribeQuotasAsync()).Count == 0, "the quotas are gone");
+    }
+
+    [SkippableFact]
+    public async Task Transactional_producers_are_fenced_listed_and_described()
+    {
+        (await Admin.FenceProducersAsync(["payments"])).ThrowIfFailed();
+        var listed = Assert.Single(await Admin.ListTransactionsAsync(), one => one.TransactionalId == "payments");
+        var described = await Admin.DescribeTransactionsAsync(["payments", "none"]);
+        Assert.Equal(
+            (listed.ProducerId, "Empty", null), (described["payments"].ProducerId, described["payments"].State, described["payments"].Started));
+        Assert.Equal(ErrorCode.TransactionalIdNotFound, described.Errors["none"].Code);
+    }
+
+    [SkippableFact]
+    public async Task Leaders_tell_which_producers_they_remember()
+    {
+        await Admin.CreateTopicAsync("written", partitions: 1);
+        await Client.SendAsync("written", "key", "value");
+        var partition = new TopicPartition("written", 0);
+        var producer = Assert.Single((await Admin.DescribeProducersAsync([partition]))[partition]);
+        Assert.Equal((0, null), (producer.LastSequence, producer.TransactionStart));
+    }
+
+    [SkippableFact]
+    public async Task A_cluster_without_tokens_says_so()
+    {
+        var refused = await Assert.ThrowsAsync<ClientException>(() => Admin.CreateDelegationTokenAsync(["User:alice"]));
+        Assert.Contains(refused.Code, new[] { ErrorCode.DelegationTokenAuthDisabled, ErrorCode.DelegationTokenRequestNotAllowed });
+    }
+}

@@ -1,0 +1,191 @@
+using Milena.Client.Tests.Consuming;
+using Milena.Model;
+using Milena.Testing;
+
+namespace Milena.Client.Tests.Behaviour;
+
+/// <summary>One node, and Apache Kafka where there is one.</summary>
+public sealed class ClustersFixture : IAsyncLifetime, IDisposable
+{
+    private readonly KafkaFixture _kafka = new();
+
+    public MilenaTestBroker Broker { get; private set; } = null!;
+
+    public async Task InitializeAsync() =>
+        Broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Settings = new Dictionary<string, string> { ["num.partitions"] = "4" } });
+
+    public async Task DisposeAsync() => await Broker.DisposeAsync();
+
+    public void Dispose() => _kafka.Dispose();
+
+    /// <param name="way">One of <see cref="ClientParityTests.Ways"/>.</param>
+    public async Task<IClientUnderTest> ConnectAsync(string way, string topic)
+    {
+        var producer = new ProducerOptions { MaxRequestBytes = 10_000_000 };
+        var options = new ClientOptions { Producer = producer };
+        var address = way.EndsWith("Kafka", StringComparison.Ordinal) && way.StartsWith("Apache", StringComparison.Ordinal)
+            ? KafkaAddress()
+            : Broker.BootstrapServers;
+        await using (var client = MilenaClient.Connect(address))
+        {
+            await client.Admin.CreateTopicAsync(topic, partitions: 4);
+        }
+
+        return way switch
+        {
+            "TCP" or "Apache Kafka" => new MilenaUnderTest(MilenaClient.Connect(address, options)),
+            "Akka remoting" => new MilenaUnderTest(MilenaClient.Connect(Broker.AkkaAddresses, options)),
+            "in process" => new MilenaUnderTest(Broker.CreateClient(options)),
+            _ => new ConfluentUnderTest(address),
+        };
+    }
+
+    private string KafkaAddress()
+    {
+        Skip.If(_kafka.Port == 0, "KAFKA_LIBS names no folder of Kafka's jars");
+        return $"127.0.0.1:{_kafka.Port}";
+    }
+}
+
+/// <summary>What a client does is the same over each carrier, with Apache Kafka, and with Confluent.Kafka.</summary>
+[Trait("Set", "Full")]
+public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<ClustersFixture>, IDisposable
+{
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
+
+    public static TheoryData<string> Ways => ["TCP", "Akka remoting", "in process", "Apache Kafka", "Confluent.Kafka"];
+
+    public void Dispose() => _patience.Dispose();
+
+    [SkippableTheory]
+    [MemberData(nameof(Ways))]
+    public async Task A_record_comes_as_it_was_sent(string way)
+    {
+        await using var client = await clusters.ConnectAsync(way, Topic("whole", way));
+        var noon = new DateTimeOffset(2026, 1, 1, 12, 0, 0, 123, TimeSpan.Zero);
+        TestRecord[] records =
+        [
+            new("key", "value", 1, 0, "header", noon),
+            new(null, "", 1, 1, null, noon.AddHours(-1)),
+            new("ключ", null, 1, 2, "", noon),
+            new("", new string('ü', 400_000), 1, 3, null, noon),
+        ];
+        foreach (var record in records)
+        {
+            Assert.Equal((1, record.Offset), await client.SendAsync(Topic("whole", way), record));
+        }
+
+        await using var reader = client.Read(Topic("whole", way));
+        foreach (var record in records)
+        {
+            Assert.Equal(record, await reader.NextAsync(_patience.Token));
+        }
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Ways))]
+    public async Task A_key_has_one_partition_in_which_its_records_keep_their_order(string way)
+    {
+        await using var client = await clusters.ConnectAsync(way, Topic("keys", way));
+        var sent = await Task.WhenAll(
+            Enumerable.Range(0, 400)
+                .Select(number => client.SendAsync(Topic("keys", way), new TestRecord($"key-{number % 20}", $"{number}"), keyed: true)));
+        for (var key = 0; key < 20; key++)
+        {
+            var places = Enumerable.Range(0, 20).Select(round => sent[(round * 20) + key]).ToList();
+            Assert.Equal(
+                Partitioners.Murmur2Random("", System.Text.Encoding.ASCII.GetBytes($"key-{key}"), true, 4),
+                Assert.Single(places.Select(place => place.Partition).Distinct()));
+            Assert.Equal(places.Select(place => place.Offset).Order(), places.Select(place => place.Offset));
+        }
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Ways))]
+    public async Task A_group_goes_on_where_it_committed(string way)
+    {
+        var topic = Topic("committed", way);
+        await using var client = await clusters.ConnectAsync(way, topic);
+        await Task.WhenAll(Enumerable.Range(0, 10).Select(number => client.SendAsync(topic, new TestRecord("key", $"{number}"))));
+        await using (var first = client.Read(topic, $"readers-{way}"))
+        {
+            for (var i = 0; i < 4; i++) Assert.Equal(i, (await first.NextAsync(_patience.Token)).Offset);
+            await first.CommitAsync();
+            await first.NextAsync(_patience.Token);
+        }
+
+        await using var second = client.Read(topic, $"readers-{way}");
+        Assert.Equal(4, (await second.NextAsync(_patience.Token)).Offset);
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Ways))]
+    public async Task Members_share_the_partitions_and_one_takes_over_from_the_other(string way)
+    {
+        var topic = Topic("shared", way);
+        await using var client = await clusters.ConnectAsync(way, topic);
+        var seen = new HashSet<(int, long)>();
+        await using var first = client.Read(topic, $"sharers-{way}");
+        await using var second = client.Read(topic, $"sharers-{way}");
+        using var enough = CancellationTokenSource.CreateLinkedTokenSource(_patience.Token);
+        var (both, one) = (CollectAsync(first, seen, enough.Token), CollectAsync(second, seen, enough.Token));
+        await SendToAllAsync(client, topic, 25);
+        await UntilAsync(() => Count(seen) == 100);
+        await enough.CancelAsync();
+        await Task.WhenAll(both, one);
+        await second.DisposeAsync();
+        await SendToAllAsync(client, topic, 25);
+        using var rest = CancellationTokenSource.CreateLinkedTokenSource(_patience.Token);
+        both = CollectAsync(first, seen, rest.Token);
+        await UntilAsync(() => Count(seen) == 200);
+        await rest.CancelAsync();
+        await both;
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Ways))]
+    public async Task What_is_too_large_is_refused_and_what_follows_is_written(string way)
+    {
+        var topic = Topic("large", way);
+        await using var client = await clusters.ConnectAsync(way, topic);
+        var refused = await Assert.ThrowsAsync<RefusedException>(() => client.SendAsync(topic, new TestRecord("key", new string('x', 2_000_000))));
+        Assert.Equal((int)ErrorCode.MessageTooLarge, refused.Code);
+        Assert.Equal((0, 0L), await client.SendAsync(topic, new TestRecord("key", "value")));
+    }
+
+    private static string Topic(string name, string way) => $"{name}-{way.Replace(' ', '-')}";
+
+    private static int Count(HashSet<(int, long)> seen)
+    {
+        lock (seen) return seen.Count;
+    }
+
+    private static Task SendToAllAsync(IClientUnderTest client, string topic, int each) =>
+        Task.WhenAll(Enumerable.Range(0, 4 * each).Select(number => client.SendAsync(topic, new TestRecord("key", $"{number}", number % 4))));
+
+    private static async Task CollectAsync(IReaderUnderTest reader, HashSet<(int, long)> seen, CancellationToken enough)
+    {
+        try
+        {
+            while (true)
+            {
+                var record = await reader.NextAsync(enough);
+                // Not committed: while the partitions are shared out anew, that may be refused. What comes twice counts once.
+                lock (seen) seen.Add((record.Partition, record.Offset));
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // All that was sent has come.
+        }
+    }
+
+    private async Task UntilAsync(Func<bool> condition)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        while (!condition())
+        {
+            await timer.WaitForNextTickAsync(_patience.Token);
+        }
+    }
+}

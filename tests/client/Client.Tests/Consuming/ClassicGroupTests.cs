@@ -1,0 +1,278 @@
+using System.Collections.Concurrent;
+using System.Text.RegularExpressions;
+using Milena.Model;
+
+namespace Milena.Client.Tests.Consuming;
+
+[Trait("Set", "Full")]
+public sealed class ClassicGroupOnMilenaTests(ShortSessionsFixture node) : ClassicGroupTests(node.Port), IClassFixture<ShortSessionsFixture>;
+
+[Trait("Set", "Full")]
+public sealed class ClassicGroupOnKafkaTests(KafkaFixture kafka) : ClassicGroupTests(kafka.Port), IClassFixture<KafkaFixture>;
+
+public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
+{
+    private static readonly ConsumerOptions Quick = new() { HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
+    private static readonly ConsumerOptions Cooperative = Quick with { Assignors = [Assignor.CooperativeSticky] };
+
+    private readonly ConcurrentQueue<string> _events = new();
+
+    [SkippableFact]
+    public async Task Partitions_that_stay_are_not_revoked_when_all_members_are_cooperative()
+    {
+        CreateTopic("stay", 4);
+        await using var first = Client.CreateConsumer<string, int>("stayers", Cooperative);
+        first.Subscribe(["stay"], Noting("first"));
+        await ReadUntilAsync(first, () => first.Assignment.Count == 4, "all partitions");
+        await using var second = Client.CreateConsumer<string, int>("stayers", Cooperative);
+        second.Subscribe(["stay"], Noting("second"));
+        var reading = ReadUntilAsync(second, () => second.Assignment.Count == 2, "half of the partitions");
+        await ReadUntilAsync(first, () => reading.IsCompleted, "the second member");
+        await reading;
+        Assert.Equal(4, first.Assignment.Concat(second.Assignment).Distinct().Count());
+        Assert.Equal(["first assigned 4", "first revoked 2", "second assigned 2"], _events);
+    }
+
+    [SkippableFact]
+    public async Task Members_share_out_anew_when_one_leaves_and_each_record_is_processed_once()
+    {
+        CreateTopic("once", 6);
+        var first = Client.CreateConsumer<string, int>(["once"], "oncers", Quick);
+        await using var second = Client.CreateConsumer<string, int>(["once"], "oncers", Quick);
+        for (var partition = 0; partition < 6; partition++) await SendAsync("once", partition, partition * 100, 100);
+        var early = ReadUntilAsync(second, () => second.Assignment.Count == 3, "three partitions");
+        var values = (await ReadUntilAsync(first, () => early.IsCompleted && first.Assignment.Count == 3, "both members"))
+            .Select(record => record.Value).ToList();
+        values.AddRange((await early).Select(record => record.Value));
+        await first.CommitAsync(Patience);
+        await first.DisposeAsync();
+        values.AddRange((await ReadUntilAsync(second, () => second.Assignment.Count == 6 && second.Assignment.All(partition => second.Position(partition) == 100), "the rest")).Select(record => record.Value));
+        Assert.Equal(Enumerable.Range(0, 600), values.Order());
+    }
+
+    [SkippableFact]
+    public async Task Members_hear_that_the_group_has_shared_out_also_when_nothing_has_changed_for_them()
+    {
+        CreateTopic("single", 1);
+        var shared = new ConcurrentDictionary<string, int>();
+        RebalanceCallbacks Counting(string name) => new()
+        {
+            Shared = () =>
+            {
+                shared.AddOrUpdate(name, 1, (_, count) => count + 1);
+                return Task.CompletedTask;
+            },
+        };
+        await using var first = Client.CreateConsumer<string, int>("sharers", Cooperative);
+        first.Subscribe(["single"], Counting("first"));
+        await ReadUntilAsync(first, () => shared.ContainsKey("first"), "the first share");
+        await using var second = Client.CreateConsumer<string, int>("sharers", Cooperative);
+        second.Subscribe(["single"], Counting("second"));
+        var reading = ReadUntilAsync(second, () => shared.ContainsKey("second"), "an empty share");
+        await ReadUntilAsync(first, () => reading.IsCompleted && shared["first"] > 1, "the second member");
+        Assert.Equal((1, 0), (first.Assignment.Count, second.Assignment.Count));
+
+        // The leader is asked again without a reason that others would have.
+        var before = shared["second"];
+        first.Rejoin();
+        reading = ReadUntilAsync(second, () => shared["second"] > before, "another share");
+        await ReadUntilAsync(first, () => reading.IsCompleted, "the second member");
+        await reading;
+    }
+
+    [SkippableFact]
+    public async Task A_callback_may_close_its_own_consumer()
+    {
+        CreateTopic("closing", 1);
+        await SendAsync("closing", 0, 0, 1);
+        var consumer = Client.CreateConsumer<string, int>("closers", Quick);
+        consumer.Subscribe(["closing"], new RebalanceCallbacks { Assigned = _ => consumer.DisposeAsync().AsTask() });
+        await Assert.ThrowsAnyAsync<ObjectDisposedException>(async () => await ReadAsync(consumer, 2));
+        await using var next = Client.CreateConsumer<string, int>(["closing"], "closers", Quick);
+        Assert.Equal([0], await ReadAsync(next, 1));
+    }
+
+    [SkippableFact]
+    public async Task Offsets_are_committed_inside_the_callback_for_partitions_that_go()
+    {
+        CreateTopic("leave", 1);
+        await SendAsync("leave", 0, 0, 10);
+        var consumer = Client.CreateConsumer<string, int>("leavers", Quick with { AutoCommitInterval = TimeSpan.Zero });
+        consumer.Subscribe(["leave"], new RebalanceCallbacks { Revoked = _ => consumer.CommitAsync(Patience) });
+        Assert.Equal([0, 1, 2, 3], await ReadAsync(consumer, 4));
+        await consumer.DisposeAsync();
+        // The last record was in hand still: it comes again.
+        await using var next = Client.CreateConsumer<string, int>(["leave"], "leavers", Quick);
+        Assert.Equal([3, 4], await ReadAsync(next, 2));
+    }
+
+    [SkippableFact]
+    public async Task A_member_that_works_too_long_loses_its_partitions_and_hears_of_it()
+    {
+        CreateTopic("slow", 1);
+        await SendAsync("slow", 0, 0, 3);
+        await using var slow = Client.CreateConsumer<string, int>(
+            "sloths", Quick with { MaxPollInterval = TimeSpan.FromMilliseconds(400), AutoCommitInterval = TimeSpan.Zero });
+        slow.Subscribe(["slow"], Noting("slow"));
+        var record = await slow.NextAsync(Patience);
+        // It works on the record until another member has it.
+        await using (var other = Client.CreateConsumer<string, int>(["slow"], "sloths", Quick))
+        {
+            Assert.Equal([0, 1], await ReadAsync(other, 2));
+            var failure = await Assert.ThrowsAsync<CommitFailedException>(() => slow.CommitAsync(record, Patience));
+            Assert.False(failure.IsRetriable);
+        }
+
+        // The group has no members now, and so takes offsets from outside.
+        await Assert.ThrowsAsync<CommitFailedException>(() => slow.CommitAsync(record, Patience));
+        Assert.Equal([1], await ReadAsync(slow, 1));
+        Assert.Equal(["slow assigned 1", "slow lost 1", "slow assigned 1"], _events);
+    }
+
+    [SkippableFact]
+    public async Task A_static_member_that_comes_back_has_its_partitions_at_once()
+    {
+        CreateTopic("names", 2);
+        var options = Quick with { SessionTimeout = TimeSpan.FromMinutes(5) };
+        await using var other = Client.CreateConsumer<string, int>("named", options);
+        other.Subscribe(["names"], Noting("other"));
+        var member = Client.CreateConsumer<string, int>(["names"], "named", options with { InstanceId = "one" });
+        var joining = ReadUntilAsync(member, () => member.Assignment.Count == 1, "one partition");
+        await ReadUntilAsync(other, () => joining.IsCompleted && other.Assignment.Count == 1, "the other partition");
+        var (before, events) = (member.Assignment, _events.Count);
+        await member.DisposeAsync();
+        await using var back = Client.CreateConsumer<string, int>(["names"], "named", options with { InstanceId = "one" });
+        await ReadUntilAsync(back, () => back.Assignment.Count == 1, "its partition");
+        Assert.Equal(before, back.Assignment);
+        Assert.Equal(events, _events.Count);
+    }
+
+    [SkippableFact]
+    public async Task Two_consumers_of_one_name_do_not_share_it()
+    {
+        CreateTopic("fence", 1);
+        await using var old = Client.CreateConsumer<string, int>(["fence"], "fenced", Quick with { InstanceId = "one" });
+        await ReadUntilAsync(old, () => old.Assignment.Count == 1, "its partition");
+        await using var young = Client.CreateConsumer<string, int>(["fence"], "fenced", Quick with { InstanceId = "one" });
+        await ReadUntilAsync(young, () => young.Assignment.Count == 1, "its partition");
+        var failure = await Assert.ThrowsAsync<ClientException>(async () => await old.NextAsync(Patience));
+        Assert.Equal(ErrorCode.FencedInstanceId, failure.Code);
+    }
+
+    [SkippableFact]
+    public async Task Topics_and_partitions_that_come_later_are_read()
+    {
+        CreateTopic("later-1", 1);
+        await using var consumer = Client.CreateConsumer<string, int>("latecomers", Quick);
+        consumer.Subscribe(new Regex("^later-"));
+        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 1, "the first topic");
+        CreateTopic("later-2", 1);
+        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 2, "the second topic");
+        AddPartitions("later-2", 3);
+        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 4, "the new partitions");
+        await SendAsync("later-2", 2, 7, 1);
+        Assert.Equal([7], await ReadAsync(consumer, 1));
+    }
+
+    [SkippableFact]
+    public async Task Offsets_are_committed_by_hand_with_a_note_and_can_be_asked_for()
+    {
+        CreateTopic("notes", 2);
+        await SendAsync("notes", 0, 0, 5);
+        var (partition, other) = (new TopicPartition("notes", 0), new TopicPartition("notes", 1));
+        await using var consumer = Client.CreateConsumer<string, int>("noters", Quick with { AutoCommitInterval = TimeSpan.Zero });
+        consumer.Assign(partition);
+        await consumer.NextAsync(Patience);
+        var second = await consumer.NextAsync(Patience);
+        Assert.Empty(await consumer.CommittedAsync([partition, other], Patience));
+        await consumer.CommitAsync(second, Patience);
+        Assert.Equal(new CommittedOffset(2, "", second.LeaderEpoch), (await consumer.CommittedAsync([partition, other], Patience))[partition]);
+        await consumer.CommitAsync(new Dictionary<TopicPartition, CommittedOffset> { [other] = new(0, "begun") }, Patience);
+        Assert.Equal(new CommittedOffset(0, "begun"), (await consumer.CommittedAsync([other], Patience))[other]);
+        await using var next = Client.CreateConsumer<string, int>("noters", Quick);
+        next.Assign(partition);
+        Assert.Equal([2], await ReadAsync(next, 1));
+    }
+
+    [SkippableFact]
+    public async Task Positions_are_committed_by_themselves_while_records_are_read()
+    {
+        CreateTopic("auto", 1);
+        await SendAsync("auto", 0, 0, 3);
+        await using var consumer = Client.CreateConsumer<string, int>(
+            ["auto"], "autos", Quick with { AutoCommitInterval = TimeSpan.FromMilliseconds(50) });
+        Assert.Equal([0, 1, 2], await ReadAsync(consumer, 3));
+        var partition = new TopicPartition("auto", 0);
+        await using var observer = Client.CreateConsumer<string, int>("autos");
+        CommittedOffset committed = default;
+        var asking = Task.Run(async () =>
+        {
+            while (committed.Offset < 3) committed = (await observer.CommittedAsync([partition], Patience)).GetValueOrDefault(partition);
+        });
+        await ReadUntilAsync(consumer, () => asking.IsCompleted, "the commit");
+        Assert.Equal(3, committed.Offset);
+    }
+
+    [SkippableFact]
+    public async Task A_group_with_a_consumer_of_another_assignor_says_why_it_cannot_be_joined()
+    {
+        CreateTopic("odd", 1);
+        await using var first = Client.CreateConsumer<string, int>(["odd"], "odds", Quick with { Assignors = [Assignor.RoundRobin] });
+        await ReadUntilAsync(first, () => first.Assignment.Count == 1, "its partition");
+        await using var second = Client.CreateConsumer<string, int>(["odd"], "odds", Quick with { Assignors = [Assignor.Sticky] });
+        var failure = await Assert.ThrowsAsync<ClientException>(async () => await second.NextAsync(Patience));
+        Assert.Equal(ErrorCode.InconsistentGroupProtocol, failure.Code);
+    }
+
+    [SkippableFact]
+    public async Task A_consumer_that_is_disposed_ends_the_wait_for_its_next_record()
+    {
+        CreateTopic("end", 1);
+        var consumer = Client.CreateConsumer<string, int>(["end"], "enders", Quick);
+        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 1, "its partition");
+        var waiting = consumer.NextAsync(Patience).AsTask();
+        await consumer.DisposeAsync();
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => waiting);
+    }
+
+    [SkippableTheory]
+    [InlineData(GroupProtocol.Classic)]
+    [InlineData(GroupProtocol.Consumer)]
+    public async Task A_member_that_is_removed_while_it_revokes_some_partitions_loses_the_others(GroupProtocol protocol)
+    {
+        var (kept, dropped, group) = ($"kept-{protocol}", $"dropped-{protocol}", $"removed-{protocol}");
+        CreateTopic(kept, 1);
+        CreateTopic(dropped, 1);
+        await using var consumer = Client.CreateConsumer<string, int>(
+            [kept, dropped], group, Cooperative with { GroupProtocol = protocol, MaxPollInterval = TimeSpan.FromSeconds(2) });
+        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 2, "both partitions");
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(Patience);
+        consumer.Subscribe([kept], new RebalanceCallbacks
+        {
+            Revoked = async _ =>
+            {
+                while (_events.IsEmpty && (await Client.Admin.DescribeGroupAsync(group, cancellation: Patience)).Members.Count > 0)
+                {
+                    await Task.Delay(50, Patience);
+                }
+            },
+            Lost = partitions => Note($"lost {partitions.Count(partition => partition.Topic == kept)}"),
+            Shared = () => Task.WhenAll(Note("shared"), reading.CancelAsync()),
+        });
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await consumer.NextAsync(reading.Token));
+        Assert.Equal(["lost 1", "shared"], _events.Take(2));
+    }
+
+    private RebalanceCallbacks Noting(string name) => new()
+    {
+        Assigned = partitions => Note($"{name} assigned {partitions.Count}"),
+        Revoked = partitions => Note($"{name} revoked {partitions.Count}"),
+        Lost = partitions => Note($"{name} lost {partitions.Count}"),
+    };
+
+    private Task Note(string happened)
+    {
+        _events.Enqueue(happened);
+        return Task.CompletedTask;
+    }
+}

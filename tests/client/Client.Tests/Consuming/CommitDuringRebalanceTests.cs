@@ -1,0 +1,138 @@
+using Milena.Client.Tests.Producing;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Client.Tests.Consuming;
+
+/// <summary>A member begins to join while its commit is on the way, and hears the group's refusal before it hears of its new generation.</summary>
+public sealed class CommitDuringRebalanceTests : IDisposable
+{
+    private static readonly TopicPartition Partition = new(ModelBrokers.Topic, 0);
+    private static readonly ConsumerOptions Options = new()
+    {
+        Assignors = [Assignor.CooperativeSticky],
+        HeartbeatInterval = TimeSpan.FromMilliseconds(20),
+        AutoCommitInterval = TimeSpan.Zero,
+    };
+
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
+    private readonly TaskCompletionSource _reads = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _joinsAgain = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _commits = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // The client goes on within the calls that complete these two, so that it hears the answers in the order of the calls.
+    private readonly TaskCompletionSource _refusal = new();
+    private readonly TaskCompletionSource _newGeneration = new();
+    private int _joins;
+    private volatile bool _isRebalancing;
+    private volatile int _committedIn;
+
+    public void Dispose() => _patience.Dispose();
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task They_are_made_again_for_the_partitions_that_the_member_keeps(bool inTransaction)
+    {
+        await using var client = MilenaClient.Connect(new ModelBrokers(partitions: 1) { Other = Answer, Pause = Pause }, "model:1");
+        await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id" });
+        await using var consumer = client.CreateConsumer<string, int>([ModelBrokers.Topic], "group", Options);
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(_patience.Token);
+        var next = consumer.NextBatchAsync(reading.Token).AsTask();
+        await _reads.Task.WaitAsync(_patience.Token);
+
+        var offsets = new Dictionary<TopicPartition, CommittedOffset> { [Partition] = new(5) };
+        await using var transaction = await producer.BeginTransactionAsync(_patience.Token);
+        var committing = inTransaction
+            ? transaction.AddPositionsAsync(consumer, offsets, _patience.Token)
+            : consumer.CommitAsync(offsets, _patience.Token);
+        await _joinsAgain.Task.WaitAsync(_patience.Token);
+        await AnswerBothAsync();
+        await committing;
+        Assert.Equal(2, _committedIn);
+        await reading.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
+    }
+
+    [Fact]
+    public async Task So_is_the_last_commit_of_a_member_that_closes()
+    {
+        await using var client = MilenaClient.Connect(new ModelBrokers(partitions: 1) { Other = Answer, Pause = Pause }, "model:1");
+        await using var consumer = client.CreateConsumer<string, int>("group", Options);
+        consumer.Subscribe([ModelBrokers.Topic], new RebalanceCallbacks
+        {
+            Revoked = _ => consumer.CommitAsync(new Dictionary<TopicPartition, CommittedOffset> { [Partition] = new(5) }),
+        });
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(_patience.Token);
+        var next = consumer.NextBatchAsync(reading.Token).AsTask();
+        await _reads.Task.WaitAsync(_patience.Token);
+        _isRebalancing = true;
+        await _joinsAgain.Task.WaitAsync(_patience.Token);
+        await reading.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
+
+        var closing = consumer.DisposeAsync();
+        await _commits.Task.WaitAsync(_patience.Token);
+        await AnswerBothAsync();
+        await closing;
+        Assert.Equal(2, _committedIn);
+    }
+
+    private Task AnswerBothAsync() => Task.Run(() =>
+    {
+        _refusal.SetResult();
+        _newGeneration.SetResult();
+    });
+
+    private Task Pause(IRequestMessage request)
+    {
+        switch (request)
+        {
+            case OffsetFetchRequest:
+                // The member has its partition. It never learns where to begin, so that no fetch needs an answer.
+                _reads.TrySetResult();
+                return new TaskCompletionSource().Task;
+            case JoinGroupRequest when Volatile.Read(ref _joins) == 2:
+                _joinsAgain.TrySetResult();
+                return _newGeneration.Task;
+            case OffsetCommitRequest { GenerationIdOrMemberEpoch: 1 } or TxnOffsetCommitRequest { GenerationId: 1 }:
+                _isRebalancing = true;
+                _commits.TrySetResult();
+                return _refusal.Task;
+            default:
+                return Task.CompletedTask;
+        }
+    }
+
+    private IResponseMessage? Answer(IRequestMessage request) => request switch
+    {
+        ApiVersionsRequest =>
+            new ApiVersionsResponse { FinalizedFeatures = [new() { Name = "transaction.version", MaxVersionLevel = 2, MinVersionLevel = 2 }] },
+        FindCoordinatorRequest => new FindCoordinatorResponse { Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }] },
+        InitProducerIdRequest => new InitProducerIdResponse { ProducerId = 1 },
+        EndTxnRequest => new EndTxnResponse { ProducerId = 2 },
+        JoinGroupRequest => new JoinGroupResponse
+        {
+            MemberId = "member",
+            Leader = "leader",
+            GenerationId = Interlocked.Increment(ref _joins),
+            ProtocolName = "cooperative-sticky",
+        },
+        SyncGroupRequest => new SyncGroupResponse { Assignment = GroupMessages.Assignment([Partition]) },
+        HeartbeatRequest beat =>
+            new HeartbeatResponse { ErrorCode = _isRebalancing && beat.GenerationId == 1 ? ErrorCode.RebalanceInProgress : ErrorCode.None },
+        OffsetFetchRequest => new OffsetFetchResponse(),
+        OffsetCommitRequest commit =>
+            new OffsetCommitResponse { Topics = [new() { Partitions = [new() { ErrorCode = Commit(commit.GenerationIdOrMemberEpoch) }] }] },
+        TxnOffsetCommitRequest commit =>
+            new TxnOffsetCommitResponse { Topics = [new() { Partitions = [new() { ErrorCode = Commit(commit.GenerationId) }] }] },
+        LeaveGroupRequest => new LeaveGroupResponse(),
+        _ => null,
+    };
+
+    private ErrorCode Commit(int generation)
+    {
+        _committedIn = generation;
+        return generation == 2 ? ErrorCode.None : ErrorCode.IllegalGeneration;
+    }
+}

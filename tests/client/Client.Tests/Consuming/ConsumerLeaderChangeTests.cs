@@ -1,0 +1,372 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Wire;
+
+namespace Milena.Client.Tests.Consuming;
+
+/// <summary>What a consumer does when replicas answer differently, with two brokers that answer by the book.</summary>
+public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
+{
+    private const int Leader = 1;
+    private const int Follower = 2;
+
+    private static readonly TopicPartition Partition = new("t", 0);
+    private static readonly Guid Id = Guid.NewGuid();
+
+    private readonly TwoBrokers _brokers = new();
+    private readonly ClusterLink _cluster;
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(1));
+
+    public ConsumerLeaderChangeTests() =>
+        _cluster = new ClusterLink(_brokers, [new BrokerView(-1, "one", 1)], new ClientOptions { MetadataMaxAge = TimeSpan.FromMinutes(5) });
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await _cluster.DisposeAsync();
+        _patience.Dispose();
+    }
+
+    [Fact]
+    public async Task A_replica_in_the_clients_rack_is_read_from_until_it_lacks_the_offset()
+    {
+        _brokers.OnFetch = (broker, offset, rack) => (broker, offset) switch
+        {
+            (Leader, 0) => new() { PreferredReadReplica = rack == "near" ? Follower : -1 },
+            (Follower, 0) => new() { Records = Numbers(0, epoch: 1), HighWatermark = 2 },
+            (Follower, _) => new() { ErrorCode = ErrorCode.OffsetOutOfRange },
+            _ => new() { Records = Numbers(offset, epoch: 1), HighWatermark = 2 },
+        };
+        await using var consumer = Consumer(new ConsumerOptions { Rack = "near" });
+        consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
+        Assert.Equal(0, (await consumer.NextAsync(_patience.Token)).Value);
+        Assert.Equal(1, (await consumer.NextAsync(_patience.Token)).Value);
+        Assert.Equal(["broker 1 from 0", "broker 2 from 0", "broker 2 from 1", "broker 1 from 1"], _brokers.Fetches.Take(4));
+    }
+
+    [Fact]
+    public async Task After_a_leader_without_the_last_records_reading_goes_on_where_its_log_was_cut()
+    {
+        var epoch = 1;
+        _brokers.Epoch = () => epoch;
+        _brokers.OnFetch = (_, offset, _) => offset < 3 || epoch == 2
+            ? new() { Records = Numbers(offset, epoch), HighWatermark = 9 }
+            : new() { ErrorCode = ErrorCode.NotLeaderOrFollower };
+        _brokers.EndOf = asked => asked == 1 ? 2 : -1;
+        await using var consumer = Consumer(new ConsumerOptions());
+        consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
+        for (var offset = 0; offset < 3; offset++) Assert.Equal(offset, (await consumer.NextAsync(_patience.Token)).Offset);
+        epoch = 2;
+        var next = await consumer.NextAsync(_patience.Token);
+        Assert.Equal((2L, 2), (next.Offset, next.LeaderEpoch));
+    }
+
+    [Fact]
+    public async Task Records_before_a_cut_are_read_though_more_was_fetched()
+    {
+        var epoch = 1;
+        var isCut = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _brokers.Epoch = () => Volatile.Read(ref epoch);
+        _brokers.EndOf = _ => 3;
+        _brokers.OnFetch = (_, offset, _) =>
+        {
+            if (Volatile.Read(ref epoch) == 2)
+            {
+                isCut.TrySetResult();
+                return new() { Records = Numbers(offset, epoch: offset < 3 ? 1 : 2), HighWatermark = 9 };
+            }
+
+            return offset == 0 ? new() { Records = All(0, 1, 2, 3, 4), HighWatermark = 5 } : new() { HighWatermark = 5 };
+        };
+        await using var consumer = Consumer(new ConsumerOptions());
+        consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
+        Assert.Equal(0, (await consumer.NextAsync(_patience.Token)).Offset);
+        Volatile.Write(ref epoch, 2);
+        await isCut.Task.WaitAsync(_patience.Token);
+        for (var offset = 1; offset < 5; offset++) Assert.Equal(offset, (await consumer.NextAsync(_patience.Token)).Offset);
+    }
+
+    [Fact]
+    public async Task A_seek_counts_though_the_log_is_found_to_be_cut_meanwhile()
+    {
+        await using var consumer = Consumer(new ConsumerOptions());
+        _brokers.Epoch = () => 2;
+        _brokers.OnFetch = (_, offset, _) => new() { Records = Numbers(offset, epoch: 2), HighWatermark = 9 };
+        var hasMoved = false;
+        _brokers.EndOf = _ =>
+        {
+            if (!hasMoved) consumer.Seek(Partition, 1);
+            hasMoved = true;
+            return 5;
+        };
+        await _cluster.TopicAsync(Partition.Topic, _patience.Token);
+        consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 7 });
+        consumer.Seek(Partition, 7, leaderEpoch: 1);
+        Assert.Equal(1, (await consumer.NextAsync(_patience.Token)).Offset);
+    }
+
+    [Fact]
+    public async Task No_record_comes_while_a_callback_goes_on_that_a_cancelled_call_has_begun()
+    {
+        var (called, end) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
+        _brokers.OnFetch = (_, offset, _) => new() { Records = Numbers(offset, epoch: 1), HighWatermark = 9 };
+        await using var consumer = Consumer(new ConsumerOptions());
+        consumer.Subscribe([Partition.Topic], new RebalanceCallbacks
+        {
+            Assigned = _ =>
+            {
+                called.SetResult();
+                return end.Task;
+            },
+        });
+        using var impatient = new CancellationTokenSource();
+        var first = consumer.NextAsync(impatient.Token).AsTask();
+        await called.Task.WaitAsync(_patience.Token);
+        await _brokers.Asked(offset: 1).WaitAsync(_patience.Token);
+        await impatient.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
+        var second = consumer.NextAsync(_patience.Token).AsTask();
+        Assert.False(second.IsCompleted);
+        end.SetResult();
+        Assert.Equal(0, (await second).Offset);
+    }
+
+    [Fact]
+    public async Task A_record_that_cannot_be_read_is_not_committed_before_the_application_hears_of_it()
+    {
+        _brokers.OnFetch = (_, offset, _) => offset == 0 ? new() { Records = All(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
+        await using var consumer = Consumer(new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero }, group: "g");
+        consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
+        Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_patience.Token)).Offset);
+        await consumer.CommitAsync(_patience.Token);
+        await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(_patience.Token));
+        await consumer.CommitAsync(_patience.Token);
+        Assert.Equal([1, 2], _brokers.Commits);
+    }
+
+    /// <param name="isLeft">Whether the application goes elsewhere before it hears of the error, which is old then.</param>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Records_that_lie_ready_are_given_before_the_error_that_ends_reading(bool isLeft)
+    {
+        var (isRead, isRefused) = (false, false);
+        var isNoted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _brokers.OnFetch = (_, offset, _) =>
+        {
+            if (offset == 0) return new() { Records = All(0, 1, 2), HighWatermark = 3 };
+            if (!Volatile.Read(ref isRead)) return new() { HighWatermark = 3 };
+            Volatile.Write(ref isRefused, true);
+            return new() { ErrorCode = ErrorCode.TopicAuthorizationFailed };
+        };
+        _brokers.Epoch = () =>
+        {
+            // This client asks for the leaders after each answer: by then it has noted the refusal.
+            if (Volatile.Read(ref isRefused)) isNoted.TrySetResult();
+            return 1;
+        };
+        await using var cluster = new ClusterLink(_brokers, [new BrokerView(-1, "one", 1)], new ClientOptions { MetadataMaxAge = TimeSpan.Zero });
+        await using var consumer = new Consumer<string, int>(cluster, null, new ConsumerOptions(), Serdes.For<string>(), Serdes.For<int>());
+        consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
+        Assert.Equal(0, (await consumer.NextAsync(_patience.Token)).Value);
+        Volatile.Write(ref isRead, true);
+        await isNoted.Task.WaitAsync(_patience.Token);
+        Assert.Equal([1, 2], (await consumer.NextBatchAsync(_patience.Token)).Select(record => record.Value));
+        if (isLeft)
+        {
+            // The partition can be read again: another refusal would be no old one.
+            Volatile.Write(ref isRead, false);
+            consumer.Seek(Partition, 0);
+            Assert.Equal(0, (await consumer.NextBatchAsync(_patience.Token))[0].Value);
+            return;
+        }
+
+        var refused = await Assert.ThrowsAsync<ClientException>(async () => await consumer.NextBatchAsync(_patience.Token));
+        Assert.Equal(ErrorCode.TopicAuthorizationFailed, refused.Code);
+    }
+
+    /// <summary>
+    /// A batch that is full leaves the rest of an answer for the next one, so that the application may never come to the end of all that was fetched.
+    /// </summary>
+    [Fact]
+    public async Task A_partition_that_cannot_be_read_is_told_of_though_records_of_others_always_lie_ready()
+    {
+        await using var fetcher = new Fetcher(_cluster, new ConsumerOptions(), lane: 0, committed: null, news: () => { });
+        var ready = PartitionPosition.At(new TopicPartition("t", 1), new CommittedOffset(0));
+        Assert.True(fetcher.TryAdd(new FetchedRecords(ready, ReadOnlyMemory<byte>.Empty, 0, aborted: null, checkCrcs: false, () => { }), 1, 1));
+        fetcher.Fail([PartitionPosition.At(Partition, new CommittedOffset(0))], new ClientException(ErrorCode.TopicAuthorizationFailed, "refused"));
+        Assert.Null(fetcher.Take(tellsFailures: false));
+        Assert.Throws<ClientException>(() => fetcher.Take(tellsFailures: true));
+        Assert.Same(ready, fetcher.Take(tellsFailures: false)?.Position);
+    }
+
+    [Fact]
+    public async Task A_record_that_cannot_be_read_is_not_told_of_when_the_application_has_gone_elsewhere()
+    {
+        _brokers.OnFetch = (_, offset, _) => offset == 0 ? new() { Records = All(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
+        await using var consumer = Consumer(new ConsumerOptions());
+        consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
+        Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_patience.Token)).Offset);
+        consumer.Seek(Partition, 0);
+        Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_patience.Token)).Offset);
+    }
+
+    [Fact]
+    public async Task Records_in_hand_are_not_committed_because_the_next_batch_is_damaged()
+    {
+        _brokers.OnFetch = (_, offset, _) => offset switch
+        {
+            0 => new() { Records = All(0, -2), HighWatermark = 2 },
+            1 => new() { Records = All(-2), HighWatermark = 2 },
+            _ => new() { HighWatermark = 2 },
+        };
+        var consumer = Consumer(new ConsumerOptions(), group: "g");
+        consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
+        Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_patience.Token)).Offset);
+        await consumer.DisposeAsync();
+        Assert.DoesNotContain(_brokers.Commits, offset => offset > 0);
+    }
+
+    [Fact]
+    public async Task Without_a_reset_a_log_that_was_cut_is_an_error_that_says_where()
+    {
+        _brokers.Epoch = () => 2;
+        _brokers.EndOf = _ => 5;
+        await using var consumer = Consumer(new ConsumerOptions { OffsetReset = OffsetReset.None });
+        await _cluster.TopicAsync(Partition.Topic, _patience.Token);
+        consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 7 });
+        consumer.Seek(Partition, 7, leaderEpoch: 1);
+        var lost = await Assert.ThrowsAsync<OffsetLostException>(async () => await consumer.NextAsync(_patience.Token));
+        Assert.Equal((7L, 5L), (lost.Offset, lost.EndOffset));
+    }
+
+    [Fact]
+    public async Task A_damaged_batch_is_asked_for_again_until_the_application_leaves_it_out()
+    {
+        _brokers.OnFetch = (_, offset, _) => new() { Records = Numbers(offset, epoch: 1, isDamaged: offset == 0), HighWatermark = 2 };
+        await using var consumer = Consumer(new ConsumerOptions());
+        consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
+        await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_patience.Token));
+        var damaged = await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_patience.Token));
+        Assert.Equal((ErrorCode.CorruptMessage, Partition, 0L, 1L), (damaged.Code, damaged.Partition, damaged.Offset, damaged.NextOffset));
+        consumer.Seek(damaged.Partition, damaged.NextOffset);
+        Assert.Equal(1, (await consumer.NextAsync(_patience.Token)).Offset);
+    }
+
+    /// <summary>A batch of one record, whose value is its offset.</summary>
+    private static Records Numbers(long offset, int epoch, bool isDamaged = false)
+    {
+        using var builder = new RecordBatchBuilder();
+        var value = new byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32BigEndian(value, (int)offset);
+        builder.Add(0, null, value);
+        var batch = builder.Build();
+        RecordBatchHeader.SetBaseOffset(batch, offset);
+        RecordBatchHeader.SetLeaderEpoch(batch, epoch);
+        batch[^2] ^= isDamaged ? (byte)1 : (byte)0;
+        return new Records(batch);
+    }
+
+    /// <summary>
+    /// One batch for each record from offset 0 on. Below zero: -1 for a value that is no number, -2 for a damaged batch, which lies at offset 1.
+    /// </summary>
+    private static Records All(params int[] numbers)
+    {
+        var all = new List<byte>();
+        foreach (var number in numbers)
+        {
+            using var builder = new RecordBatchBuilder();
+            var batch = number == -1
+                ? builder.Add(0, null, [1]).Build()
+                : Numbers(Math.Abs(number == -2 ? 1 : number), epoch: 1, isDamaged: number == -2).Memory.ToArray();
+            RecordBatchHeader.SetBaseOffset(batch, number < 0 ? 1 : number);
+            all.AddRange(batch);
+        }
+
+        return new Records(all.ToArray());
+    }
+
+    private Consumer<string, int> Consumer(ConsumerOptions options, string? group = null) =>
+        new(_cluster, group, options, Serdes.For<string>(), Serdes.For<int>());
+
+    private sealed class TwoBrokers : ICarrier
+    {
+        private readonly ConcurrentDictionary<long, TaskCompletionSource> _asked = new();
+
+        public ConcurrentQueue<string> Fetches { get; } = new();
+
+        public ConcurrentQueue<long> Commits { get; } = new();
+
+        public Func<int> Epoch { get; set; } = () => 1;
+
+        public Func<int, long, string, FetchResponse.PartitionData> OnFetch { get; set; } = (_, _, _) => new();
+
+        public Func<int, long> EndOf { get; set; } = _ => -1;
+
+        public bool AnswersInOrder => true;
+
+        public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+            Task.FromResult<IBrokerConnection>(new Connection(this, port));
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+        private IResponseMessage Answer(int broker, IRequestMessage request) => request switch
+        {
+            MetadataRequest => new MetadataResponse
+            {
+                Brokers = [new() { NodeId = Leader, Host = "one", Port = 1 }, new() { NodeId = Follower, Host = "two", Port = 2 }],
+                Topics = [new() { Name = "t", TopicId = Id, Partitions = [new() { LeaderId = Leader, LeaderEpoch = Epoch() }] }],
+            },
+            OffsetForLeaderEpochRequest ends => new OffsetForLeaderEpochResponse
+            {
+                Topics =
+                [
+                    new() { Topic = "t", Partitions = [new() { EndOffset = EndOf(ends.Topics[0].Partitions[0].LeaderEpoch), LeaderEpoch = 1 }] }
+                ],
+            },
+            FetchRequest fetch => Fetch(broker, fetch),
+            ListOffsetsRequest => new ListOffsetsResponse { Topics = [new() { Name = "t", Partitions = [new() { Offset = 0 }] }] },
+            FindCoordinatorRequest => new FindCoordinatorResponse { Coordinators = [new() { NodeId = Leader }] },
+            OffsetCommitRequest commit => Commit(commit),
+            _ => throw new NotSupportedException(request.GetType().Name),
+        };
+
+        /// <summary>Completes when records from an offset on were asked for, so that those before it have come.</summary>
+        public Task Asked(long offset) => _asked.GetOrAdd(offset, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+
+        private OffsetCommitResponse Commit(OffsetCommitRequest commit)
+        {
+            Commits.Enqueue(commit.Topics[0].Partitions[0].CommittedOffset);
+            return new OffsetCommitResponse { Topics = [new() { Name = "t", Partitions = [new()] }] };
+        }
+
+        /// <summary>Without sessions, so that each request says what it wants.</summary>
+        private FetchResponse Fetch(int broker, FetchRequest fetch)
+        {
+            var wanted = fetch.Topics[0].Partitions[0];
+            Fetches.Enqueue($"broker {broker} from {wanted.FetchOffset}");
+            _asked.GetOrAdd(wanted.FetchOffset, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).TrySetResult();
+            var answer = wanted.CurrentLeaderEpoch < Epoch()
+                ? new() { ErrorCode = ErrorCode.FencedLeaderEpoch }
+                : OnFetch(broker, wanted.FetchOffset, fetch.RackId);
+            return new FetchResponse { Responses = [new() { TopicId = Id, Partitions = [answer] }] };
+        }
+
+        private sealed class Connection(TwoBrokers brokers, int broker) : IBrokerConnection
+        {
+            public bool IsClosed => false;
+
+            public short VersionOf(ApiKey key) => 1;
+
+            public Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+                where T : IResponseMessage => Task.FromResult(new Answer<T>((T)brokers.Answer(broker, request)));
+
+            public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => Task.CompletedTask;
+
+            public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+        }
+    }
+}

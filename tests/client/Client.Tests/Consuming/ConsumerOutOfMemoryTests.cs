@@ -1,0 +1,45 @@
+using System.Buffers;
+using Milena.Testing;
+
+namespace Milena.Client.Tests.Consuming;
+
+public sealed class ConsumerOutOfMemoryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_record_that_finds_no_memory_is_read_again(int unlucky)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var (client, topic) = (milena.Broker.Client, $"memory-{unlucky}");
+        await Task.WhenAll(Enumerable.Range(1, 3).Select(number => client.SendAsync(topic, "key", number).AsTask()));
+        await using var consumer = client.CreateConsumer([topic], group: null, keys: Serdes.For<string>(), values: new Numbers(unlucky));
+        var (read, failures) = (new List<int>(), 0);
+
+        while (!read.Contains(3))
+        {
+            try
+            {
+                read.AddRange((await consumer.NextBatchAsync(patience.Token)).Select(record => record.Value));
+            }
+            catch (InsufficientMemoryException)
+            {
+                failures++;
+            }
+        }
+
+        Assert.Equal([1, 2, 3], read);
+        Assert.InRange(failures, 1, 2);
+    }
+
+    /// <summary>Has no memory for one number, twice.</summary>
+    private sealed class Numbers(int unlucky) : ISerde<int>
+    {
+        private int _tries;
+
+        public void Write(int value, IBufferWriter<byte> destination) => Serdes.For<int>().Write(value, destination);
+
+        public int Read(ReadOnlySpan<byte> bytes) =>
+            Serdes.For<int>().Read(bytes) is var number && number == unlucky && ++_tries <= 2 ? throw new InsufficientMemoryException() : number;
+    }
+}

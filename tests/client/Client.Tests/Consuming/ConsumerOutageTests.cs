@@ -1,0 +1,47 @@
+using Milena.Support;
+
+namespace Milena.Client.Tests.Consuming;
+
+[Trait("Set", "Full")]
+public sealed class ConsumerOutageTests
+{
+    [Fact]
+    public async Task A_group_goes_on_when_its_cluster_comes_back()
+    {
+        string[] settings = ["--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4"];
+        using var node = new NodeProcess().Start(settings);
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        await using var client = MilenaClient.Connect(node.Address);
+        await client.SendAsync("outage", "key", 1, patience.Token);
+        await using var consumer = client.CreateConsumer<string, int>(
+            ["outage"], "survivors", new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(200) });
+        Assert.Equal(1, (await consumer.NextAsync(patience.Token)).Value);
+        var next = consumer.NextAsync(patience.Token).AsTask();
+        node.Kill();
+        node.Start(settings);
+        await client.SendAsync("outage", "key", 2, patience.Token);
+        Assert.Equal(2, (await next).Value);
+        await consumer.CommitAsync(patience.Token);
+    }
+
+    [Fact]
+    public async Task Without_a_cluster_a_consumer_can_be_cancelled_and_disposed()
+    {
+        var address = $"127.0.0.1:{FreePorts.One()}";
+        await using (var impatient = MilenaClient.Connect(address, new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(300) }))
+        {
+            await using var failing = impatient.CreateConsumer<string, int>(["nowhere"], "nobodies");
+            var failure = await Assert.ThrowsAsync<ClientException>(async () => await failing.NextAsync());
+            Assert.Equal(Model.ErrorCode.NetworkException, failure.Code);
+        }
+
+        // No time-out is what ends a wait here.
+        await using var client = MilenaClient.Connect(
+            address, new ClientOptions { CallTimeout = TimeSpan.FromHours(1), RequestTimeout = TimeSpan.FromHours(1) });
+        var consumer = client.CreateConsumer<string, int>(["nowhere"], "nobodies");
+        using var cancelled = new CancellationTokenSource(TimeSpan.FromMilliseconds(50));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await consumer.NextAsync(cancelled.Token));
+        await consumer.DisposeAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(1));
+        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await consumer.NextAsync());
+    }
+}

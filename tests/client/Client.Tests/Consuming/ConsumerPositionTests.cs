@@ -1,0 +1,251 @@
+using System.Text;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Client.Tests.Consuming;
+
+[Trait("Set", "Full")]
+public sealed class ConsumerPositionOnMilenaTests(ShortSessionsFixture node) : ConsumerPositionTests(node.Port), IClassFixture<ShortSessionsFixture>;
+
+[Trait("Set", "Full")]
+public sealed class ConsumerPositionOnKafkaTests(KafkaFixture kafka) : ConsumerPositionTests(kafka.Port), IClassFixture<KafkaFixture>;
+
+public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
+{
+    private static readonly DateTimeOffset Noon = new(2026, 1, 1, 12, 0, 0, TimeSpan.Zero);
+
+    [SkippableFact]
+    public async Task Reading_goes_on_where_the_application_seeks()
+    {
+        var partition = new TopicPartition("seek", 0);
+        CreateTopic("seek", 1, ("retention.ms", "-1"));
+        for (var hour = 0; hour < 5; hour++) await Client.SendAsync<string, int>(
+            "seek", null, hour, timestamp: Noon.AddHours(hour), cancellation: Patience);
+        await using var consumer = Client.CreateConsumer<string, int>();
+        consumer.Assign(partition);
+        Assert.Equal([0, 1], await ReadAsync(consumer, 2));
+        consumer.Seek(partition, 4);
+        Assert.Equal([4], await ReadAsync(consumer, 1));
+        consumer.SeekToTime(Noon.AddMinutes(90));
+        Assert.Equal([2, 3], await ReadAsync(consumer, 2));
+        consumer.SeekToBeginning(partition);
+        Assert.Equal([0], await ReadAsync(consumer, 1));
+        Assert.Equal((1L, 4L), (consumer.Position(partition), consumer.Lag(partition)));
+        consumer.SeekToEnd(partition);
+        await ReadUntilAsync(consumer, () => consumer.Position(partition) == 5, "the end");
+        await SendAsync("seek", 0, 9, 1);
+        Assert.Equal([9], await ReadAsync(consumer, 1));
+        Assert.Throws<InvalidOperationException>(() => consumer.Seek(new TopicPartition("seek", 1), 0));
+    }
+
+    [SkippableFact]
+    public async Task The_lag_of_a_partition_is_known_again_where_it_begins_anew_and_nothing_comes()
+    {
+        var partition = new TopicPartition("anew", 0);
+        CreateTopic("anew", 1);
+        await SendAsync("anew", 0, 7, 1);
+        await using var consumer = Client.CreateConsumer<string, int>();
+        consumer.Assign(partition);
+        Assert.Equal([7], await ReadAsync(consumer, 1));
+        Assert.Equal(0, consumer.Lag(partition));
+        consumer.Seek(partition, 1);
+        await ReadUntilAsync(consumer, () => consumer.Lag(partition) == 0, "the lag after a seek");
+        consumer.Unassign(partition);
+        consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = 1 });
+        await ReadUntilAsync(consumer, () => consumer.Lag(partition) == 0, "the lag after an assignment");
+    }
+
+    [SkippableTheory]
+    [InlineData(null)]
+    [InlineData("early")]
+    public async Task A_seek_before_the_first_record_says_where_reading_begins(string? group)
+    {
+        var topic = $"early-{group}";
+        CreateTopic(topic, 1, ("retention.ms", "-1"));
+        for (var hour = 0; hour < 5; hour++) await Client.SendAsync<string, int>(
+            topic, null, hour, timestamp: Noon.AddHours(hour), cancellation: Patience);
+        await using var consumer = Client.CreateConsumer<string, int>([topic], group);
+        consumer.SeekToTime(Noon.AddHours(3));
+        Assert.Equal([3], await ReadAsync(consumer, 1));
+        consumer.SeekToBeginning();
+        Assert.Equal([0, 1], await ReadAsync(consumer, 2));
+        await consumer.UnsubscribeAsync();
+        consumer.Subscribe([topic]);
+        consumer.SeekToTime(Noon.AddHours(4));
+        Assert.Equal([4], await ReadAsync(consumer, 1));
+    }
+
+    [SkippableFact]
+    public async Task Beginnings_ends_and_times_are_asked_for_without_reading()
+    {
+        var partitions = new[] { new TopicPartition("ask", 0), new TopicPartition("ask", 1) };
+        CreateTopic("ask", 2, ("retention.ms", "-1"));
+        for (var hour = 0; hour < 3; hour++) await Client.Producer.SendAsync(
+            "ask", null, [1], partition: 0, timestamp: Noon.AddHours(hour), cancellation: Patience);
+        await using var consumer = Client.CreateConsumer<string, int>();
+        Assert.Equal(
+            [0L, 0L], (await consumer.BeginningOffsetsAsync(partitions, Patience)).OrderBy(one => one.Key.Partition).Select(one => one.Value));
+        Assert.Equal([3L, 0L], (await consumer.EndOffsetsAsync(partitions, Patience)).OrderBy(one => one.Key.Partition).Select(one => one.Value));
+        var found = await consumer.OffsetsForTimesAsync(partitions.ToDictionary(partition => partition, _ => Noon.AddMinutes(30)), Patience);
+        Assert.Equal(new TimedOffset(1, Noon.AddHours(1)), Assert.Single(found).Value);
+    }
+
+    [SkippableFact]
+    public async Task Without_a_valid_offset_reading_begins_where_the_options_say()
+    {
+        CreateTopic("reset", 1, ("retention.ms", "-1"));
+        var partition = new TopicPartition("reset", 0);
+        var now = DateTimeOffset.UtcNow;
+        for (var hours = 3; hours > 0; hours--) await Client.SendAsync<string, int>(
+            "reset", null, hours, timestamp: now.AddHours(-hours), cancellation: Patience);
+        Assert.Equal(3, await FirstAsync(OffsetReset.Earliest));
+        Assert.Equal(2, await FirstAsync(OffsetReset.ByDuration(TimeSpan.FromMinutes(150))));
+        var lost = await Assert.ThrowsAsync<OffsetLostException>(() => FirstAsync(OffsetReset.None));
+        Assert.Equal((partition, (long?)77), (lost.Partition, lost.Offset));
+
+        await using var latest = Client.CreateConsumer<string, int>(options: new ConsumerOptions { OffsetReset = OffsetReset.Latest });
+        latest.Assign(partition);
+        await ReadUntilAsync(latest, () => latest.Position(partition) == 3, "the end");
+        await SendAsync("reset", 0, 0, 1);
+        Assert.Equal([0], await ReadAsync(latest, 1));
+
+        async Task<int> FirstAsync(OffsetReset reset)
+        {
+            await using var consumer = Client.CreateConsumer<string, int>(options: new ConsumerOptions { OffsetReset = reset });
+            consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = 77 });
+            return (await ReadAsync(consumer, 1))[0];
+        }
+    }
+
+    [SkippableFact]
+    public async Task Paused_partitions_keep_what_was_fetched_and_others_go_on()
+    {
+        CreateTopic("pause", 2);
+        var (first, second) = (new TopicPartition("pause", 0), new TopicPartition("pause", 1));
+        await SendAsync("pause", 0, 0, 10);
+        await using var consumer = Client.CreateConsumer<string, int>();
+        consumer.Assign(first, second);
+        Assert.Equal([0, 1, 2], await ReadAsync(consumer, 3));
+        consumer.Pause(first);
+        Assert.Equal([first], consumer.Paused);
+        await SendAsync("pause", 1, 100, 2);
+        Assert.Equal([100, 101], await ReadAsync(consumer, 2));
+        consumer.Resume(first);
+        Assert.Equal([3, 4, 5, 6, 7, 8, 9], await ReadAsync(consumer, 7));
+    }
+
+    [SkippableFact]
+    public async Task Partitions_are_added_and_taken_away_while_others_are_read()
+    {
+        CreateTopic("more", 2);
+        var (first, second) = (new TopicPartition("more", 0), new TopicPartition("more", 1));
+        await using var consumer = Client.CreateConsumer<string, int>();
+        consumer.Assign(first);
+        await SendAsync("more", 0, 0, 2);
+        Assert.Equal([0], await ReadAsync(consumer, 1));
+        consumer.AssignMore(second);
+        await SendAsync("more", 1, 10, 1);
+        Assert.Equal([1, 10], (await ReadAsync(consumer, 2)).Order());
+        consumer.Unassign(first);
+        await SendAsync("more", 0, 2, 1);
+        await SendAsync("more", 1, 11, 1);
+        Assert.Equal([11], await ReadAsync(consumer, 1));
+        Assert.Equal([second], consumer.Assignment);
+        Assert.Throws<InvalidOperationException>(() => consumer.Subscribe(["more"]));
+        await consumer.UnsubscribeAsync();
+        consumer.Subscribe(["more"]);
+        Assert.Throws<InvalidOperationException>(() => consumer.Assign(first));
+    }
+
+    [SkippableFact]
+    public async Task A_record_that_is_no_number_is_named_and_reading_goes_on_behind_it()
+    {
+        CreateTopic("text", 1, ("retention.ms", "-1"));
+        await SendAsync("text", 0, 1, 1);
+        await Client.Producer.SendAsync("text", null, "seven"u8.ToArray(), headers: [new("trace", [7])], timestamp: Noon, cancellation: Patience);
+        await SendAsync("text", 0, 2, 2);
+        await using var consumer = Client.CreateConsumer<string, int>(["text"], group: null);
+        var batch = new List<ConsumedRecord<string, int>>();
+        while (batch.Count == 0) batch.AddRange(await consumer.NextBatchAsync(Patience));
+        Assert.Equal([1], batch.Select(record => record.Value));
+        var unreadable = await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(Patience));
+        Assert.Equal(
+            (new TopicPartition("text", 0), 1L, "seven"), (unreadable.Partition, unreadable.Offset, Encoding.UTF8.GetString(unreadable.Value!)));
+        Assert.Equal(("trace", Noon), (Assert.Single(unreadable.Headers).Key, unreadable.Timestamp));
+        Assert.Equal([2, 3], await ReadAsync(consumer, 2));
+    }
+
+    [SkippableFact]
+    public async Task Records_larger_than_the_limits_arrive_and_batches_have_a_size()
+    {
+        CreateTopic("large", 2);
+        for (var i = 0; i < 4; i++) await Client.Producer.SendAsync("large", null, new byte[50_000], partition: i % 2, cancellation: Patience);
+        await using var consumer = Client.CreateConsumer<string, byte[]>(
+            ["large"], group: null, new ConsumerOptions { MaxPartitionBytes = 1000, MaxBytes = 2000, MaxWaitingBytes = 1000, MaxBatchRecords = 3 });
+        var sizes = new List<int>();
+        while (sizes.Sum() < 4)
+        {
+            sizes.Add((await consumer.NextBatchAsync(Patience)).Count);
+        }
+
+        Assert.Equal(4, sizes.Sum());
+        Assert.All(sizes, size => Assert.InRange(size, 1, 3));
+    }
+
+    [SkippableFact]
+    public async Task Records_of_aborted_transactions_are_left_out_for_readers_of_committed_ones()
+    {
+        CreateTopic("money", 1);
+        Transaction("money", "aborted", commit: false);
+        Transaction("money", "committed", commit: true);
+        await using var committed = Client.CreateConsumer<byte[], string>(["money"], group: null, new ConsumerOptions { ReadCommitted = true });
+        Assert.Equal("committed", (await committed.NextAsync(Patience)).Value);
+        await using var all = Client.CreateConsumer<byte[], string>(["money"], group: null);
+        Assert.Equal("aborted", (await all.NextAsync(Patience)).Value);
+        Assert.Equal("committed", (await all.NextAsync(Patience)).Value);
+    }
+
+    private void Transaction(string topic, string value, bool commit)
+    {
+        var find = Ask<FindCoordinatorResponse>(ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = ["payer"] });
+        Skip.If(find.Coordinators[0].ErrorCode == ErrorCode.TransactionalIdAuthorizationFailed, "this server has no transactions yet");
+        InitProducerIdResponse producer = null!;
+        Wait.Until(
+            () => (producer = Ask<InitProducerIdResponse>(ApiKey.InitProducerId, 4, new InitProducerIdRequest { TransactionalId = "payer", TransactionTimeoutMs = 60_000 })).ErrorCode == ErrorCode.None,
+            TimeSpan.FromMinutes(2),
+            () => $"a producer id: {producer.ErrorCode}, coordinator {find.Coordinators[0].ErrorCode}");
+        var added = Ask<AddPartitionsToTxnResponse>(ApiKey.AddPartitionsToTxn, 3, new AddPartitionsToTxnRequest
+        {
+            V3AndBelowTransactionalId = "payer",
+            V3AndBelowProducerId = producer.ProducerId,
+            V3AndBelowProducerEpoch = producer.ProducerEpoch,
+            V3AndBelowTopics = [new() { Name = topic, Partitions = [0] }],
+        });
+        Assert.Equal(ErrorCode.None, added.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode);
+        using var builder = new RecordBatchBuilder
+        {
+            ProducerId = producer.ProducerId,
+            ProducerEpoch = producer.ProducerEpoch,
+            BaseSequence = 0,
+            IsTransactional = true
+        };
+        builder.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), null, Encoding.UTF8.GetBytes(value));
+        var written = Ask<ProduceResponse>(ApiKey.Produce, 11, new ProduceRequest
+        {
+            TransactionalId = "payer",
+            Acks = -1,
+            TimeoutMs = 30_000,
+            TopicData = [new() { Name = topic, PartitionData = [new() { Index = 0, Records = new Records(builder.Build()) }] }],
+        });
+        Assert.Equal(ErrorCode.None, written.Responses[0].PartitionResponses[0].ErrorCode);
+        var end = new EndTxnRequest
+        {
+            TransactionalId = "payer",
+            ProducerId = producer.ProducerId,
+            ProducerEpoch = producer.ProducerEpoch,
+            Committed = commit
+        };
+        Assert.Equal(ErrorCode.None, Ask<EndTxnResponse>(ApiKey.EndTxn, 4, end).ErrorCode);
+    }
+}

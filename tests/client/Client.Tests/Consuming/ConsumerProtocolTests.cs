@@ -1,0 +1,57 @@
+using Milena.Model;
+
+namespace Milena.Client.Tests.Consuming;
+
+public sealed class ConsumerProtocolOnMilenaTests(ShortSessionsFixture node)
+    : ConsumerProtocolTests(node.Port), IClassFixture<ShortSessionsFixture>;
+
+[Trait("Set", "Full")]
+public sealed class ConsumerProtocolOnKafkaTests(KafkaFixture kafka) : ConsumerProtocolTests(kafka.Port), IClassFixture<KafkaFixture>;
+
+/// <summary>Groups whose partitions the coordinator shares out (KIP-848).</summary>
+public abstract class ConsumerProtocolTests(int port) : ConsumerTest(port)
+{
+    private static readonly ConsumerOptions Newer = new() { GroupProtocol = GroupProtocol.Consumer };
+
+    [SkippableFact]
+    public async Task Members_share_the_partitions_and_take_over_from_one_that_leaves()
+    {
+        CreateTopic("newer", 4);
+        var events = new List<string>();
+        var first = Client.CreateConsumer<string, int>("newcomers", Newer);
+        first.Subscribe(["newer"], new RebalanceCallbacks { Revoked = partitions => Task.Run(() => events.Add($"revoked {partitions.Count}")) });
+        await ReadUntilAsync(first, () => first.Assignment.Count == 4, "all partitions");
+        await using var second = Client.CreateConsumer<string, int>(["newer"], "newcomers", Newer);
+        var reading = ReadUntilAsync(second, () => second.Assignment.Count == 2, "half of the partitions");
+        await ReadUntilAsync(first, () => reading.IsCompleted, "the second member");
+        await reading;
+        Assert.Equal(4, first.Assignment.Concat(second.Assignment).Distinct().Count());
+        Assert.Equal(["revoked 2"], events);
+        for (var partition = 0; partition < 4; partition++) await SendAsync("newer", partition, partition, 1);
+        var values = await ReadAsync(first, 2);
+        await first.CommitAsync(Patience);
+        await first.DisposeAsync();
+        values.AddRange(await ReadAsync(second, 2));
+        Assert.Equal([0, 1, 2, 3], values.Order());
+    }
+
+    [SkippableFact]
+    public async Task Others_get_the_partitions_that_go_also_when_a_callback_fails()
+    {
+        CreateTopic("failing", 2);
+        var calls = 0;
+        await using var first = Client.CreateConsumer<string, int>("failers", Newer);
+        first.Subscribe(
+            ["failing"],
+            new RebalanceCallbacks
+            {
+                Revoked = _ => Interlocked.Increment(ref calls) == 1 ? throw new InvalidOperationException("failed") : Task.CompletedTask
+            });
+        await ReadUntilAsync(first, () => first.Assignment.Count == 2, "all partitions");
+        await using var second = Client.CreateConsumer<string, int>(["failing"], "failers", Newer);
+        var reading = ReadUntilAsync(second, () => second.Assignment.Count == 1, "the partition that goes");
+        await Assert.ThrowsAsync<InvalidOperationException>(() => ReadUntilAsync(first, () => false, "the callback's failure"));
+        await ReadUntilAsync(first, () => reading.IsCompleted, "the second member");
+        await reading;
+    }
+}

@@ -1,0 +1,95 @@
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Client.Tests.Consuming;
+
+public sealed class FetchSessionTests
+{
+    private const int MaxBytes = 1000;
+
+    private static readonly PartitionPosition First = At("t", 0, 5);
+    private static readonly PartitionPosition Second = At("t", 1, 7);
+
+    private readonly FetchSession _session = new();
+
+    [Fact]
+    public void The_first_request_names_all_partitions_and_later_ones_what_has_changed()
+    {
+        Assert.Equal("session 0 epoch 0: t-0@5 t-1@7", Fill([First, Second]));
+        _session.Answered(ErrorCode.None, 42);
+        Assert.Equal("session 42 epoch 1:", Fill([First, Second]));
+        _session.Answered(ErrorCode.None, 42);
+        Assert.Equal("session 42 epoch 2: t-1@9", Fill([First, At("t", 1, 9)]));
+        _session.Answered(ErrorCode.None, 42);
+        Assert.Equal("session 42 epoch 3: without t-0", Fill([At("t", 1, 9)]));
+        _session.Answered(ErrorCode.None, 42);
+        Assert.Equal("session 42 epoch 4: t-0@5", Fill([First, At("t", 1, 9)]));
+    }
+
+    [Theory]
+    [InlineData(ErrorCode.FetchSessionIdNotFound, "session 0 epoch 0: t-0@5")]
+    [InlineData(ErrorCode.InvalidFetchSessionEpoch, "session 42 epoch 0: t-0@5")]
+    public void A_session_that_the_broker_does_not_know_begins_anew(ErrorCode error, string next)
+    {
+        Fill([First]);
+        _session.Answered(ErrorCode.None, 42);
+        Fill([First]);
+        _session.Answered(error, 0);
+        Assert.Equal(next, Fill([First]));
+    }
+
+    [Fact]
+    public void A_request_without_an_answer_ends_the_session()
+    {
+        Fill([First]);
+        _session.Answered(ErrorCode.None, 42);
+        Fill([First]);
+        _session.Restart();
+        Assert.Equal("session 42 epoch 0: t-0@5", Fill([First]));
+    }
+
+    [Fact]
+    public void A_broker_without_room_for_sessions_is_told_everything_each_time()
+    {
+        Fill([First]);
+        _session.Answered(ErrorCode.None, 0);
+        Assert.Equal("session 0 epoch 0: t-0@5", Fill([First]));
+    }
+
+    [Fact]
+    public void A_topic_that_was_made_anew_is_asked_for_in_a_new_session()
+    {
+        Fill([First]);
+        _session.Answered(ErrorCode.None, 42);
+        Assert.Equal("session 42 epoch 0: t-0@5", Fill([First], Guid.NewGuid()));
+    }
+
+    [Fact]
+    public void Partitions_of_several_topics_keep_their_order() =>
+        Assert.Equal("session 0 epoch 0: t-0@5 u-0@3 t-1@7", Fill([First, At("u", 0, 3), Second]));
+
+    private static PartitionPosition At(string topic, int partition, long offset) =>
+        PartitionPosition.At(new TopicPartition(topic, partition), new CommittedOffset(offset));
+
+    private string Fill(IReadOnlyList<PartitionPosition> wanted, Guid id = default)
+    {
+        var view = ClusterView.Of(new MetadataResponse
+        {
+            Topics =
+            [
+                new()
+                {
+                    Name = "t",
+                    TopicId = id,
+                    Partitions = [new() { PartitionIndex = 0, LeaderEpoch = 1 }, new() { PartitionIndex = 1, LeaderEpoch = 1 }]
+                }
+            ],
+        });
+        var request = new FetchRequest();
+        _session.Fill(request, wanted, view, MaxBytes);
+        var named = request.Topics.SelectMany(
+            topic => topic.Partitions.Select(partition => $" {topic.Topic}-{partition.Partition}@{partition.FetchOffset}"));
+        var forgotten = request.ForgottenTopicsData.SelectMany(topic => topic.Partitions.Select(partition => $" without {topic.Topic}-{partition}"));
+        return $"session {request.SessionId} epoch {request.SessionEpoch}:{string.Concat(named)}{string.Concat(forgotten)}";
+    }
+}

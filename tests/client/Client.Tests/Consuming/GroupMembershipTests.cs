@@ -1,0 +1,142 @@
+using System.Diagnostics;
+using Milena.Client.Tests.Producing;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Client.Tests.Consuming;
+
+/// <summary>A group whose coordinator is scripted, and a member that is not called after it has joined.</summary>
+public sealed class GroupMembershipTests : IDisposable
+{
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
+    private int _heartbeats;
+    private int _goodbyes;
+    private bool _isForgotten;
+
+    public void Dispose() => _patience.Dispose();
+
+    [Fact]
+    public async Task Heartbeats_go_on_while_the_application_works()
+    {
+        await using var client = Connect();
+        await using var consumer = await JoinAsync(client);
+        var (place, before) = (consumer.GroupMetadata, Volatile.Read(ref _heartbeats));
+        await UntilAsync(() => Volatile.Read(ref _heartbeats) > before + 5);
+        Assert.Equal(place, consumer.GroupMetadata);
+    }
+
+    [Fact]
+    public async Task A_consumer_whose_group_goes_on_without_it_is_not_taken_for_one_without_a_group()
+    {
+        await using var client = Connect();
+        await using var consumer = await JoinAsync(client);
+        Assert.Equal(3, consumer.GroupMetadata!.Generation);
+        Volatile.Write(ref _isForgotten, true);
+        await UntilAsync(() => consumer.GroupMetadata?.MemberId == "");
+        Assert.InRange(consumer.GroupMetadata!.Generation, 0, int.MaxValue);
+    }
+
+    [Fact]
+    public async Task A_member_that_is_put_out_before_it_has_a_share_joins_again()
+    {
+        await using var client = Connect();
+        await using var consumer = await JoinAsync(client, GroupProtocol.Consumer);
+        Assert.Equal(7, consumer.GroupMetadata!.Generation);
+    }
+
+    /// <remarks>The others would wait for it until its session ends.</remarks>
+    [Theory]
+    [InlineData(GroupProtocol.Classic)]
+    [InlineData(GroupProtocol.Consumer)]
+    public async Task A_consumer_that_is_closed_before_the_group_answers_it_leaves_no_member_behind(GroupProtocol protocol)
+    {
+        // This group puts no member out: its answer may come before the consumer has given the request up.
+        _heartbeats = 1;
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var answered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var client = Connect(request =>
+        {
+            if (request is not (JoinGroupRequest or ConsumerGroupHeartbeatRequest { MemberEpoch: 0 }))
+            {
+                return Task.CompletedTask;
+            }
+
+            asked.TrySetResult();
+            return answered.Task;
+        });
+        var consumer = client.CreateConsumer<string, int>([ModelBrokers.Topic], "group", new ConsumerOptions { GroupProtocol = protocol });
+        var next = consumer.NextBatchAsync(_patience.Token).AsTask();
+        await asked.Task.WaitAsync(_patience.Token);
+        var began = Stopwatch.StartNew();
+        var closing = consumer.DisposeAsync().AsTask();
+        await UntilAsync(() => consumer.GroupMetadata!.Generation < 0);
+        answered.SetResult();
+        await closing;
+        await Assert.ThrowsAnyAsync<Exception>(() => next);
+        // Where the machine stood still for so long, the consumer was right to give up.
+        Assert.True(Volatile.Read(ref _goodbyes) == 1 || began.Elapsed >= CoordinatorConnection.AnswerWithin, $"{_goodbyes} goodbyes");
+    }
+
+    [Fact]
+    public async Task A_consumer_of_a_share_group_can_be_closed_where_the_cluster_has_no_such_groups()
+    {
+        await using var client = Connect();
+        var consumer = client.CreateShareConsumer<string, int>([ModelBrokers.Topic], "group");
+        await Assert.ThrowsAsync<NotSupportedException>(async () => await consumer.NextAsync(_patience.Token));
+        await consumer.DisposeAsync();
+    }
+
+    private async Task<Consumer<string, int>> JoinAsync(MilenaClient client, GroupProtocol protocol = GroupProtocol.Classic)
+    {
+        var consumer = client.CreateConsumer<string, int>(
+            [ModelBrokers.Topic], "group", new ConsumerOptions { GroupProtocol = protocol, HeartbeatInterval = TimeSpan.FromMilliseconds(20) });
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(_patience.Token);
+        var next = consumer.NextBatchAsync(reading.Token).AsTask();
+        await UntilAsync(() => consumer.GroupMetadata?.MemberId == "member");
+        await reading.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
+        return consumer;
+    }
+
+    private MilenaClient Connect(Func<IRequestMessage, Task>? pause = null)
+    {
+        var brokers = new ModelBrokers(partitions: 1) { Other = Answer, Pause = pause ?? (_ => Task.CompletedTask) };
+        return MilenaClient.Connect(brokers, "model:1", new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1) });
+    }
+
+    private IResponseMessage? Answer(IRequestMessage request)
+    {
+        switch (request)
+        {
+            case FindCoordinatorRequest:
+                return new FindCoordinatorResponse { Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }] };
+            case JoinGroupRequest:
+                return new JoinGroupResponse { MemberId = "member", Leader = "leader", GenerationId = 3, ProtocolName = "range" };
+            case SyncGroupRequest:
+                return new SyncGroupResponse();
+            case HeartbeatRequest:
+                Interlocked.Increment(ref _heartbeats);
+                return new HeartbeatResponse { ErrorCode = Volatile.Read(ref _isForgotten) ? ErrorCode.UnknownMemberId : ErrorCode.None };
+            case ConsumerGroupHeartbeatRequest { MemberEpoch: < 0 }:
+                Interlocked.Increment(ref _goodbyes);
+                return new ConsumerGroupHeartbeatResponse();
+            case ConsumerGroupHeartbeatRequest { MemberEpoch: 0 } when Interlocked.Increment(ref _heartbeats) == 1:
+                return new ConsumerGroupHeartbeatResponse { ErrorCode = ErrorCode.FencedMemberEpoch };
+            case ConsumerGroupHeartbeatRequest:
+                return new ConsumerGroupHeartbeatResponse { MemberId = "member", MemberEpoch = 7, HeartbeatIntervalMs = 20, Assignment = new() };
+            case LeaveGroupRequest:
+                Interlocked.Increment(ref _goodbyes);
+                return new LeaveGroupResponse();
+            default:
+                return null;
+        }
+    }
+
+    private async Task UntilAsync(Func<bool> condition)
+    {
+        while (!condition())
+        {
+            await Task.Delay(5, _patience.Token);
+        }
+    }
+}

@@ -1,0 +1,58 @@
+using System.Diagnostics;
+using Milena.Differential.Tests;
+using Milena.Support;
+
+namespace Milena.Client.Tests.Consuming;
+
+[Trait("Set", "Full")]
+public sealed class JavaGroupMemberTests(ShortSessionsFixture node) : ConsumerTest(node.Port), IClassFixture<ShortSessionsFixture>
+{
+    [SkippableTheory]
+    [InlineData("range")]
+    [InlineData("sticky")]
+    [InlineData("cooperative-sticky")]
+    public async Task A_Java_consumer_gets_its_part_and_gives_it_back(string assignor)
+    {
+        Skip.If(KafkaProcess.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
+        var topic = $"java-{assignor}";
+        CreateTopic(topic, 4);
+        var offered = new[] { Assignor.Range, Assignor.Sticky, Assignor.CooperativeSticky }.Single(one => one.Name == assignor);
+        var options = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100), Assignors = [offered] };
+        await using var consumer = Client.CreateConsumer<string, int>([topic], $"mixed-{assignor}", options);
+        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 4, "all partitions");
+        using var java = StartJava(topic, assignor);
+        try
+        {
+            await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 2, "the Java consumer");
+            for (var partition = 0; partition < 4; partition++) await Client.Producer.SendAsync(
+                topic, null, "1234"u8.ToArray(), partition: partition, cancellation: Patience);
+            await ReadAsync(consumer, 2);
+            Assert.Equal(
+                ["1234", "1234"], [await java.StandardOutput.ReadLineAsync(Patience) ?? "", await java.StandardOutput.ReadLineAsync(Patience) ?? ""]);
+            // Then it leaves the group; after a kill, its session would have to end first.
+            using var ending = Process.Start("kill", ["-TERM", $"{java.Id}"]);
+            await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 4, "the partitions of the Java consumer");
+        }
+        finally
+        {
+            java.Kill();
+        }
+    }
+
+    private Process StartJava(string topic, string assignor)
+    {
+        var name = assignor switch { "range" => "RangeAssignor", "sticky" => "StickyAssignor", _ => "CooperativeStickyAssignor" };
+        string[] arguments =
+        [
+            .. QuickJava.Options, "-Xmx256M", "-cp", $"{KafkaProcess.Libraries}/*", "org.apache.kafka.tools.consumer.ConsoleConsumer",
+            "--bootstrap-server", Address, "--topic", topic, "--group", $"mixed-{assignor}",
+            "--command-property", $"partition.assignment.strategy=org.apache.kafka.clients.consumer.{name}",
+            "--command-property", "heartbeat.interval.ms=200",
+        ];
+        var process = Process.Start(new ProcessStartInfo("java", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        // Its log goes nowhere: the pipe's reader throws the lines away.
+        process.ErrorDataReceived += (_, _) => { };
+        process.BeginErrorReadLine();
+        return process;
+    }
+}

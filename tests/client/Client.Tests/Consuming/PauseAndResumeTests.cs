@@ -1,0 +1,174 @@
+using System.Threading.Channels;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Wire;
+
+namespace Milena.Client.Tests.Consuming;
+
+/// <summary>Partitions that a consumer begins to read while the broker holds its fetch. The test answers each fetch itself.</summary>
+public sealed class PauseAndResumeTests : IAsyncLifetime
+{
+    private const int MaxWaitMs = 500;
+
+    private static readonly TopicPartition Idle = new("t", 0);
+    private static readonly TopicPartition Busy = new("t", 1);
+    private static readonly Guid Id = Guid.NewGuid();
+
+    private readonly Broker _broker = new();
+    private readonly ClusterLink _cluster;
+    private readonly Consumer<string, string> _consumer;
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(30));
+
+    public PauseAndResumeTests()
+    {
+        _cluster = new ClusterLink(_broker, [new BrokerView(-1, "one", 1)], new ClientOptions());
+        _consumer = new(_cluster, null, new ConsumerOptions(), Serdes.For<string>(), Serdes.For<string>());
+    }
+
+    public async Task InitializeAsync()
+    {
+        await _cluster.TopicAsync(Idle.Topic, _patience.Token);
+        _consumer.Assign(new Dictionary<TopicPartition, long> { [Idle] = 0, [Busy] = 0 });
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _consumer.DisposeAsync();
+        await _cluster.DisposeAsync();
+        _patience.Dispose();
+    }
+
+    [Fact]
+    public async Task A_resumed_partition_does_not_wait_for_the_fetch_of_an_idle_one()
+    {
+        var held = await HoldWithoutBusyAsync();
+        _consumer.Resume(Busy);
+        for (var offset = 0; offset < 3; offset++)
+        {
+            var next = await NextAsync(Busy);
+            Assert.NotSame(held.Connection, next.Connection);
+            next.Answer(Busy, offset);
+            Assert.Equal(offset, (await _consumer.NextAsync(_patience.Token)).Offset);
+        }
+    }
+
+    [Fact]
+    public async Task Neither_does_a_partition_after_a_seek()
+    {
+        await NextAsync(Idle, Busy);
+        _consumer.Seek(Busy, 7);
+        (await NextAsync(Busy)).Answer(Busy, 7);
+        Assert.Equal(7, (await _consumer.NextAsync(_patience.Token)).Offset);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Idle_partitions_come_together_in_one_fetch_that_waits(bool isHeldAnsweredFirst)
+    {
+        var held = await HoldWithoutBusyAsync();
+        _consumer.Resume(Busy);
+        var extra = await NextAsync(Busy);
+        Assert.Equal((MaxWaitMs / 50, -1), (extra.Request.MaxWaitMs, extra.Request.SessionEpoch));
+        if (isHeldAnsweredFirst)
+        {
+            held.Answer(Idle, 0);
+            await _consumer.NextAsync(_patience.Token);
+            extra.Answer();
+        }
+        else
+        {
+            extra.Answer();
+            extra = await NextAsync(Busy);
+            held.Answer();
+            extra.Answer();
+        }
+
+        // The client may see the two answers in either order, so more short fetches may come first.
+        var next = await _broker.Fetches.Reader.ReadAsync(_patience.Token);
+        while (next.Request.MaxWaitMs < MaxWaitMs)
+        {
+            next.Answer();
+            next = await _broker.Fetches.Reader.ReadAsync(_patience.Token);
+        }
+
+        Assert.Equal([Idle.Partition, Busy.Partition], next.Partitions);
+        Assert.Same(held.Connection, next.Connection);
+    }
+
+    private async Task<Fetch> HoldWithoutBusyAsync()
+    {
+        var first = await NextAsync(Idle, Busy);
+        _consumer.Pause(Busy);
+        first.Answer();
+        var held = await NextAsync(Idle);
+        Assert.Equal(MaxWaitMs, held.Request.MaxWaitMs);
+        return held;
+    }
+
+    private async Task<Fetch> NextAsync(params TopicPartition[] expected)
+    {
+        var fetch = await _broker.Fetches.Reader.ReadAsync(_patience.Token);
+        Assert.Equal(expected.Select(partition => partition.Partition), fetch.Partitions);
+        return fetch;
+    }
+
+    private sealed record Fetch(FetchRequest Request, Connection Connection)
+    {
+        public TaskCompletionSource<IResponseMessage> Response { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public IEnumerable<int> Partitions => Request.Topics[0].Partitions.Select(partition => partition.Partition).Order();
+
+        /// <summary>Without a session, so that each request names all its partitions.</summary>
+        public void Answer() => Response.SetResult(new FetchResponse());
+
+        public void Answer(TopicPartition partition, long offset)
+        {
+            using var builder = new RecordBatchBuilder();
+            var batch = builder.Add(0, null, [1]).Build();
+            RecordBatchHeader.SetBaseOffset(batch, offset);
+            FetchResponse.PartitionData data = new() { PartitionIndex = partition.Partition, Records = new Records(batch), HighWatermark = 9 };
+            Response.SetResult(new FetchResponse { Responses = [new() { TopicId = Id, Partitions = [data] }] });
+        }
+    }
+
+    private sealed class Broker : ICarrier
+    {
+        public Channel<Fetch> Fetches { get; } = Channel.CreateUnbounded<Fetch>();
+
+        public bool AnswersInOrder => true;
+
+        public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+            Task.FromResult<IBrokerConnection>(new Connection(this));
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    }
+
+    private sealed class Connection(Broker broker) : IBrokerConnection
+    {
+        public bool IsClosed => false;
+
+        public short VersionOf(ApiKey key) => 1;
+
+        public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+            where T : IResponseMessage
+        {
+            if (request is FetchRequest asked)
+            {
+                var fetch = new Fetch(asked, this);
+                await broker.Fetches.Writer.WriteAsync(fetch, cancellation);
+                return new Answer<T>((T)await fetch.Response.Task.WaitAsync(cancellation));
+            }
+
+            return new Answer<T>((T)(IResponseMessage)new MetadataResponse
+            {
+                Brokers = [new() { NodeId = 1, Host = "one", Port = 1 }],
+                Topics = [new() { Name = "t", TopicId = Id, Partitions = [new() { LeaderId = 1 }, new() { PartitionIndex = 1, LeaderId = 1 }] }],
+            });
+        }
+
+        public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => Task.CompletedTask;
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    }
+}

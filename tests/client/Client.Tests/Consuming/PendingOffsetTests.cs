@@ -1,0 +1,47 @@
+using Milena.Client.Tests.Producing;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Client.Tests.Consuming;
+
+public sealed class PendingOffsetTests
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_consumer_waits_for_them(bool readCommitted)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var asked = 0;
+        var brokers = new ModelBrokers(partitions: 1)
+        {
+            Other = request => request switch
+            {
+                FindCoordinatorRequest =>
+                    new FindCoordinatorResponse { Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }] },
+                OffsetFetchRequest fetch =>
+                    Answer(!fetch.RequireStable ? (3, ErrorCode.None) : ++asked < 3 ? (-1, ErrorCode.UnstableOffsetCommit) : (5, ErrorCode.None)),
+                _ => null,
+            },
+        };
+        await using var client = MilenaClient.Connect(brokers, "model:1", new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1) });
+        await using var consumer = client.CreateConsumer<string, int>("group", new ConsumerOptions { ReadCommitted = readCommitted });
+        var partition = new TopicPartition(ModelBrokers.Topic, 0);
+        Assert.Equal(5, (await consumer.CommittedAsync([partition], patience.Token))[partition].Offset);
+
+        static OffsetFetchResponse Answer((long Offset, ErrorCode Error) partition) => new()
+        {
+            Groups =
+            [
+                new()
+                {
+                    GroupId = "group",
+                    Topics =
+                    [
+                        new() { Name = ModelBrokers.Topic, Partitions = [new() { CommittedOffset = partition.Offset, ErrorCode = partition.Error }] }
+                    ]
+                }
+            ],
+        };
+    }
+}

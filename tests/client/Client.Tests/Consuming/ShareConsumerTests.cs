@@ -1,0 +1,143 @@
+using Milena.Model;
+
+namespace Milena.Client.Tests.Consuming;
+
+/// <summary>Share groups (KIP-932): records go to one member each, and come back until one accepts them.</summary>
+public abstract class ShareConsumerTests(int port) : ConsumerTest(port)
+{
+    protected static readonly ShareConsumerOptions ByHand = new() { AcceptsByItself = false, MaxWait = TimeSpan.FromMilliseconds(100) };
+
+    [SkippableFact]
+    public async Task Members_share_the_records_of_one_partition()
+    {
+        await PrepareAsync("shared", 1);
+        await using var first = Client.CreateShareConsumer<string, int>(["shared"], "shared", ByHand);
+        await using var second = Client.CreateShareConsumer<string, int>(["shared"], "shared", ByHand);
+        var (mine, theirs) = (first.NextAsync(Patience).AsTask(), second.NextAsync(Patience).AsTask());
+        for (var number = 0; !mine.IsCompleted || !theirs.IsCompleted; number++)
+        {
+            // A producer's batch goes to one member as a whole, whichever asks first.
+            await SendAsync("shared", 0, number, 1);
+        }
+
+        // On a slow machine a member's time may be up, and its records are delivered again.
+        Assert.True(
+            (await theirs).DeliveryCount > 1 || (await mine).DeliveryCount > 1 || (await mine).Value != (await theirs).Value,
+            "Two members have one record in hand.");
+    }
+
+    [SkippableFact]
+    public async Task What_is_not_accepted_is_delivered_again()
+    {
+        await PrepareAsync("answered", 1);
+        await SendAsync("answered", 0, 0, 4);
+        await using (var first = Client.CreateShareConsumer<string, int>(["answered"], "answered", ByHand))
+        {
+            foreach (var record in await ReadAsync(first, 4))
+            {
+                if (record.Value != 3)
+                {
+                    first.Acknowledge(
+                        record, record.Value == 0 ? Acknowledgement.Accept : record.Value == 1 ? Acknowledgement.Reject : Acknowledgement.Release);
+                    Assert.Throws<InvalidOperationException>(() => first.Acknowledge(record));
+                }
+            }
+
+            await first.CommitAsync(Patience);
+            var again = await first.NextAsync(Patience);
+            Assert.Equal((2, 2), (again.Value, again.DeliveryCount));
+            await first.RenewAsync(again, Patience);
+        }
+
+        // The first member has left with two records in hand.
+        await using var second = Client.CreateShareConsumer<string, int>(["answered"], "answered");
+        Assert.Equal([(2, 3), (3, 2)], (await ReadAsync(second, 2)).Select(record => (record.Value, record.DeliveryCount)).Order());
+        await second.CommitAsync(Patience);
+    }
+
+    [SkippableFact]
+    public async Task Records_before_one_that_is_no_number_are_given_first()
+    {
+        await PrepareAsync("text-shared", 1);
+        await using var producer = Client.CreateProducer(new ProducerOptions { Linger = TimeSpan.FromMinutes(1) });
+        await producer.PostAsync("text-shared", null, [0, 0, 0, 7], cancellation: Patience);
+        await producer.PostAsync("text-shared", null, "seven"u8.ToArray(), cancellation: Patience);
+        await producer.FlushAsync(Patience);
+        await using var consumer = Client.CreateShareConsumer<string, int>(["text-shared"], "text-shared");
+        Assert.Equal([7], (await consumer.NextBatchAsync(Patience)).Select(record => record.Value));
+        Assert.Equal(1, (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(Patience))).Offset);
+    }
+
+    /// <summary>A group that begins at the first record.</summary>
+    protected async Task PrepareAsync(string name, int partitions)
+    {
+        await Client.Admin.AlterConfigAsync(ConfigResource.Group(name), "share.auto.offset.reset", "earliest", Patience);
+        // Later, so that a broker that knows the topic knows where the group begins.
+        CreateTopic(name, partitions);
+    }
+
+    protected async Task<List<ConsumedRecord<string, int>>> ReadAsync(ShareConsumer<string, int> consumer, int count)
+    {
+        var records = new List<ConsumedRecord<string, int>>();
+        while (records.Count < count)
+        {
+            records.AddRange(await consumer.NextBatchAsync(Patience));
+        }
+
+        return records;
+    }
+}
+
+/// <summary>And what only Milena has, or Kafka from 4.4 on.</summary>
+[Trait("Set", "Full")]
+public sealed class ShareConsumerOnMilenaTests(ShortSessionsFixture node) : ShareConsumerTests(node.Port), IClassFixture<ShortSessionsFixture>
+{
+    [SkippableFact]
+    public async Task What_the_group_gives_up_goes_to_its_dead_letter_topic()
+    {
+        await PrepareAsync("bad", 1);
+        CreateTopic("dlq.bad", 1, ("errors.deadletterqueue.group.enable", "true"));
+        await Client.Admin.AlterConfigAsync(ConfigResource.Group("bad"), "errors.deadletterqueue.topic.name", "dlq.bad", Patience);
+        await Client.Admin.AlterConfigAsync(ConfigResource.Group("bad"), "errors.deadletterqueue.copy.record.enable", "true", Patience);
+        await SendAsync("bad", 0, 0, 6);
+        await using var consumer = Client.CreateShareConsumer<string, int>(["bad"], "bad", ByHand);
+        foreach (var record in await ReadAsync(consumer, 6))
+        {
+            consumer.Acknowledge(record, record.Value % 2 == 0 ? Acknowledgement.Reject : Acknowledgement.Accept);
+        }
+
+        await consumer.CommitAsync(Patience);
+        await using var reader = Client.CreateConsumer<string, int>(["dlq.bad"], group: null);
+        foreach (var number in (int[])[0, 2, 4])
+        {
+            var letter = await reader.NextAsync(Patience);
+            var headers = letter.Headers.ToDictionary(header => header.Key, header => System.Text.Encoding.UTF8.GetString(header.Value!));
+            Assert.Equal(
+                (number, "bad", "bad", "1"),
+                (letter.Value, headers["__dlq.errors.topic"], headers["__dlq.errors.group"], headers["__dlq.errors.delivery.count"]));
+        }
+    }
+
+    [SkippableFact]
+    public async Task Records_of_one_key_are_in_one_members_hands_at_a_time()
+    {
+        await PrepareAsync("ordered", 1);
+        await Client.Admin.AlterConfigAsync(ConfigResource.Group("ordered"), "share.ordering", "key", Patience);
+        for (var number = 0; number < 6; number++)
+        {
+            await Client.SendAsync("ordered", number % 2 == 0 ? "even" : "odd", number, cancellation: Patience);
+        }
+
+        await using var consumer = Client.CreateShareConsumer<string, int>(["ordered"], "ordered", ByHand);
+        for (var first = 0; first < 6; first += 2)
+        {
+            var records = await ReadAsync(consumer, 2);
+            Assert.Equal([first, first + 1], records.Select(record => record.Value).Order());
+            records.ForEach(record => consumer.Acknowledge(record));
+            await consumer.CommitAsync(Patience);
+        }
+    }
+}
+
+[Trait("Set", "Full")]
+public sealed class ShareConsumerOnKafkaTests(KafkaFixture kafka) : ShareConsumerTests(kafka.Port), IClassFixture<KafkaFixture>;

@@ -1,0 +1,116 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using Milena.Remoting;
+
+namespace Milena.Client.Tests.Gateways;
+
+/// <summary>Frames on their way: cut, held back while the other side has much to take, and put together again.</summary>
+public sealed class FlowControlTests
+{
+    /// <summary>Replaced as a whole: a sender that waited goes on in another thread.</summary>
+    private volatile ImmutableList<Piece> _sent = [];
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task Frames_of_any_size_arrive_as_they_were(int seed)
+    {
+        var random = new Random(seed);
+        var outgoing = new OutgoingPieces(Send, int.MaxValue);
+        var frames = Enumerable.Range(0, 50).Select(_ => Frame(random, random.Next(4) == 0 ? random.Next(4, 3_000_000) : random.Next(4, 2000)))
+            .ToList();
+        foreach (var frame in frames)
+        {
+            await outgoing.WriteAsync(frame);
+            if (random.Next(2) == 0) await outgoing.FlushAsync();
+        }
+
+        await outgoing.FlushAsync();
+        Assert.All(_sent, piece => Assert.InRange(piece.Body.Length, 1, Piece.MaxBytes));
+        var arrived = new List<string>();
+        var credit = new IncomingCredit(int.MaxValue);
+        var assembler = new FrameAssembler((bytes, length) => arrived.Add(Convert.ToHexString(bytes, 0, length)));
+        foreach (var piece in _sent)
+        {
+            Assert.Null(credit.WhyRefused(piece));
+            assembler.Add(piece.Body.Span);
+        }
+
+        Assert.Equal(frames.Select(frame => Convert.ToHexString(frame.AsSpan(sizeof(int)))), arrived);
+    }
+
+    [Fact]
+    public async Task A_sender_waits_until_the_other_side_has_taken_enough()
+    {
+        const int window = 3 * Piece.MaxBytes;
+        var outgoing = new OutgoingPieces(Send, window);
+        var writing = outgoing.WriteAsync(new byte[10 * Piece.MaxBytes]).AsTask();
+        for (var taken = 0L; !writing.IsCompleted; taken += _sent[^1].Body.Length)
+        {
+            Assert.InRange(_sent.Sum(piece => (long)piece.Body.Length) - taken, 1, window);
+            var before = _sent.Count;
+            outgoing.Taken(taken + _sent[^1].Body.Length);
+            Assert.True(SpinWait.SpinUntil(() => _sent.Count > before || writing.IsCompleted, TimeSpan.FromMinutes(1)), "the sender goes on");
+        }
+
+        await writing;
+    }
+
+    [Fact]
+    public async Task One_piece_may_go_however_small_the_window_is()
+    {
+        var outgoing = new OutgoingPieces(Send, window: 0);
+        await outgoing.WriteAsync(new byte[10]);
+        await outgoing.FlushAsync();
+        Assert.Equal(10, Assert.Single(_sent).Body.Length);
+    }
+
+    [Fact]
+    public async Task A_sender_that_waits_learns_that_the_session_has_ended()
+    {
+        var outgoing = new OutgoingPieces(Send, window: 0);
+        var writing = outgoing.WriteAsync(new byte[3 * Piece.MaxBytes]).AsTask();
+        Assert.False(writing.IsCompleted);
+        outgoing.End(new IOException("gone"));
+        Assert.Equal("gone", (await Assert.ThrowsAsync<IOException>(() => writing)).Message);
+    }
+
+    [Fact]
+    public void A_piece_that_does_not_come_next_is_refused()
+    {
+        var credit = new IncomingCredit(1000);
+        Assert.Null(credit.WhyRefused(Piece.Of(0, new byte[Piece.HeaderBytes + 10])));
+        Assert.Contains("a piece is missing", credit.WhyRefused(Piece.Of(20, new byte[Piece.HeaderBytes + 10])), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_sender_that_does_not_wait_is_refused()
+    {
+        var credit = new IncomingCredit(1000);
+        Assert.Null(credit.WhyRefused(Piece.Of(0, new byte[Piece.MaxBytes])));
+        Assert.Contains(
+            "without waiting", credit.WhyRefused(Piece.Of(Piece.MaxBytes - Piece.HeaderBytes, new byte[Piece.MaxBytes])), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(-1)]
+    [InlineData(int.MaxValue)]
+    public void A_length_that_no_answer_has_is_an_error(int length)
+    {
+        var bytes = new byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32BigEndian(bytes, length);
+        Assert.Throws<InvalidDataException>(() => new FrameAssembler((_, _) => { }).Add(bytes));
+    }
+
+    private void Send(Piece piece) => _sent = _sent.Add(piece);
+
+    private static byte[] Frame(Random random, int length)
+    {
+        var frame = new byte[sizeof(int) + length];
+        random.NextBytes(frame);
+        BinaryPrimitives.WriteInt32BigEndian(frame, length);
+        return frame;
+    }
+}

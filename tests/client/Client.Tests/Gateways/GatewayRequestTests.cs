@@ -1,0 +1,215 @@
+using System.Collections.Concurrent;
+using Milena.Model;
+using Milena.Network;
+using Milena.Protocol;
+using Milena.Wire;
+
+namespace Milena.Client.Tests.Gateways;
+
+/// <summary>How a gateway treats the requests of a client, whatever they mean.</summary>
+public sealed class GatewayRequestTests
+{
+    private static readonly TimeSpan Patience = GatewayInTest.Patience;
+
+    private readonly TaskCompletionSource<CancellationToken> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    [Fact]
+    public async Task An_answer_that_takes_long_holds_up_no_other()
+    {
+        await using var gateway = GatewayInTest.With(HandleAsync);
+        await using var connection = await gateway.ConnectAsync();
+        var fetch = AskAsync<FetchResponse>(connection, ApiKey.Fetch, new FetchRequest());
+        await _started.Task.WaitAsync(Patience);
+        using (await AskAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest()))
+        {
+            Assert.False(fetch.IsCompleted);
+        }
+
+        _end.SetResult();
+        using var answer = await fetch;
+    }
+
+    [Fact]
+    public async Task Requests_start_in_the_order_in_which_they_are_sent()
+    {
+        var seen = new ConcurrentQueue<int>();
+        await using var gateway = GatewayInTest.With((_, request) =>
+        {
+            seen.Enqueue(((ProduceRequest)request).TimeoutMs);
+            return LaterAsync(new ProduceResponse());
+        });
+        await using var connection = await gateway.ConnectAsync();
+        var batch = new byte[100_000];
+        var answers = await Task.WhenAll(Enumerable.Range(0, 200).Select(number => AskAsync<ProduceResponse>(connection, ApiKey.Produce, new ProduceRequest
+        {
+            TimeoutMs = number,
+            TopicData =
+            [
+                new() { Name = "t", PartitionData = [new() { Records = new Records(batch.AsMemory(0, number % 10 == 0 ? batch.Length : 10)) }] }
+            ],
+        })));
+        Assert.Equal(Enumerable.Range(0, 200), seen);
+        Assert.Equal(200, answers.Length);
+    }
+
+    [Fact]
+    public async Task Records_from_a_file_are_woven_into_the_answer_and_let_go()
+    {
+        var records = new RecordsOnDisk(300_000);
+        await using var gateway = GatewayInTest.With((_, _) => ValueTask.FromResult<IResponseMessage?>(new FetchResponse
+        {
+            Responses =
+            [
+                new() { Topic = "t", Partitions = [new() { PartitionIndex = 7, Records = new Records(records) }, new() { PartitionIndex = 8 }] }
+            ],
+        }));
+        await using var connection = await gateway.ConnectAsync();
+        using var answer = await AskAsync<FetchResponse>(connection, ApiKey.Fetch, new FetchRequest());
+        var partitions = answer.Message.Responses[0].Partitions;
+        Assert.Equal([7, 8], partitions.Select(partition => partition.PartitionIndex));
+        Assert.Equal(Enumerable.Range(0, 300_000).Select(position => (byte)(position * 7)), partitions[0].Records.Memory.ToArray());
+        await records.Disposed.Task.WaitAsync(Patience);
+    }
+
+    [Fact]
+    public async Task A_segment_that_is_cut_short_ends_the_session_and_not_the_wait()
+    {
+        await using var gateway = GatewayInTest.With((_, _) => ValueTask.FromResult<IResponseMessage?>(new FetchResponse
+        {
+            Responses = [new() { Topic = "t", Partitions = [new() { Records = new Records(new RecordsOnDisk(300_000) { End = 100_000 }) }] }],
+        }));
+        await using var connection = await gateway.ConnectAsync();
+        var error = await Assert.ThrowsAsync<IOException>(() => AskAsync<FetchResponse>(connection, ApiKey.Fetch, new FetchRequest()));
+        Assert.Contains("a segment ended", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_request_above_the_limit_ends_the_session_with_the_reason()
+    {
+        await using var gateway = GatewayInTest.With(HandleAsync);
+        await using var connection = await gateway.ConnectAsync();
+        var error = await Assert.ThrowsAsync<IOException>(() => AskAsync<ProduceResponse>(connection, ApiKey.Produce, new ProduceRequest
+        {
+            TopicData = [new() { Name = "t", PartitionData = [new() { Records = new Records(new byte[5_000_000]) }] }],
+        }));
+        Assert.Contains("outside the limits of 8 and 1000000", error.Message, StringComparison.Ordinal);
+        Assert.True(connection.IsClosed);
+        await using var next = await gateway.ConnectAsync();
+        using var answer = await AskAsync<MetadataResponse>(next, ApiKey.Metadata, new MetadataRequest());
+    }
+
+    [Fact]
+    public async Task A_handler_that_fails_ends_the_session_and_no_other()
+    {
+        await using var gateway = GatewayInTest.With(
+            (context, request) => request is MetadataRequest ? throw new InvalidOperationException("a bug") : HandleAsync(context, request));
+        await using var connection = await gateway.ConnectAsync();
+        await using var other = await gateway.ConnectAsync();
+        var underWay = AskAsync<FetchResponse>(other, ApiKey.Fetch, new FetchRequest());
+        var error = await Assert.ThrowsAsync<IOException>(() => AskAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest()));
+        Assert.Contains("failed to handle Metadata", error.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("a bug", error.Message, StringComparison.Ordinal);
+        _end.SetResult();
+        using var answer = await underWay;
+    }
+
+    [Fact]
+    public async Task A_request_that_wants_no_answer_gets_none()
+    {
+        var told = new TaskCompletionSource<short>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var gateway = GatewayInTest.With((context, request) =>
+        {
+            if (request is not ProduceRequest produce) return HandleAsync(context, request);
+            told.SetResult(produce.Acks);
+            return ValueTask.FromResult<IResponseMessage?>(null);
+        });
+        await using var connection = await gateway.ConnectAsync();
+        await connection.TellAsync(ApiKey.Produce, new ProduceRequest { Acks = 0 }, CancellationToken.None);
+        using var answer = await AskAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest());
+        Assert.Equal(0, await told.Task.WaitAsync(Patience));
+    }
+
+    [Fact]
+    public async Task What_a_client_waited_for_ends_when_it_leaves()
+    {
+        await using var gateway = GatewayInTest.With(HandleAsync);
+        var connection = await gateway.ConnectAsync();
+        var fetch = AskAsync<FetchResponse>(connection, ApiKey.Fetch, new FetchRequest());
+        var closed = await _started.Task.WaitAsync(Patience);
+        var noticed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var registration = closed.Register(noticed.SetResult);
+        await connection.DisposeAsync();
+        await noticed.Task.WaitAsync(Patience);
+        await Assert.ThrowsAsync<IOException>(() => fetch);
+    }
+
+    [Fact]
+    public async Task A_cancelled_call_ends_alone()
+    {
+        await using var gateway = GatewayInTest.With(HandleAsync);
+        await using var connection = await gateway.ConnectAsync();
+        using var cancelling = new CancellationTokenSource();
+        var fetch = connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), Patience, cancelling.Token);
+        await _started.Task.WaitAsync(Patience);
+        await cancelling.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => fetch);
+        _end.SetResult();
+        using var answer = await AskAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest());
+        Assert.False(connection.IsClosed);
+    }
+
+    [Fact]
+    public async Task A_late_answer_is_given_up_alone()
+    {
+        await using var gateway = GatewayInTest.With(HandleAsync);
+        await using var connection = await gateway.ConnectAsync();
+        await Assert.ThrowsAsync<TimeoutException>(
+            () => connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), TimeSpan.FromMilliseconds(1), CancellationToken.None));
+        using var answer = await AskAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest());
+    }
+
+    [Fact]
+    public async Task More_sessions_than_a_node_takes_are_refused_with_the_reason()
+    {
+        await using var gateway = GatewayInTest.With(HandleAsync, services => services with { MaxSessions = 1 });
+        await using var connection = await gateway.ConnectAsync();
+        Assert.Contains("1 sessions", (await Assert.ThrowsAsync<IOException>(() => gateway.ConnectAsync())).Message, StringComparison.Ordinal);
+    }
+
+    private static Task<Answer<T>> AskAsync<T>(IBrokerConnection connection, ApiKey key, IRequestMessage request)
+        where T : IResponseMessage => connection.AskAsync<T>(key, request, Patience, CancellationToken.None);
+
+    /// <summary>Fetches wait until the test ends them, or their client is gone; others are answered at once.</summary>
+    private async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, IRequestMessage request)
+    {
+        if (request is not FetchRequest) return new MetadataResponse();
+        _started.TrySetResult(context.Connection.Closed);
+        await _end.Task.WaitAsync(context.Connection.Closed);
+        return new FetchResponse();
+    }
+
+    private static async ValueTask<IResponseMessage?> LaterAsync(IResponseMessage answer)
+    {
+        await Task.Yield();
+        return answer;
+    }
+
+    private sealed class RecordsOnDisk(int length) : IRecordsSource
+    {
+        public int Length => length;
+
+        public int? End { get; init; }
+
+        public TaskCompletionSource Disposed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public int Read(int position, Span<byte> destination)
+        {
+            var read = Math.Max(0, Math.Min(destination.Length, (End ?? length) - position));
+            for (var i = 0; i < read; i++) destination[i] = (byte)((position + i) * 7);
+            return read;
+        }
+
+        public void Dispose() => Disposed.TrySetResult();
+    }
+}

@@ -1,0 +1,127 @@
+using Akka.Actor;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Remoting;
+using Milena.Support.Nodes;
+using Milena.Wire;
+
+namespace Milena.Client.Tests.Gateways;
+
+public sealed class ClusterFixture : IAsyncLifetime
+{
+    public InProcessCluster Cluster { get; private set; } = null!;
+
+    /// <summary>The address of every node, by Akka remoting.</summary>
+    public string Address => string.Join(',', Enumerable.Range(1, 3).Select(id => $"akka.tcp://milena@127.0.0.1:{Cluster.ClusterPortOf(id)}"));
+
+    public async Task InitializeAsync() => Cluster = await InProcessCluster.StartedAsync(
+        nodes: 3, "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4", "--set",
+        "offsets.topic.replication.factor=3", "--set", "default.replication.factor=3");
+
+    public async Task DisposeAsync() => await Cluster.DisposeAsync();
+}
+
+/// <summary>What works over TCP, over Akka remoting.</summary>
+public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<ClusterFixture>, IAsyncLifetime
+{
+    private readonly MilenaClient _client = MilenaClient.Connect(nodes.Address);
+    private readonly CancellationTokenSource _patience = new(InProcessCluster.Patience);
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await _client.DisposeAsync();
+        _patience.Dispose();
+    }
+
+    [Fact]
+    public async Task A_record_that_was_sent_is_read_by_a_group()
+    {
+        var position = await _client.SendAsync("orders", "alice", "2 apples", _patience.Token);
+        Assert.Equal(new RecordPosition("orders", 0, 0), position);
+        await foreach (var record in _client.ConsumeAsync<string, string>("orders", group: "billing", _patience.Token))
+        {
+            Assert.Equal(("alice", "2 apples", 0L), (record.Key, record.Value, record.Offset));
+            break;
+        }
+    }
+
+    [Fact]
+    public async Task Records_that_are_sent_without_waiting_come_in_their_order()
+    {
+        const int count = 20_000;
+        var sent = Enumerable.Range(0, count).Select(number => _client.SendAsync("numbers", "key", number, _patience.Token).AsTask()).ToList();
+        Assert.Equal(Enumerable.Range(0, count).Select(number => (long)number), (await Task.WhenAll(sent)).Select(position => position.Offset));
+        await using var consumer = _client.CreateConsumer<string, int>(["numbers"], group: null);
+        for (var number = 0; number < count; number++) Assert.Equal(number, (await consumer.NextAsync(_patience.Token)).Value);
+    }
+
+    [Fact]
+    public async Task Records_of_half_a_megabyte_come_as_they_were()
+    {
+        var random = new Random(1);
+        var values = Enumerable.Range(0, 20).Select(_ => new byte[500_000]).ToList();
+        values.ForEach(random.NextBytes);
+        foreach (var value in values) await _client.SendAsync("images", "key", value, _patience.Token);
+        await using var consumer = _client.CreateConsumer<string, byte[]>(["images"], group: null);
+        foreach (var value in values) Assert.Equal(value, (await consumer.NextAsync(_patience.Token)).Value);
+    }
+
+    [Fact]
+    public async Task What_the_cluster_refuses_says_why_and_the_next_record_is_written()
+    {
+        var tooLarge = await Assert.ThrowsAsync<ClientException>(
+            async () => await _client.SendAsync("refusals", "key", new byte[2_000_000], _patience.Token));
+        Assert.Equal((ErrorCode.MessageTooLarge, false), (tooLarge.Code, tooLarge.IsRetriable));
+        Assert.Equal(0, (await _client.SendAsync("refusals", "key", "value", _patience.Token)).Offset);
+    }
+
+    [Fact]
+    public async Task Answers_name_the_nodes_by_their_addresses_for_remoting()
+    {
+        var ports = Enumerable.Range(1, 3).Select(nodes.Cluster.ClusterPortOf).ToList();
+        await using var carrier = new RemotingCarrier();
+        await using var connection = await carrier.ConnectAsync("localhost", ports[0], "test", InProcessCluster.Patience, _patience.Token);
+        using var metadata = await AskAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest { Topics = [] });
+        Assert.Equal(ports, metadata.Message.Brokers.OrderBy(broker => broker.NodeId).Select(broker => broker.Port));
+        using var cluster = await AskAsync<DescribeClusterResponse>(ApiKey.DescribeCluster, new DescribeClusterRequest());
+        Assert.Equal(ports, cluster.Message.Brokers.OrderBy(broker => broker.BrokerId).Select(broker => broker.Port));
+        FindCoordinatorResponse.Coordinator coordinator;
+        do
+        {
+            using var found = await AskAsync<FindCoordinatorResponse>(
+                ApiKey.FindCoordinator, new FindCoordinatorRequest { CoordinatorKeys = ["group"] });
+            coordinator = found.Message.Coordinators[0];
+        }
+        while (coordinator.ErrorCode == ErrorCode.CoordinatorNotAvailable);
+        Assert.Equal(ports[coordinator.NodeId - 1], coordinator.Port);
+
+        Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request)
+            where T : IResponseMessage => connection.AskAsync<T>(key, request, InProcessCluster.Patience, _patience.Token);
+    }
+
+    [Fact]
+    public async Task A_disposed_client_takes_no_more_calls()
+    {
+        var client = MilenaClient.Connect(nodes.Address);
+        await client.SendAsync("orders-2", "key", "value", _patience.Token);
+        await client.DisposeAsync();
+        await Assert.ThrowsAnyAsync<ObjectDisposedException>(async () => await client.SendAsync("orders-2", "key", "value", _patience.Token));
+    }
+
+    [Fact]
+    public async Task An_application_may_give_its_own_actor_system()
+    {
+        using var system = ActorSystem.Create(
+            "application", QuietSystem.With("akka.actor.provider = remote").WithFallback(SessionSerializer.Settings));
+        await using (var client = MilenaClient.Connect(new RemotingCarrier(system), $"127.0.0.1:{nodes.Cluster.ClusterPortOf(2)}"))
+        {
+            Assert.Equal(0, (await client.SendAsync("orders-3", "key", "value", _patience.Token)).Offset);
+        }
+
+        Assert.False(system.WhenTerminated.IsCompleted);
+        using var bare = ActorSystem.Create("bare", QuietSystem.With("akka.actor.provider = remote"));
+        Assert.Throws<ArgumentException>(() => new RemotingCarrier(bare));
+    }
+}

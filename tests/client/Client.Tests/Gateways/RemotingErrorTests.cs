@@ -1,0 +1,137 @@
+using Akka.Actor;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Remoting;
+using Milena.Support;
+
+namespace Milena.Client.Tests.Gateways;
+
+/// <summary>Each way in which a node may be missing, wrong or broken is an exception with a reason, and never a wait without end.</summary>
+[Trait("Set", "Full")]
+public sealed class RemotingErrorTests
+{
+    private static readonly SessionSettings Hasty = new() { OpenTimeout = TimeSpan.FromSeconds(2) };
+
+    [Fact]
+    public async Task A_port_on_which_nothing_listens()
+    {
+        await using var carrier = new RemotingCarrier();
+        await Assert.ThrowsAsync<IOException>(
+            () => carrier.ConnectAsync("127.0.0.1", FreePorts.One(), "test", GatewayInTest.Patience, CancellationToken.None));
+    }
+
+    [Fact]
+    public async Task An_actor_system_of_another_name()
+    {
+        await using var node = new GatewayInTest(gateway: null);
+        await using var carrier = new RemotingCarrier("other", Hasty);
+        var error = await Assert.ThrowsAsync<IOException>(
+            () => carrier.ConnectAsync("127.0.0.1", node.Port, "test", GatewayInTest.Patience, CancellationToken.None));
+        Assert.Contains("The name before the @", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_node_without_a_gateway()
+    {
+        await using var node = new GatewayInTest(gateway: null);
+        Assert.Contains("accepts no clients", (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_node_that_is_reached_by_another_name_of_its_host()
+    {
+        await using var node = GatewayInTest.With((_, _) => ValueTask.FromResult<IResponseMessage?>(new MetadataResponse()));
+        await using var connection = await node.ConnectAsync("localhost");
+        Assert.False(connection.IsClosed);
+    }
+
+    [Fact]
+    public async Task A_node_of_another_version()
+    {
+        await using var node = new GatewayInTest(
+            Props.Create(() => new Scripted((message, session) => message is OpenSession ? new SessionEnded("the client is too old") : null)));
+        Assert.Contains(
+            "the client is too old", (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_client_of_another_version()
+    {
+        await using var node = GatewayInTest.With((_, _) => ValueTask.FromResult<IResponseMessage?>(null));
+        foreach (var (min, max)
+            in new (short, short)[] { (SessionSettings.MaxVersion + 1, SessionSettings.MaxVersion + 5), (0, SessionSettings.MinVersion - 1) })
+        {
+            Assert.Contains(
+                "version",
+                (await node.Gateway.Ask<SessionEnded>(new OpenSession(min, max, 1000), GatewayInTest.Patience)).Reason,
+                StringComparison.Ordinal);
+        }
+
+        Assert.Equal(
+            SessionSettings.MaxVersion, (await node.Gateway.Ask<SessionOpened>(new OpenSession(1, 99, 1000), GatewayInTest.Patience)).Version);
+    }
+
+    [Fact]
+    public async Task A_node_that_leaves_a_piece_out()
+    {
+        await using var node = new GatewayInTest(Props.Create(() => new Scripted((message, _) =>
+            message is OpenSession ? new SessionOpened(1, 1000) : message is Piece ? Piece.Of(77, new byte[Piece.HeaderBytes + 1]) : null)));
+        Assert.Contains("a piece is missing", (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_node_that_falls_silent()
+    {
+        var settings = new SessionSettings { SignOfLife = TimeSpan.FromMilliseconds(100), MaxSilence = TimeSpan.FromMilliseconds(500) };
+        await using var node = new GatewayInTest(
+            Props.Create(() => new Scripted((message, _) => message is OpenSession ? new SessionOpened(1, 1000) : null)), settings);
+        Assert.Contains("silent", (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_gateway_that_ends_and_starts_again()
+    {
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var props = GatewayInTest.PropsOf(async (context, request) =>
+        {
+            if (request is not FetchRequest) return new MetadataResponse();
+            started.TrySetResult();
+            await Task.Delay(Timeout.Infinite, context.Connection.Closed);
+            return null;
+        });
+        await using var node = new GatewayInTest(props);
+        await using var connection = await node.ConnectAsync();
+        var fetch = connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), GatewayInTest.Patience, CancellationToken.None);
+        await started.Task.WaitAsync(GatewayInTest.Patience);
+        Assert.True(await node.Gateway.GracefulStop(GatewayInTest.Patience));
+        await Assert.ThrowsAsync<IOException>(() => fetch);
+        Assert.True(connection.IsClosed);
+        Wait.Until(() => TryStart(node.System, props), GatewayInTest.Patience, () => "the gateway's name is free");
+        await using var next = await node.ConnectAsync();
+        using var answer = await next.AskAsync<MetadataResponse>(
+            ApiKey.Metadata, new MetadataRequest(), GatewayInTest.Patience, CancellationToken.None);
+    }
+
+    /// <returns>False while the name of one that has ended is still taken, which its watchers hear of first.</returns>
+    private static bool TryStart(ActorSystem system, Props gateway)
+    {
+        try
+        {
+            system.ActorOf(gateway, SessionSettings.GatewayName);
+            return true;
+        }
+        catch (InvalidActorNameException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Answers each message as the test says.</summary>
+    private sealed class Scripted : ReceiveActor
+    {
+        public Scripted(Func<object, IActorRef, ISessionMessage?> answer) => ReceiveAny(message =>
+        {
+            if (answer(message, Self) is { } reply) Sender.Tell(reply);
+        });
+    }
+}

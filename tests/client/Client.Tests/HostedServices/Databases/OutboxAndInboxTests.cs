@@ -1,0 +1,363 @@
+using System.Diagnostics;
+using System.Text;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
+using Milena.Client.EntityFrameworkCore;
+using Milena.Client.Hosting;
+using Milena.Support;
+
+namespace Milena.Client.Tests.HostedServices.Databases;
+
+public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
+{
+    [SkippableFact]
+    public async Task A_record_is_sent_when_its_transaction_commits_and_not_when_it_is_rolled_back()
+    {
+        // The relay does not poll within this test, so only commits wake it.
+        using var host = await StartInstanceAsync(services => services.Configure<OutboxOptions>(one => one.PollInterval = TimeSpan.FromDays(1)));
+        using var trace = new Activity("sale").Start();
+        foreach (var outcome in new[] { "rolled back", "committed" })
+        {
+            await using var scope = host.Services.CreateAsyncScope();
+            var database = scope.ServiceProvider.GetRequiredService<SalesDb>();
+            await database.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
+            {
+                await using var transaction = await database.Database.BeginTransactionAsync();
+                await database.AddToOutboxAsync(Name, "", outcome, headers: [new("empty", []), new("none", null), new("größe", [1, 2])]);
+                await database.SaveChangesAsync();
+                await (outcome == "committed" ? transaction.CommitAsync() : transaction.RollbackAsync());
+            });
+        }
+
+        await UntilRowsAsync(0);
+        await using var last = host.Services.CreateAsyncScope();
+        await last.ServiceProvider.GetRequiredService<SalesDb>().AddToOutboxAsync<string, string>(Name, null, null);
+        last.ServiceProvider.GetRequiredService<SalesDb>().SaveChanges();
+        await UntilRowsAsync(0);
+
+        var records = await ReadAsync();
+        Assert.Equal([("", "committed"), (null, null)], records.Select(record => (record.Key, record.Value)));
+        var headers = records[0].Headers.ToDictionary();
+        Assert.Equal([[], null, [1, 2]], new[] { headers["empty"], headers["none"], headers["größe"] });
+        Assert.Equal(trace.Id, Encoding.UTF8.GetString(headers["traceparent"]!));
+        await host.StopAsync();
+    }
+
+    [SkippableFact]
+    public async Task Three_instances_send_each_record_once_and_those_of_a_key_in_order()
+    {
+        await Observer.Admin.CreateTopicAsync(Name, partitions: 3);
+        var hosts = new[] { await StartInstanceAsync(), await StartInstanceAsync(), await StartInstanceAsync() };
+        var records = Enumerable.Range(0, 900).Select(number => (Key: (string?)$"key {number % 7}", Value: $"{number}")).ToList();
+        foreach (var some in records.Chunk(300))
+        {
+            await StoreAsync(some);
+        }
+
+        await UntilRowsAsync(0);
+        await Task.WhenAll(hosts.Select(host => host.StopAsync()));
+        Array.ForEach(hosts, host => host.Dispose());
+
+        Assert.Equal(records.OrderBy(one => one.Key), (await ReadAsync()).Select(one => (one.Key, one.Value!)).OrderBy(one => one.Key));
+    }
+
+    [SkippableFact]
+    public async Task After_a_relay_dies_between_sending_and_deleting_another_repeats_the_records_and_the_inbox_drops_the_repeats()
+    {
+        await StoreAsync(("alice", "apples"), ("alice", "pears"));
+        TaskCompletionSource dead = new(), end = new();
+        using var first = await StartInstanceAsync(
+            before: command => command.StartsWith("DELETE", StringComparison.Ordinal) && dead.TrySetResult() ? end.Task : Task.CompletedTask);
+        await dead.Task.WaitAsync(Patience);
+        await StoreAsync(("alice", "plums"));
+
+        // The clock of the second instance is a year ahead, which does not end the lease.
+        var (time, tries) = (new FakeTimeProvider(DateTimeOffset.UtcNow.AddYears(1)), 0);
+        using var second = await StartInstanceAsync(time: time, before: command =>
+            Task.FromResult(command.StartsWith("UPDATE", StringComparison.Ordinal) ? Interlocked.Increment(ref tries) : 0));
+        await TickUntilAsync(_ => tries >= 3);
+        Assert.Equal(["apples", "pears"], await ValuesAsync());
+        time.Advance(new OutboxOptions().Lease);
+        await TickUntilAsync(database => !database.Set<OutboxRecord>().Any());
+        Assert.Equal(["apples", "pears", "apples", "pears", "plums"], await ValuesAsync());
+
+        foreach (var record in await ReadAsync())
+        {
+            await SellAsync(record);
+        }
+
+        Assert.Equal(["apples", "pears", "plums"], await SoldAsync());
+        end.SetResult();
+        await Task.WhenAll(first.StopAsync(), second.StopAsync());
+
+        Task TickUntilAsync(Func<SalesDb, bool> condition) => UntilAsync(
+            database =>
+            {
+                time.Advance(TimeSpan.FromMilliseconds(20));
+                return Task.FromResult(condition(database));
+            },
+            "the second relay asks for the lease, and gets it");
+    }
+
+    [SkippableFact]
+    public async Task A_record_that_the_broker_refuses_stays_and_holds_up_only_its_key()
+    {
+        await Observer.Admin.CreateTopicAsync(Name, partitions: 1);
+        await Observer.Admin.AlterConfigAsync(ConfigResource.Topic(Name), "max.message.bytes", "2000");
+        await Wait.UntilAsync(
+            async () => (await Observer.Admin.DescribeConfigsAsync(ConfigResource.Topic(Name)))["max.message.bytes"].Value == "2000",
+            TimeSpan.FromMinutes(1), () => "the broker knows the limit");
+        // More records wait than a round reads.
+        var behind = Enumerable.Range(0, 300).Select(number => ((string?)"alice", $"{number}")).ToList();
+        await StoreAsync([("alice", new string('x', 5000)), .. behind, ("bob", "pears")]);
+        using var host = await StartInstanceAsync(services => services.AddHealthChecks().AddMilenaOutbox<SalesDb>(maxWait: TimeSpan.Zero));
+
+        await UntilRowsAsync(301);
+        Assert.Equal(["pears"], await ValuesAsync());
+        var health = (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["milena-outbox"];
+        await using var database = Open();
+        var refused = await database.Set<OutboxRecord>().SingleAsync(row => row.Failures > 0);
+        Assert.Equal(HealthStatus.Degraded, health.Status);
+        Assert.EndsWith(refused.Error!, health.Description, StringComparison.Ordinal);
+
+        await database.Set<OutboxRecord>().Where(row => row.Id == refused.Id).ExecuteDeleteAsync();
+        await UntilRowsAsync(0);
+        Assert.Equal(["pears", .. behind.Select(one => one.Item2)], await ValuesAsync());
+        Assert.Equal(HealthStatus.Healthy, (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status);
+        await host.StopAsync();
+    }
+
+    [SkippableFact]
+    public async Task The_inbox_takes_records_in_any_order_once_for_each_group()
+    {
+        int[] offsets = [5, 3, 5, 4, 3];
+        Assert.Equal([true, true, false, true, false], await offsets.ToAsyncEnumerable().Select(
+            async (int offset, CancellationToken _) => await SellAsync(Record(offset))).ToListAsync());
+        Assert.True(await SellAsync(Record(5), "another group"));
+        Assert.True(await SellAsync(Record(5) with { Timestamp = DateTimeOffset.UtcNow, Value = "5 of the topic made again" }));
+        KeyValuePair<string, byte[]?>[] copied = [new("outbox.id", "elsewhere/1"u8.ToArray())];
+        Assert.True(await SellAsync(Record(6) with { Headers = copied }) && await SellAsync(Record(7) with { Headers = copied }));
+
+        Assert.Equal(["5", "3", "4", "5", "5 of the topic made again", "6", "7"], await SoldAsync());
+    }
+
+    [SkippableFact]
+    public async Task A_handler_that_fails_leaves_neither_changes_nor_records_nor_its_offset()
+    {
+        await using var database = Open();
+        var attempts = 0;
+        await Assert.ThrowsAsync<TimeoutException>(() => database.HandleOnceAsync(Record(1), Name, async () =>
+        {
+            attempts++;
+            await database.AddToOutboxAsync(Name, "alice", "sold");
+            await database.SaveChangesAsync();
+            database.Sales.Add(new Sale { Item = "half" });
+            throw new TimeoutException("The provider's strategy would retry this error.");
+        }));
+        await database.SaveChangesAsync();
+
+        Assert.Equal((1, 0), (attempts, await database.Set<OutboxRecord>().CountAsync()));
+        Assert.True(await SellAsync(Record(1)));
+        Assert.Equal(["1"], await SoldAsync());
+    }
+
+    [SkippableFact]
+    public async Task Of_two_consumers_with_the_same_record_only_one_runs_its_handler()
+    {
+        await using var database = Open();
+        await using var other = Open();
+        // The other consumer closes its connection after it has found no row for the record. The first one commits only then.
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        other.Database.GetDbConnection().StateChange += (_, change) =>
+        {
+            if (change.CurrentState == System.Data.ConnectionState.Closed)
+            {
+                asked.TrySetResult();
+            }
+        };
+        Task<bool> second = null!;
+        Assert.True(await database.HandleOnceAsync(Record(1), Name, () =>
+        {
+            second = Task.Run(() => other.HandleOnceAsync(Record(1), Name, () => throw new InvalidOperationException("Handled twice.")));
+            return asked.Task.WaitAsync(Patience);
+        }));
+
+        Assert.False(await second);
+    }
+
+    [SkippableFact]
+    public async Task Hosted_handlers_with_workers_batches_and_a_retry_topic_have_their_effect_once()
+    {
+        using (var sender = await StartInstanceAsync(services => services.AddSingleton(Serdes.Json())))
+        {
+            await using var scope = sender.Services.CreateAsyncScope();
+            var database = scope.ServiceProvider.GetRequiredService<SalesDb>();
+            for (var number = 0; number < 12; number++)
+            {
+                await database.AddToOutboxAsync(Name, $"key {number % 4}", new Sale { Item = $"{number:00}" });
+            }
+
+            await database.SaveChangesAsync();
+            await UntilRowsAsync(0);
+            await sender.StopAsync();
+        }
+
+        var originals = await ReadAsync();
+        foreach (var copy in originals.Skip(6))
+        {
+            await Observer.SendAsync(Name, copy.Key, copy.Value, copy.Headers);
+        }
+
+        var failures = 0;
+        var options = new HostedConsumerOptions
+        {
+            Workers = 3,
+            BatchSize = 4,
+            RetryTopics = [new RetryTopic($"{Name}-retry", TimeSpan.FromMilliseconds(1))],
+            Consumer = new ConsumerOptions { AutoCommitInterval = TimeSpan.FromMilliseconds(50) },
+            RetryBackoff = TimeSpan.FromMilliseconds(10),
+        };
+        using var host = await StartInstanceAsync(hasRelay: false, more: services => services.AddSingleton(Serdes.Json())
+            .AddMilenaInbox<SalesDb>(group: Name).AddMilenaInbox<SalesDb>(group: "another group")
+            .AddMilenaConsumer<string, string>($"{Name}-other", "another group", (_, _, _) => Task.CompletedTask)
+            .AddMilenaBatchConsumer<string, Sale>([Name], Name, SellAllAsync, options));
+
+        await UntilAsync(async database => (await CommittedAsync(Name)).Contains(18) && await database.Sales.CountAsync() >= 12, "all are handled");
+        await host.StopAsync();
+        Assert.Equal(Enumerable.Range(0, 12).Select(number => $"{number:00}"), (await SoldAsync()).Order());
+
+        // One record fails after saving, in its batch and then alone, which sends it to the retry topic.
+        async Task SellAllAsync(IReadOnlyList<ConsumedRecord<string, Sale>> records, IServiceProvider scope, CancellationToken stopping)
+        {
+            scope.GetRequiredService<SalesDb>().Sales.AddRange(records.Select(record => record.Value!));
+            if (records.Any(record => record.Value!.Item == "02") && Interlocked.Increment(ref failures) <= 2)
+            {
+                await scope.GetRequiredService<SalesDb>().SaveChangesAsync(stopping);
+                throw new InvalidOperationException("The handler fails.");
+            }
+        }
+    }
+
+    [SkippableFact]
+    public async Task The_inbox_forgets_records_after_its_retention()
+    {
+        await SellAsync(Record(1));
+        await SellAsync(Record(2));
+        await using var database = Open();
+        var longAgo = DateTimeOffset.UtcNow.AddDays(-15).ToUnixTimeMilliseconds();
+        await database.Set<InboxRecord>().Where(row => row.Offset == 1).ExecuteUpdateAsync(set => set.SetProperty(row => row.HandledAtMs, longAgo));
+
+        using var host = await StartInstanceAsync(services => services.AddMilenaInbox<SalesDb>(), hasRelay: false);
+
+        await UntilAsync(async one => await one.Set<InboxRecord>().CountAsync() == 1, "the old row is deleted");
+        Assert.False(await SellAsync(Record(2)));
+        await host.StopAsync();
+    }
+
+    protected ConsumedRecord<string, string> Record(int offset) => new(Name, 0, offset, DateTimeOffset.UnixEpoch, "alice", $"{offset}", []);
+
+    private async Task<bool> SellAsync(ConsumedRecord<string, string> record, string? group = null)
+    {
+        await using var database = Open();
+        return await database.HandleOnceAsync(record, group ?? Name, () => database.Sales.AddAsync(new Sale { Item = record.Value! }).AsTask());
+    }
+
+    protected async Task<List<string>> SoldAsync()
+    {
+        await using var database = Open();
+        return await database.Sales.OrderBy(sale => sale.Id).Select(sale => sale.Item).ToListAsync();
+    }
+}
+
+public sealed class SqliteOutboxAndInboxTests(NodeFixture node, DatabaseFixture databases) : OutboxAndInboxTests(node)
+{
+    [Fact]
+    public async Task An_inbox_for_a_group_without_a_hosted_consumer_fails_the_start()
+    {
+        var error = await Assert.ThrowsAsync<OptionsValidationException>(() => StartInstanceAsync(hasRelay: false, more: services => services
+            .AddMilenaInbox<SalesDb>(group: "biling")
+            .AddMilenaConsumer<string, string>(Name, "shipping", (_, _, _) => Task.CompletedTask)
+            .AddMilenaConsumer<string, string>(Name, "billing", (_, _, _) => Task.CompletedTask)));
+        Assert.Contains("'biling'", error.Message, StringComparison.Ordinal);
+        Assert.Contains("'billing', 'shipping'", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Records_wait_while_no_broker_answers_and_keep_their_order_whatever_the_clock_of_the_relay_that_failed()
+    {
+        await StoreAsync(("alice", "apples"), ("alice", "pears"));
+        await UntilAsync(async database => await database.Set<OutboxLease>().ExecuteDeleteAsync() == 1, "a script has emptied the lease's table");
+        using (var cutOff = await StartInstanceAsync(time: new FakeTimeProvider(DateTimeOffset.UtcNow.AddYears(1)), more: services => services
+            .Configure<MilenaOptions>(options => options.Addresses = $"127.0.0.1:{FreePorts.One()}")
+            .Configure<OutboxOptions>(options => options.Lease = TimeSpan.FromSeconds(1))))
+        {
+            await UntilAsync(database => database.Set<OutboxRecord>().AnyAsync(row => row.Error != null), "sending fails");
+            await cutOff.StopAsync();
+        }
+
+        using var host = await StartInstanceAsync();
+        await UntilRowsAsync(0);
+        Assert.Equal(["apples", "pears"], await ValuesAsync());
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task Mistakes_are_named_at_once()
+    {
+        await using var database = Open();
+        await Assert.ThrowsAsync<ArgumentException>("topic", () => database.AddToOutboxAsync("new orders", "alice", "apples"));
+        database.Sales.Add(new Sale());
+        await Assert.ThrowsAsync<InvalidOperationException>(() => database.HandleOnceAsync(
+            new ConsumedRecord<string, string>(Name, 0, 0, default, null, null, []), Name, () => Task.CompletedTask));
+
+        var option = await Assert.ThrowsAsync<OptionsValidationException>(
+            () => StartInstanceAsync(services => services.Configure<OutboxOptions>(options => options.Lease = TimeSpan.Zero)));
+        Assert.Contains("Lease", option.Message, StringComparison.Ordinal);
+        var model = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => StartAsync(services => services.AddMilenaClient(Address).AddDbContext<DbContext>(Connect).AddMilenaOutbox<DbContext>()));
+        Assert.Contains("modelBuilder.AddMilenaOutbox()", model.Message, StringComparison.Ordinal);
+    }
+
+    protected override void Connect(DbContextOptionsBuilder options) => databases.Sqlite(Name)(options);
+}
+
+[Trait("Set", "Full")]
+public sealed class PostgreSqlOutboxAndInboxTests(NodeFixture node, DatabaseFixture databases) : OutboxAndInboxTests(node)
+{
+    [SkippableFact]
+    public async Task A_transaction_that_commits_after_one_with_higher_ids_is_sent_too()
+    {
+        using var host = await StartInstanceAsync();
+        await using var slow = Open();
+        await slow.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
+        {
+            await using var transaction = await slow.Database.BeginTransactionAsync();
+            await slow.AddToOutboxAsync(Name, "alice", "begun first");
+            await slow.SaveChangesAsync();
+            await StoreAsync(("alice", "committed first"));
+            await UntilRowsAsync(0);
+            await transaction.CommitAsync();
+        });
+
+        await UntilRowsAsync(0);
+        Assert.Equal(["committed first", "begun first"], await ValuesAsync());
+        await host.StopAsync();
+    }
+
+    [SkippableFact]
+    public async Task A_record_is_not_handled_if_an_error_that_its_handler_has_caught_has_ended_the_transaction()
+    {
+        await using var database = Open();
+        await Assert.ThrowsAsync<Npgsql.PostgresException>(() => database.HandleOnceAsync(Record(1), Name, async () =>
+        {
+            database.Sales.Add(new Sale { Item = "lost" });
+            await database.SaveChangesAsync();
+            await Xunit.Record.ExceptionAsync(() => database.Database.ExecuteSqlRawAsync("SELECT 1 / 0"));
+        }));
+    }
+
+    protected override void Connect(DbContextOptionsBuilder options) => databases.PostgreSql(Name)(options);
+}

@@ -1,0 +1,55 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Milena.Support;
+
+namespace Milena.Client.Tests.HostedServices;
+
+public sealed class NodeFixture : IDisposable
+{
+    private readonly NodeProcess _node = new NodeProcess().Start(
+        "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4",
+        "--set", "group.consumer.min.heartbeat.interval.ms=100", "--set", "group.consumer.heartbeat.interval.ms=100");
+
+    public string Address => _node.Address;
+
+    public void Dispose() => _node.Dispose();
+}
+
+/// <summary>A host that is started by its test, with a client that looks on from outside.</summary>
+public abstract class HostTest(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
+{
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(60));
+
+    protected string Address => node.Address;
+
+    protected MilenaClient Observer { get; } = MilenaClient.Connect(node.Address);
+
+    /// <summary>Ends what would wait for ever.</summary>
+    protected CancellationToken Patience => _patience.Token;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await Observer.DisposeAsync();
+        _patience.Dispose();
+    }
+
+    protected async Task<IHost> StartAsync(Action<IServiceCollection> configure)
+    {
+        var builder = Host.CreateApplicationBuilder();
+        configure(builder.Services);
+        var host = builder.Build();
+        await host.StartAsync(Patience);
+        return host;
+    }
+
+    /// <summary>Waits for a state that only asking can tell.</summary>
+    protected async Task UntilAsync(Func<Task<bool>> holds)
+    {
+        while (!await holds()) await Task.Delay(10, Patience);
+    }
+
+    protected async Task<IEnumerable<long>> CommittedAsync(string group) =>
+        (await Observer.Admin.ListGroupOffsetsAsync(group, Patience)).Values.Select(offset => offset.Offset);
+}

@@ -1,0 +1,261 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Milena.Client.Hosting;
+using Milena.Model;
+using Milena.Support;
+
+namespace Milena.Client.Tests.HostedServices;
+
+public sealed partial class HostedConsumerTests
+{
+    [Fact]
+    public async Task Offsets_of_a_deleted_topic_are_not_committed_for_its_successor()
+    {
+        await SendAsync("reborn", 1);
+        // One record fills the partition, so the consumer does not fetch it while the handler works.
+        var (begun, paused) = (Signal(), Quick with { MaxPartitionBytes = 1, MaxWait = TimeSpan.FromMilliseconds(1) });
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "reborn",
+            group: "reborn",
+            async (_, _, stopping) =>
+            {
+                begun.TrySetResult();
+                await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            },
+            new() { Consumer = paused with { AutoCommitInterval = TimeSpan.FromHours(1) } }));
+        await begun.Task.WaitAsync(Patience);
+        await Observer.Admin.DeleteTopicAsync("reborn", Patience);
+        await Observer.Admin.CreateTopicAsync("reborn", partitions: 1, cancellation: Patience);
+        await using (var sender = MilenaClient.Connect(Address))
+        {
+            await sender.SendAsync("reborn", "key", 2, Patience);
+            await sender.SendAsync("reborn", "key", 3, Patience);
+        }
+
+        await host.StopAsync(Patience);
+        Assert.Equal(["2", "3"], await RunAsync("reborn", "reborn", new() { Consumer = Quick }, committed: 2));
+    }
+
+    [Fact]
+    public async Task A_refused_dead_letter_is_not_committed_even_if_the_application_awaits_no_acks()
+    {
+        await Observer.Admin.CreateTopicAsync(
+            "narrow-dead", configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" }, cancellation: Patience);
+        await SendAsync("narrow", 1);
+        using var host = await StartFailingAsync("narrow", new ProducerOptions { Acks = 0, Idempotent = false });
+        await UntilAsync(async () => _events.Count > 2 || (await CommittedAsync("narrow")).Sum() > 0);
+        await host.StopAsync(Patience);
+        Assert.Equal(0, (await CommittedAsync("narrow")).Sum());
+    }
+
+    [Fact]
+    public async Task Dead_letters_are_no_part_of_the_transactions_of_the_application()
+    {
+        await SendAsync("apart", 1);
+        using var host = await StartFailingAsync("apart", new ProducerOptions { TransactionalId = "apart" });
+        await using (await host.Services.GetRequiredService<MilenaClient>().Producer.BeginTransactionAsync(Patience))
+        {
+            await UntilAsync(async () => (await CommittedAsync("apart")).Sum() == 1);
+        }
+
+        await using var dead = Observer.CreateConsumer<string, int>(["apart-dead"], group: null, new() { ReadCommitted = true });
+        Assert.Equal(1, (await dead.NextAsync(Patience)).Value);
+        await host.StopAsync(Patience);
+    }
+
+    [Fact]
+    public async Task A_handler_that_fails_because_the_host_stops_makes_no_dead_letter()
+    {
+        await SendAsync("cut", 1, 2);
+        var begun = Signal();
+        using (var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "cut",
+            group: "cut",
+            async (record, _, stopping) =>
+            {
+                if (record.Value == 2 && begun.TrySetResult())
+                {
+                    await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                }
+
+                throw new IOException("Some drivers report a cancelled call with an error of their own.");
+            },
+            new() { MaxAttempts = 1, DeadLetterTopic = "cut-dead" })))
+        {
+            await begun.Task.WaitAsync(Patience);
+            await host.StopAsync(Patience);
+        }
+
+        Assert.Equal([1L], await CommittedAsync("cut"));
+        Assert.Equal(1, (await Observer.SendAsync("cut-dead", "key", 0, Patience)).Offset);
+    }
+
+    [Fact]
+    public async Task Records_that_are_always_due_for_another_attempt_starve_no_other_partition()
+    {
+        await Observer.Admin.CreateTopicAsync("hungry", partitions: 3, cancellation: Patience);
+        await Observer.SendAsync("hungry", "key", 0, partition: 0, cancellation: Patience);
+        await Observer.SendAsync("hungry", "key", 1, partition: 1, cancellation: Patience);
+        var (failing, fed, backoff) = (Signal(), Signal(), TimeSpan.FromMilliseconds(1));
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "hungry",
+            group: "hungry",
+            async (record, _, stopping) =>
+            {
+                (record.Value == 2 ? fed : failing).TrySetResult();
+                await Task.Delay(backoff * 50, stopping);
+                ArgumentOutOfRangeException.ThrowIfLessThan(record.Value, 2);
+            },
+            new() { RetryBackoff = backoff, RetryBackoffMax = backoff }));
+        await failing.Task.WaitAsync(Patience);
+        await Observer.SendAsync("hungry", "key", 2, partition: 2, cancellation: Patience);
+        await fed.Task.WaitAsync(Patience);
+        await host.StopAsync(Patience);
+    }
+
+    [Fact]
+    public async Task A_rebalance_commits_also_without_an_interval_for_commits()
+    {
+        await SendAsync("manual", 1);
+        void AddMember(IServiceCollection services) => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "manual",
+            group: "manual",
+            (record, _, _) => Task.Run(() => _events.Enqueue($"{record.Value}"), CancellationToken.None),
+            new() { Consumer = Quick with { AutoCommitInterval = TimeSpan.Zero } });
+        using var first = await StartAsync(AddMember);
+        await UntilAsync(() => Task.FromResult(!_events.IsEmpty));
+        using var second = await StartAsync(AddMember);
+        await UntilAsync(async () => _events.Count > 1 || (await CommittedAsync("manual")).Any());
+        await Task.WhenAll(first.StopAsync(Patience), second.StopAsync(Patience));
+        Assert.Equal(["1"], _events);
+    }
+
+    [Fact]
+    public async Task The_health_check_names_a_topic_that_is_gone()
+    {
+        await SendAsync("gone", 1);
+        using var host = await StartWatchedAsync("gone");
+        await UntilAsync(async () => (await CommittedAsync("gone")).Sum() == 1);
+        await UntilAsync(host, HealthStatus.Healthy);
+        await Observer.Admin.DeleteTopicAsync("gone", Patience);
+        await UntilAsync(host, HealthStatus.Degraded, "'gone' does not exist");
+        await host.StopAsync(Patience);
+    }
+
+    [Fact]
+    public async Task The_health_check_tells_of_a_rebalance_that_another_member_holds_up()
+    {
+        using var host = await StartWatchedAsync("held");
+        await UntilAsync(host, HealthStatus.Healthy);
+        await SendAsync("held-other", 1);
+        // This member reads once and then works, so it never joins again.
+        await using (var busy = Observer.CreateConsumer<string, int>(["held-other"], "held", Quick))
+        {
+            await busy.NextAsync(Patience);
+            await UntilAsync(host, HealthStatus.Healthy);
+            await Observer.Admin.CreatePartitionsAsync("held", 2, Patience);
+            await UntilAsync(host, HealthStatus.Degraded, "rebalance");
+        }
+
+        await UntilAsync(host, HealthStatus.Healthy);
+        await host.StopAsync(Patience);
+    }
+
+    [Fact]
+    public async Task The_health_check_names_a_partition_that_cannot_be_fetched()
+    {
+        await SendAsync("pending", 1);
+        // The group answers for no partition whose offset is in an open transaction.
+        await using var other = MilenaClient.Connect(Address, new() { Producer = new() { TransactionalId = "pending" } });
+        await using var reader = other.CreateConsumer<string, int>("pending", new() { AutoCommitInterval = TimeSpan.Zero });
+        reader.Assign(new TopicPartition("pending", 0));
+        await reader.NextAsync(Patience);
+        await using var transaction = await other.Producer.BeginTransactionAsync(Patience);
+        await transaction.AddPositionsAsync(reader, Patience);
+
+        using var host = await StartWatchedAsync("pending");
+        await UntilAsync(host, HealthStatus.Degraded, "pending-0 cannot be fetched");
+        await transaction.CommitAsync(Patience);
+        await UntilAsync(host, HealthStatus.Healthy);
+        await host.StopAsync(Patience);
+    }
+
+    [Fact]
+    public async Task Consumers_stop_side_by_side()
+    {
+        await SendAsync("abreast", 1);
+        var (begun, cancelled) = (new[] { Signal(), Signal() }, new[] { Signal(), Signal() });
+        void Add(IServiceCollection services, int index) => services.AddMilenaConsumer<string, int>(
+            "abreast",
+            $"abreast-{index}",
+            async (_, _, stopping) =>
+            {
+                begun[index].TrySetResult();
+                await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                cancelled[index].TrySetResult();
+                await cancelled[1 - index].Task.WaitAsync(Patience);
+            });
+        using var host = await StartAsync(services =>
+        {
+            services.AddMilenaClient(Address).Configure<HostOptions>(options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
+            Add(services, 0);
+            Add(services, 1);
+        });
+        await Task.WhenAll(begun.Select(one => one.Task)).WaitAsync(Patience);
+        await host.StopAsync(Patience);
+        Assert.Equal([1L], await CommittedAsync("abreast-0"));
+        Assert.Equal([1L], await CommittedAsync("abreast-1"));
+    }
+
+    [Fact]
+    public async Task A_consumer_that_stops_gives_up_its_commit_and_its_dead_letter_when_no_broker_answers()
+    {
+        using var mortal = new NodeProcess().Start("--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1");
+        var (sent, killed, endless) = (Signal(), Signal(), TimeSpan.FromHours(1));
+        var logs = new KeptLogs { Heard = message => _ = message.StartsWith("Records wait", StringComparison.Ordinal) && killed.TrySetResult() };
+        using var host = await StartAsync(services => services
+            .Configure<HostOptions>(options => options.ShutdownTimeout = endless)
+            .AddMilenaClient(mortal.Address, options => options with { Logs = logs, CallTimeout = endless, RequestTimeout = endless })
+            .AddMilenaConsumer<string, int>(
+                "orphan",
+                group: "orphan",
+                async (record, _, stopping) =>
+                {
+                    await sent.Task.WaitAsync(stopping);
+                    // The first dead letter is written, and the second waits in the producer.
+                    if (record.Value == 2)
+                    {
+                        mortal.Kill();
+                    }
+
+                    throw new InvalidOperationException("never");
+                },
+                new() { MaxAttempts = 1, DeadLetterTopic = "orphan-dead", Consumer = Quick with { AutoCommitInterval = endless } }));
+        var client = host.Services.GetRequiredService<MilenaClient>();
+        await client.SendAsync("orphan", "key", 1, Patience);
+        await client.SendAsync("orphan", "key", 2, Patience);
+        sent.SetResult();
+        await killed.Task.WaitAsync(Patience);
+
+        await host.StopAsync(CancellationToken.None).WaitAsync(Patience);
+
+        await host.Services.GetServices<IHostedService>().OfType<BackgroundService>().Single().ExecuteTask!;
+    }
+
+    private Task<IHost> StartWatchedAsync(string name) => StartAsync(services => services
+        .AddMilenaClient(Address, options => options with { CallTimeout = TimeSpan.FromSeconds(1), MetadataMaxAge = TimeSpan.FromMilliseconds(100) })
+        .AddHealthChecks().AddMilenaConsumers().Services.AddMilenaConsumer<string, int>(
+            name, name, (_, _, _) => Task.CompletedTask, new() { Consumer = Quick with { MaxPollInterval = TimeSpan.FromMilliseconds(100) } }));
+
+    private Task<IHost> StartFailingAsync(string name, ProducerOptions producer) => StartAsync(services => services
+        .AddMilenaClient(Address, options => options with { Producer = producer }).AddMilenaConsumer<string, int>(
+            name,
+            name,
+            (record, _, _) =>
+            {
+                _events.Enqueue($"{record.Value}");
+                throw new InvalidOperationException("never");
+            },
+            Impatient with { MaxAttempts = 1, DeadLetterTopic = $"{name}-dead", Consumer = Quick }));
+}

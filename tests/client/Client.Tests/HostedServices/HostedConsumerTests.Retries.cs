@@ -1,0 +1,104 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
+using Milena.Client.Hosting;
+
+namespace Milena.Client.Tests.HostedServices;
+
+public sealed partial class HostedConsumerTests
+{
+    [Fact]
+    public async Task A_failed_record_waits_in_each_retry_topic_and_ends_as_a_dead_letter_of_its_own_topic()
+    {
+        await SendAsync("tiers", 1, 2);
+        var delay = TimeSpan.FromMilliseconds(300);
+        var attempts = new ConcurrentQueue<(ConsumedRecord<string, int> Record, DateTimeOffset At)>();
+        using var meters = new Meters("tiers");
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "tiers",
+            group: "tiers",
+            (record, _, _) =>
+            {
+                attempts.Enqueue((record, DateTimeOffset.UtcNow));
+                return record.Value == 1 ? throw new InvalidOperationException("never") : Task.CompletedTask;
+            },
+            new() { Consumer = Quick, RetryTopics = [new("tiers-1", TimeSpan.Zero), new("tiers-2", delay)], DeadLetterTopic = "tiers-dead" }));
+        await using var dead = Observer.CreateConsumer<string, byte[]>(["tiers-dead"], group: null);
+        var letter = await dead.NextAsync(Patience);
+        await UntilAsync(async () => (await CommittedAsync("tiers")).Sum() == 4);
+        await host.StopAsync(Patience);
+        Assert.Equal([1, 2, 1, 1], attempts.Select(attempt => attempt.Record.Value));
+        var ofFirst = attempts.Where(attempt => attempt.Record.Value == 1).ToList();
+        Assert.Single(ofFirst.DistinctBy(one => (one.Record.TopicPartition, one.Record.Offset, one.Record.Timestamp, one.Record.Headers.Count)));
+        Assert.InRange(ofFirst[2].At - ofFirst[1].At, delay - TimeSpan.FromMilliseconds(2), TimeSpan.MaxValue);
+        Assert.Equal(("tiers", "0"), (Header(letter, "dead-letter.topic"), Header(letter, "dead-letter.offset")));
+        Assert.Equal(["retry_topic", "handled", "retry_topic", "dead_letter"], meters.Tags("milena.client.processed.messages", "milena.outcome"));
+    }
+
+    [Fact]
+    public async Task A_waiting_record_outlives_its_member_and_reaches_no_other_group()
+    {
+        var options = new HostedConsumerOptions { Consumer = Quick, RetryTopics = [new("waiting-retry", TimeSpan.FromHours(1))] };
+        var now = options with { RetryTopics = [new("waiting-retry", TimeSpan.Zero)] };
+        await SendAsync("waiting", 1, 2);
+        Assert.Equal(["1", "2"], await RunAsync("waiting", "waiters", options, committed: 2, failing: 1));
+        Assert.Equal(["1", "2"], await RunAsync("waiting", "strangers", now, committed: 3));
+
+        // Not even a group that begins at the end, and has no offset in the retry topic, may skip the record.
+        await Observer.Admin.DeleteGroupAsync("waiters", Patience);
+        Assert.Equal(["1"], await RunAsync("waiting", "waiters", now with { Consumer = Quick with { OffsetReset = OffsetReset.Latest } }, 3));
+    }
+
+    [Fact]
+    public async Task A_replay_happens_once_and_never_skips_records()
+    {
+        var start = DateTimeOffset.UtcNow.AddHours(-1);
+        async Task SendAtAsync(params int[] minutes)
+        {
+            foreach (var at in minutes) await Observer.SendAsync("past", "key", at, timestamp: start.AddMinutes(at), cancellation: Patience);
+        }
+
+        var options = new HostedConsumerOptions { Consumer = Quick };
+        var replay = options with { ReplayFrom = start.AddMinutes(2) };
+        await SendAtAsync(1, 2, 3);
+        Assert.Equal(["1", "2", "3"], await RunAsync("past", "past", options, committed: 3));
+        await SendAtAsync(4);
+        Assert.Equal(["2", "3", "4"], await RunAsync("past", "past", replay, committed: 4));
+        await SendAtAsync(5);
+        Assert.Equal(["5"], await RunAsync("past", "past", replay, committed: 5));
+        await SendAtAsync(6, 7);
+        Assert.Equal(["6", "7"], await RunAsync("past", "past", options with { ReplayFrom = start.AddMinutes(7) }, committed: 7));
+        Assert.Equal(["7"], await RunAsync("past", "newcomers", options with { ReplayFrom = start.AddMinutes(7) }, committed: 7));
+    }
+
+    [Fact]
+    public async Task A_replay_commits_its_start_before_any_record_is_handled()
+    {
+        var from = DateTimeOffset.UtcNow.AddMinutes(-1);
+        await Observer.SendAsync("quiet", "key", 1, timestamp: from.AddMinutes(-1), cancellation: Patience);
+        Assert.Empty(await RunAsync("quiet", "quiet", new() { Consumer = Quick, ReplayFrom = from }, committed: 1));
+    }
+
+    [Fact]
+    public void Options_that_cannot_work_are_refused() => Assert.All(
+        new HostedConsumerOptions[] { new() { Workers = 0 }, new() { BatchSize = 0 }, new() { RetryTopics = [new("orders", TimeSpan.Zero)] } },
+        options => Assert.ThrowsAny<ArgumentException>(
+            () => new ServiceCollection().AddMilenaConsumer<string, int>("orders", "group", (_, _, _) => Task.CompletedTask, options)));
+
+    /// <summary>Runs a member until the group's committed offsets add up to a number, and returns the values that its handler has seen.</summary>
+    private async Task<string[]> RunAsync(string topic, string group, HostedConsumerOptions options, long committed, int? failing = null)
+    {
+        _events.Clear();
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            topic,
+            group,
+            (record, _, _) =>
+            {
+                _events.Enqueue($"{record.Value}");
+                return record.Value == failing ? throw new InvalidOperationException("not now") : Task.CompletedTask;
+            },
+            options));
+        await UntilAsync(async () => (await CommittedAsync(group)).Sum() == committed);
+        await host.StopAsync(Patience);
+        return [.. _events];
+    }
+}

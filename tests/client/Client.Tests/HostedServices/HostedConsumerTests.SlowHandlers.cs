@@ -1,0 +1,76 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
+using Milena.Client.Hosting;
+
+namespace Milena.Client.Tests.HostedServices;
+
+public sealed partial class HostedConsumerTests
+{
+    [Theory]
+    [InlineData(GroupProtocol.Classic)]
+    [InlineData(GroupProtocol.Consumer)]
+    public async Task A_handler_may_work_for_longer_than_the_poll_interval_even_while_a_member_joins(GroupProtocol protocol)
+    {
+        var name = $"slow-{protocol}";
+        await SendAsync(name, 1, 2);
+        var interval = TimeSpan.FromMilliseconds(200);
+        var options = new HostedConsumerOptions
+        {
+            Consumer = new ConsumerOptions { GroupProtocol = protocol, MaxPollInterval = interval, HeartbeatInterval = interval / 4 },
+        };
+        var (begun, done) = (Signal(), Signal());
+        async Task HandleAsync(ConsumedRecord<string, int> record, IServiceProvider scope, CancellationToken stopping)
+        {
+            _events.Enqueue($"{record.Value}");
+            if (record.Value == 2) done.TrySetResult();
+            else if (begun.TrySetResult())
+            {
+                while ((await Observer.Admin.DescribeGroupAsync(name, cancellation: Patience)).Members.Count < 2 && _events.Count == 1)
+                {
+                    await Task.Delay(interval / 4, stopping);
+                }
+
+                // The work that outlasts the interval. A slow machine only makes it longer.
+                await Task.Delay(interval * 4, stopping);
+            }
+        }
+
+        void AddMember(IServiceCollection services) =>
+            services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(name, name, HandleAsync, options);
+
+        using var first = await StartAsync(AddMember);
+        await begun.Task.WaitAsync(Patience);
+        using var second = await StartAsync(AddMember);
+        await done.Task.WaitAsync(Patience);
+        Assert.Equal(["1", "2"], _events.Take(2));
+        await Task.WhenAll(first.StopAsync(Patience), second.StopAsync(Patience));
+    }
+
+    [Theory]
+    [InlineData("waits")]
+    [InlineData("blocks")]
+    public async Task A_handler_that_exceeds_its_limit_fails_like_any_other(string how)
+    {
+        await SendAsync(how, 1);
+        var attempts = new BlockingCollection<CancellationToken>();
+        var end = Signal();
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            how,
+            group: how,
+            (_, _, token) =>
+            {
+                attempts.Add(token, CancellationToken.None);
+                if (how == "blocks") end.Task.Wait(Patience);
+                return Task.Delay(Timeout.Infinite, token);
+            },
+            Impatient with { HandlerTimeout = TimeSpan.FromMilliseconds(50), MaxAttempts = 2, DeadLetterTopic = $"{how}-late" }));
+        await using var dead = Observer.CreateConsumer<string, byte[]>([$"{how}-late"], group: null);
+        var letter = await dead.NextAsync(Patience);
+        end.SetResult();
+        await host.StopAsync(Patience);
+        Assert.StartsWith("System.TimeoutException: The handler has not ended", Header(letter, "dead-letter.error"), StringComparison.Ordinal);
+        Assert.All([attempts.Take(Patience), attempts.Take(Patience)], token => Assert.True(token.IsCancellationRequested));
+    }
+
+    private static TaskCompletionSource Signal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+}

@@ -1,0 +1,148 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Milena.Client.Hosting;
+using Milena.Support;
+
+namespace Milena.Client.Tests.HostedServices;
+
+public sealed partial class HostedConsumerTests
+{
+    [Theory]
+    [InlineData("traced-record")]
+    [InlineData("traced-batch")]
+    public async Task Each_attempt_runs_through_the_middleware_and_is_traced_and_timed(string name)
+    {
+        const string trace = "0af7651916cd43dd8448eb211c80319c";
+        await Observer.SendAsync(name, "key", 7, [new("traceparent", System.Text.Encoding.UTF8.GetBytes($"00-{trace}-b7ad6b7169203331-01"))]);
+        var spans = new ConcurrentQueue<Activity>();
+        using var meters = new Meters(name);
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == ClientTelemetry.Name,
+            Sample = (ref options) => options.Name == $"process {name}" ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
+            ActivityStopped = spans.Enqueue,
+        };
+        ActivitySource.AddActivityListener(listener);
+        using var host = await StartAsync(services =>
+        {
+            services.AddMilenaClient(Address).AddSingleton(_events).AddMilenaMiddleware<Outer>().AddMilenaMiddleware<Inner>();
+            _ = name == "traced-batch"
+                ? services.AddMilenaBatchConsumer<string, int, FailsOnce>([name], name, Impatient with { Consumer = Quick })
+                : services.AddMilenaConsumer<string, int, FailsOnce>([name], name, Impatient with { Consumer = Quick });
+        });
+        await UntilAsync(async () => (await CommittedAsync(name)).Sum() == 1);
+        await host.StopAsync(Patience);
+        Assert.Equal([$"{name} 7, attempt 1", "inner", $"{name} 7, attempt 2", "inner", "handled", "after"], _events);
+        Assert.Equal([ActivityStatusCode.Error, ActivityStatusCode.Unset], spans.Select(span => span.Status));
+        Assert.All(spans, span => Assert.Equal(trace, $"{(name == "traced-batch" ? span.Links.Single().Context.TraceId : span.TraceId)}"));
+        Assert.Equal(["System.InvalidOperationException", null], meters.Tags("messaging.process.duration", "error.type"));
+    }
+
+    [Fact]
+    public async Task The_health_check_names_a_record_that_holds_up_its_partition()
+    {
+        await SendAsync("sick", 1);
+        var cured = Signal();
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddHealthChecks().AddMilenaConsumers().Services
+            .AddMilenaConsumer<string, int>(
+                "sick", "sick", (_, _, _) => cured.Task.IsCompleted ? cured.Task : throw new InvalidOperationException("not yet"), Impatient));
+        await UntilAsync(host, HealthStatus.Degraded, "Group sick: sick-0, offset 0");
+        cured.SetResult();
+        await UntilAsync(host, HealthStatus.Healthy);
+        await host.StopAsync(Patience);
+        await UntilAsync(host, HealthStatus.Unhealthy, "stopped");
+    }
+
+    [Fact]
+    [Trait("Set", "Full")]
+    public async Task The_log_and_the_health_check_tell_once_that_a_broker_is_away_and_that_it_is_back()
+    {
+        using var own = new NodeProcess();
+        var logs = new KeptLogs();
+        using var host = await StartAsync(services => services.AddMilenaClient(own.Address, options => options with { Logs = logs })
+            .AddHealthChecks().AddMilenaConsumers().Services.AddMilenaConsumer<string, int>("away", "away", (_, _, _) => Task.CompletedTask));
+        foreach (var reason in new[] { $"No broker answers at {own.Address}", $"does not answer at {own.Address}" })
+        {
+            await UntilAsync(host, HealthStatus.Unhealthy, reason);
+            own.Start("--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1");
+            await UntilAsync(host, HealthStatus.Healthy);
+            if (reason.StartsWith("No", StringComparison.Ordinal)) own.Kill();
+        }
+
+        await host.StopAsync(Patience);
+        var told = logs.Messages.Where(message => message.EndsWith("goes on trying", StringComparison.Ordinal) || message.Contains("answers, after"));
+        Assert.Matches("^No broker answers.*\nThe broker at.*(\nBroker .*\nThe broker at.*){1,2}$", string.Join('\n', told));
+    }
+
+    private Task UntilAsync(IHost host, HealthStatus status, string reason = "") => UntilAsync(async () =>
+        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Patience)).Entries["milena-consumers"] is var entry
+        && entry.Status == status && entry.Description!.Contains(reason, StringComparison.Ordinal));
+
+    private sealed class Outer(ConcurrentQueue<string> events) : IConsumerMiddleware
+    {
+        public async Task InvokeAsync(HandlerContext context, Func<Task> next, CancellationToken stopping)
+        {
+            events.Enqueue($"{context.Group} {context.Records.Single().Value}, attempt {context.Attempt}");
+            await next();
+            events.Enqueue("after");
+        }
+    }
+
+    private sealed class Inner(ConcurrentQueue<string> events) : IConsumerMiddleware
+    {
+        public Task InvokeAsync(HandlerContext context, Func<Task> next, CancellationToken stopping)
+        {
+            events.Enqueue("inner");
+            return next();
+        }
+    }
+
+    private sealed class FailsOnce(ConcurrentQueue<string> events) : IRecordHandler<string, int>, IBatchHandler<string, int>
+    {
+        public Task HandleAsync(ConsumedRecord<string, int> record, CancellationToken stopping) => HandleAsync([record], stopping);
+
+        public Task HandleAsync(IReadOnlyList<ConsumedRecord<string, int>> records, CancellationToken stopping)
+        {
+            events.Enqueue(events.Count > 2 ? "handled" : throw new InvalidOperationException("once"));
+            return Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Keeps the measurements of one group.</summary>
+    private sealed class Meters : IDisposable
+    {
+        private readonly MeterListener _listener = new();
+        private readonly ConcurrentQueue<(string Name, double Value, Dictionary<string, object?> Tags)> _all = new();
+
+        public Meters(string group)
+        {
+            _listener.InstrumentPublished = (instrument, listener) => listener.EnableMeasurementEvents(instrument);
+            _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Keep(instrument, value, tags));
+            _listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Keep(instrument, value, tags));
+            _listener.Start();
+
+            void Keep(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+            {
+                if (tags.ToArray().Any(tag => tag.Key == "messaging.consumer.group.name" && Equals(tag.Value, group)))
+                {
+                    _all.Enqueue((instrument.Name, value, tags.ToArray().ToDictionary()));
+                }
+            }
+        }
+
+        public IEnumerable<string?> Tags(string name, string tag) =>
+            _all.Where(one => one.Name == name).Select(one => (string?)one.Tags.GetValueOrDefault(tag));
+
+        public double Lag()
+        {
+            _listener.RecordObservableInstruments();
+            return _all.Where(one => one.Name == "milena.client.consumer.lag").Sum(one => one.Value);
+        }
+
+        public void Dispose() => _listener.Dispose();
+    }
+}

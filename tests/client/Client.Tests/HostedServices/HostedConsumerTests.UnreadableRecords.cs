@@ -1,0 +1,83 @@
+using System.Buffers;
+using System.Text;
+using Milena.Client.Hosting;
+
+namespace Milena.Client.Tests.HostedServices;
+
+public sealed partial class HostedConsumerTests
+{
+    [Theory]
+    [InlineData("set-aside")]
+    [InlineData("handed-over")]
+    public async Task An_unreadable_record_holds_nothing_up(string topic)
+    {
+        await Observer.SendAsync(topic, "key", "no number", Patience);
+        await SendAsync(topic, 2);
+        var done = Signal();
+        var options = new HostedConsumerOptions { RetryBackoff = TimeSpan.FromHours(1), RetryBackoffMax = TimeSpan.FromHours(1) };
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            topic,
+            group: topic,
+            (_, _, _) => Task.FromResult(done.TrySetResult()),
+            topic == "set-aside"
+                ? options with { DeadLetterTopic = "unreadable" }
+                : options with { OnUnreadable = (error, _, _) => NoteAsync(error) }));
+        await done.Task.WaitAsync(Patience);
+        await host.StopAsync(Patience);
+        Assert.Equal([2L], await CommittedAsync(topic));
+        if (topic == "set-aside")
+        {
+            await using var dead = Observer.CreateConsumer<string, string>(["unreadable"], group: null);
+            _events.Enqueue((await dead.NextAsync(Patience)).Value!);
+        }
+
+        Assert.Equal(["no number"], _events);
+    }
+
+    [Fact]
+    public async Task A_record_is_not_unreadable_because_its_serde_cannot_fetch_something()
+    {
+        await SendAsync("fetching", 1);
+        var done = Signal();
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "fetching", group: "fetchers", (_, _, _) => Task.FromResult(done.TrySetResult()),
+            Impatient with { OnUnreadable = (error, _, _) => NoteAsync(error) },
+            values: new FailsToFetchOnce()));
+        await done.Task.WaitAsync(Patience);
+        await host.StopAsync(Patience);
+        Assert.Empty(_events);
+    }
+
+    [Fact]
+    public async Task A_plain_loop_says_how_to_skip_an_unreadable_record_and_that_works()
+    {
+        await Observer.SendAsync("loop", "key", "no number", Patience);
+        await SendAsync("loop", 2);
+        var error = await Assert.ThrowsAsync<UnreadableRecordException>(
+            async () => await Observer.ConsumeAsync<string, int>("loop", "loopers").FirstAsync(Patience));
+        Assert.Contains("onUnreadable", error.Message, StringComparison.Ordinal);
+        Assert.Equal(2, (await Observer.ConsumeAsync<string, int>("loop", "loopers", onUnreadable: NoteAsync).FirstAsync(Patience)).Value);
+        Assert.Equal(["no number"], _events);
+        Assert.Equal([1L], await CommittedAsync("loopers"));
+    }
+
+    private Task NoteAsync(UnreadableRecordException error)
+    {
+        _events.Enqueue(Encoding.UTF8.GetString(error.Value!));
+        return Task.CompletedTask;
+    }
+
+    private sealed class FailsToFetchOnce : IRecordSerde<int>
+    {
+        private int _fetches;
+
+        public ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default) =>
+            ++_fetches == 1 ? throw new IOException("The registry is away.") : ValueTask.CompletedTask;
+
+        public int Read(ReadOnlySpan<byte> bytes, RecordPart part) => Serdes.For<int>().Read(bytes);
+
+        public ValueTask PrepareToWriteAsync(int value, RecordPart part, CancellationToken cancellation = default) => ValueTask.CompletedTask;
+
+        public void Write(int value, IBufferWriter<byte> destination, ref RecordPart part) => Serdes.For<int>().Write(value, destination);
+    }
+}

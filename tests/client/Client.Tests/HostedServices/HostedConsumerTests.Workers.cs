@@ -1,0 +1,194 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
+using Milena.Client.Hosting;
+using Milena.Model;
+
+namespace Milena.Client.Tests.HostedServices;
+
+public sealed partial class HostedConsumerTests
+{
+    private static readonly ConsumerOptions Quick = new()
+    {
+        AutoCommitInterval = TimeSpan.FromMilliseconds(20),
+        HeartbeatInterval = TimeSpan.FromMilliseconds(50),
+    };
+
+    [Fact]
+    public async Task Workers_pass_a_slow_key_and_no_commit_passes_its_record()
+    {
+        await SendKeysAsync("keys", "fast", "slow", "slow", "fast", "fast");
+        var done = Signal();
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "keys",
+            group: "keys",
+            async (record, _, stopping) =>
+            {
+                _events.Enqueue($"{record.Value}");
+                if (record.Key == "slow") await Task.Delay(Timeout.Infinite, stopping);
+                if (record.Value == 4) done.SetResult();
+            },
+            new HostedConsumerOptions { Workers = 4, Consumer = Quick }));
+        await done.Task.WaitAsync(Patience);
+        await UntilAsync(async () => (await CommittedAsync("keys")).Any(offset => offset > 0) && _events.Contains("1"));
+        await host.StopAsync(Patience);
+        Assert.Equal(["0", "1", "3", "4"], _events.Order());
+        Assert.Equal([1L], await CommittedAsync("keys"));
+    }
+
+    [Fact]
+    public async Task A_rebalance_waits_for_the_records_before_finished_ones_and_so_repeats_none()
+    {
+        await SendKeysAsync("gaps", "slow", "slow", "fast");
+        var (passed, release) = (Signal(), Signal());
+        void AddMember(IServiceCollection services) => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "gaps",
+            group: "gaps",
+            async (record, _, _) =>
+            {
+                if (record.Value == 0) await release.Task;
+                _events.Enqueue($"{record.Value}");
+                passed.TrySetResult();
+            },
+            new HostedConsumerOptions { Workers = 2, Consumer = Quick with { AutoCommitInterval = TimeSpan.FromHours(1) } });
+
+        using var first = await StartAsync(AddMember);
+        await passed.Task.WaitAsync(Patience);
+        using var second = await StartAsync(AddMember);
+        await UntilAsync(async () => (await Observer.Admin.DescribeGroupAsync("gaps", cancellation: Patience)).Members.Count == 2);
+        // Time for the first member to hear of the rebalance. If it is later than that, the test only proves less.
+        await Task.Delay(Quick.HeartbeatInterval * 4, Patience);
+        release.SetResult();
+        await UntilAsync(async () => (await CommittedAsync("gaps")).Any());
+        await UntilAsync(() => Task.FromResult(_events.Count >= 3));
+        await Task.WhenAll(first.StopAsync(Patience), second.StopAsync(Patience));
+        Assert.Equal(["2", "0", "1"], _events);
+    }
+
+    [Theory]
+    [Trait("Set", "Full")]
+    [InlineData(GroupProtocol.Classic, 1, false)]
+    [InlineData(GroupProtocol.Consumer, 7, false)]
+    [InlineData(GroupProtocol.Consumer, 7, true)]
+    public async Task Members_that_come_and_go_while_handlers_fail_skip_nothing_and_keep_the_order(
+        GroupProtocol protocol, int batchSize, bool byPartition)
+    {
+        const int count = 6000;
+        var name = $"churn-{protocol}-{byPartition}";
+        await Observer.Admin.CreateTopicAsync(name, partitions: 3, cancellation: Patience);
+        for (var value = 0; value < count; value++) await Observer.PostAsync(name, $"key-{value % 40}", value, Patience);
+        await Observer.Producer.FlushAsync(Patience);
+        var (handled, failed, busy) = (new ConcurrentQueue<(string, long)>(), new ConcurrentDictionary<int, bool>(), new HashSet<string>());
+        var (values, allowed) = (new ConcurrentDictionary<int, bool>(), count / 4);
+        string SequenceOf(ConsumedRecord<string, int> record) => byPartition ? $"{record.Partition}" : record.Key!;
+        async Task HandleAsync(IReadOnlyList<ConsumedRecord<string, int>> records, IServiceProvider scope, CancellationToken stopping)
+        {
+            var sequences = records.Select(SequenceOf).ToHashSet();
+            lock (busy)
+            {
+                if (busy.Overlaps(sequences)) _events.Enqueue("Two workers have one sequence.");
+                busy.UnionWith(sequences);
+            }
+
+            // Slow down until the next change of the group, so that each change meets records in work.
+            await Task.Delay(values.Count > Volatile.Read(ref allowed) ? 20 : 0, CancellationToken.None);
+            await Task.Yield();
+            lock (busy) busy.ExceptWith(sequences);
+            if (records.Any(record => record.Value % 301 == 0 && failed.TryAdd(record.Value, true))) throw new InvalidOperationException("once");
+            foreach (var record in records)
+            {
+                handled.Enqueue((SequenceOf(record), record.Offset));
+                values[record.Value] = true;
+            }
+        }
+
+        var options = Impatient with
+        {
+            Workers = 4,
+            BatchSize = batchSize,
+            KeepPartitionOrder = byPartition,
+            Consumer = Quick with { GroupProtocol = protocol },
+        };
+        void AddMember(IServiceCollection services) =>
+            services.AddMilenaClient(Address).AddMilenaBatchConsumer<string, int>([name], name, HandleAsync, options);
+
+        using var first = await StartAsync(AddMember);
+        await UntilAsync(() => Task.FromResult(values.Count >= count / 4));
+        using var second = await StartAsync(AddMember);
+        await UntilAsync(async () =>
+            (await Observer.Admin.DescribeGroupAsync(name, cancellation: Patience)).Members.Count(member => member.Partitions.Count > 0) == 2);
+        await first.StopAsync(Patience);
+        Volatile.Write(ref allowed, count);
+        await UntilAsync(async () => (await CommittedAsync(name)).Sum() == count);
+        await second.StopAsync(Patience);
+        Assert.Equal(count, values.Count);
+        Assert.Empty(_events);
+        Assert.All(handled.Distinct().GroupBy(one => one.Item1, one => one.Item2), offsets => Assert.Equal(offsets.Order(), offsets));
+    }
+
+    [Fact]
+    public async Task A_batch_fills_from_several_topics_and_only_its_bad_records_become_dead_letters()
+    {
+        await SendAsync("batch-a", 1, 2);
+        var options = Impatient with { BatchSize = 4, BatchWait = TimeSpan.FromHours(1), MaxAttempts = 1, DeadLetterTopic = "batch-dead" };
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaBatchConsumer<string, int>(
+            ["batch-a", "batch-b"],
+            group: "batches",
+            (records, _, _) =>
+            {
+                _events.Enqueue(string.Join('+', records.Select(record => record.Value).Order()));
+                return records.Any(record => record.Value == 2) ? throw new InvalidOperationException("never") : Task.CompletedTask;
+            },
+            options with { Consumer = Quick }));
+        await SendAsync("batch-b", 3, 4);
+        await UntilAsync(async () => (await CommittedAsync("batches")).Sum() == 4);
+        await Observer.SendAsync("batch-b", "key", "no number", Patience);
+        await SendAsync("batch-b", 5, 6, 7, 8);
+        await using var dead = Observer.CreateConsumer<string, byte[]>(["batch-dead"], group: null);
+        var letters = new[] { await dead.NextAsync(Patience), await dead.NextAsync(Patience) };
+        await UntilAsync(async () => (await CommittedAsync("batches")).Sum() == 9);
+        await host.StopAsync(Patience);
+        Assert.Equal(["1", "1+2+3+4", "2", "3", "4", "5+6+7+8"], _events.Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["batch-a 1", "batch-b 2"],
+            letters.Select(letter => $"{Header(letter, "dead-letter.topic")} {Header(letter, "dead-letter.offset")}").Order());
+    }
+
+    [Fact]
+    public async Task A_batch_that_does_not_fill_is_handled_after_its_wait()
+    {
+        await SendAsync("thin", 1);
+        var done = Signal();
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaBatchConsumer<string, int>(
+            ["thin"], "thin", (_, _, _) => Task.FromResult(done.TrySetResult()), new() { BatchWait = TimeSpan.FromMilliseconds(50) }));
+        await done.Task.WaitAsync(Patience);
+        await host.StopAsync(Patience);
+    }
+
+    [Fact]
+    public async Task A_partition_behind_a_failing_record_is_not_read_to_its_end_and_others_continue()
+    {
+        await Observer.Admin.CreateTopicAsync("bounded", partitions: 2, cancellation: Patience);
+        for (var value = 0; value < 5000; value++) await Observer.PostAsync("bounded", "key", value, partition: 0, cancellation: Patience);
+        await Observer.Producer.FlushAsync(Patience);
+        var (failing, other) = (Signal(), Signal());
+        using var meters = new Meters("bounded");
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "bounded",
+            group: "bounded",
+            (record, _, _) =>
+            {
+                (record.TopicPartition == new TopicPartition("bounded", 0) ? failing : other).TrySetResult();
+                return record.Partition == 0 ? throw new InvalidOperationException("never") : Task.CompletedTask;
+            }));
+        await failing.Task.WaitAsync(Patience);
+        await Observer.SendAsync("bounded", "key", 1, partition: 1, cancellation: Patience);
+        await other.Task.WaitAsync(Patience);
+        Assert.InRange(meters.Lag(), 3000, 4999);
+        await host.StopAsync(Patience);
+    }
+
+    private async Task SendKeysAsync(string topic, params string[] keys)
+    {
+        foreach (var (value, key) in keys.Index()) await Observer.SendAsync(topic, key, value, Patience);
+    }
+}

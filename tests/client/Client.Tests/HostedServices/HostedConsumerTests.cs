@@ -1,0 +1,179 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Milena.Client.Hosting;
+
+namespace Milena.Client.Tests.HostedServices;
+
+public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(node)
+{
+    private static readonly HostedConsumerOptions Impatient = new() { RetryBackoff = TimeSpan.FromMilliseconds(10), MaxAttempts = 3 };
+
+    private readonly ConcurrentQueue<string> _events = new();
+
+    [Fact]
+    public async Task Records_are_processed_in_scopes_of_their_own_and_committed_when_the_host_stops()
+    {
+        await SendAsync("scopes", 1, 2, 3);
+        var done = new TaskCompletionSource();
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddScoped<Scoped>().AddSingleton(_events)
+            .AddMilenaConsumer<string, int>("scopes", group: "scopers", (record, scope, _) =>
+            {
+                scope.GetRequiredService<Scoped>().Note(record.Value);
+                if (record.Value == 3) done.SetResult();
+                return Task.CompletedTask;
+            }));
+        await done.Task.WaitAsync(Patience);
+        await host.StopAsync(Patience);
+        Assert.Equal(["1", "disposed", "2", "disposed", "3", "disposed"], _events);
+        Assert.Equal([3L], await CommittedAsync("scopers"));
+        Assert.Empty((await Observer.Admin.DescribeGroupAsync("scopers", cancellation: Patience)).Members);
+    }
+
+    [Fact]
+    public async Task A_record_that_fails_comes_again_before_those_behind_it()
+    {
+        await SendAsync("again", 1, 2, 3);
+        var done = new TaskCompletionSource();
+        var attempts = 0;
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "again",
+            group: "triers",
+            (record, _, _) =>
+            {
+                _events.Enqueue($"{record.Value}");
+                if (record.Value == 2 && ++attempts < 5) throw new InvalidOperationException("not yet");
+                if (record.Value == 3) done.SetResult();
+                return Task.CompletedTask;
+            },
+            Impatient));
+        await done.Task.WaitAsync(Patience);
+        await host.StopAsync(Patience);
+        Assert.Equal(["1", "2", "2", "2", "2", "2", "3"], _events);
+        Assert.Equal([3L], await CommittedAsync("triers"));
+    }
+
+    [Fact]
+    public async Task Records_that_cannot_be_processed_or_read_go_to_the_dead_letter_topic()
+    {
+        await SendAsync("letters", 1, 2);
+        await Observer.SendAsync("letters", "key", "no number", [new("trace", [7])], cancellation: Patience);
+        await SendAsync("letters", 4);
+        var done = new TaskCompletionSource();
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "letters",
+            group: "readers",
+            (record, _, _) =>
+            {
+                _events.Enqueue($"{record.Value}");
+                if (record.Value == 2) throw new InvalidOperationException("never");
+                if (record.Value == 4) done.SetResult();
+                return Task.CompletedTask;
+            },
+            Impatient with { DeadLetterTopic = "dead-letters" }));
+        await done.Task.WaitAsync(Patience);
+        await host.StopAsync(Patience);
+        Assert.Equal(["1", "2", "2", "2", "4"], _events);
+        await using var dead = Observer.CreateConsumer<string, byte[]>(["dead-letters"], group: null);
+        var (failed, unreadable) = (await dead.NextAsync(Patience), await dead.NextAsync(Patience));
+        Assert.Equal(("key", 2), (failed.Key, Serdes.For<int>().Read(failed.Value)));
+        Assert.Equal(
+            ("letters", "1", "System.InvalidOperationException: never"),
+            (Header(failed, "dead-letter.topic"), Header(failed, "dead-letter.offset"), Header(failed, "dead-letter.error")));
+        Assert.Equal("no number", Encoding.UTF8.GetString(unreadable.Value!));
+        Assert.Equal([7], unreadable.Headers.Single(header => header.Key == "trace").Value);
+    }
+
+    [Fact]
+    public async Task A_lack_of_memory_makes_no_dead_letter()
+    {
+        await SendAsync("heavy", 1, 2);
+        var done = new TaskCompletionSource();
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "heavy",
+            group: "lifters",
+            (record, _, _) =>
+            {
+                _events.Enqueue($"{record.Value}");
+                if (record.Value == 2) done.SetResult();
+                else if (_events.Count <= 3) throw new InvalidOperationException("wrapped", new InsufficientMemoryException());
+                else if (_events.Count == 4) throw new InvalidOperationException("the first fault of its own");
+                return Task.CompletedTask;
+            },
+            Impatient with { DeadLetterTopic = "too-heavy" }));
+        await done.Task.WaitAsync(Patience);
+        await host.StopAsync(Patience);
+        Assert.Equal(["1", "1", "1", "1", "1", "2"], _events);
+    }
+
+    [Fact]
+    public async Task A_record_under_way_is_read_again_when_the_host_stops_before_it_is_processed()
+    {
+        await SendAsync("halt", 1, 2);
+        var begun = new TaskCompletionSource();
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>("halt", group: "halters", async (record, _, stopping) =>
+        {
+            if (record.Value == 2)
+            {
+                begun.SetResult();
+                await Task.Delay(Timeout.Infinite, stopping);
+            }
+        }));
+        await begun.Task.WaitAsync(Patience);
+        await host.StopAsync(Patience);
+        Assert.Equal([1L], await CommittedAsync("halters"));
+    }
+
+    [Fact]
+    public async Task Two_consumers_of_the_same_types_both_run()
+    {
+        await SendAsync("left", 1);
+        await SendAsync("right", 2);
+        var (left, right) = (new TaskCompletionSource<int>(), new TaskCompletionSource<int>());
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddKeyedSingleton("left", left).AddKeyedSingleton("right", right)
+            .AddMilenaConsumer<string, int, Handler>("left", group: "left")
+            .AddMilenaConsumer<string, int>("right", group: "right", (record, _, _) =>
+            {
+                right.TrySetResult(record.Value);
+                return Task.CompletedTask;
+            }));
+        var seen = await Task.WhenAll(left.Task, right.Task).WaitAsync(Patience);
+        Assert.Equal([1, 2], seen);
+        await host.StopAsync(Patience);
+    }
+
+    [Fact]
+    public async Task An_error_that_does_not_pass_stops_the_host()
+    {
+        using var host = await StartAsync(
+            services =>
+                services.AddMilenaClient(Address).AddMilenaConsumer<string, int>("no such topic!", group: "lost", (_, _, _) => Task.CompletedTask));
+        await host.WaitForShutdownAsync(Patience);
+        Assert.False(Patience.IsCancellationRequested, "The host goes on without its consumer.");
+    }
+
+    private async Task SendAsync(string topic, params int[] values)
+    {
+        foreach (var value in values) await Observer.SendAsync(topic, "key", value, Patience);
+    }
+
+    private static string Header(ConsumedRecord<string, byte[]> record, string name) =>
+        Encoding.UTF8.GetString(record.Headers.Single(header => header.Key == name).Value!);
+
+    private sealed class Scoped(ConcurrentQueue<string> events) : IDisposable
+    {
+        public void Note(int value) => events.Enqueue($"{value}");
+
+        public void Dispose() => events.Enqueue("disposed");
+    }
+
+    private sealed class Handler([FromKeyedServices("left")] TaskCompletionSource<int> seen) : IRecordHandler<string, int>
+    {
+        public Task HandleAsync(ConsumedRecord<string, int> record, CancellationToken stopping)
+        {
+            seen.TrySetResult(record.Value);
+            return Task.CompletedTask;
+        }
+    }
+}

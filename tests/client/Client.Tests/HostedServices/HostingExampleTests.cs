@@ -1,0 +1,71 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Milena.Client.Hosting;
+using Milena.Support;
+
+namespace Milena.Client.Tests.HostedServices;
+
+/// <summary>The examples of the room's page, each with what it must do.</summary>
+[Trait("Set", "Full")]
+public sealed class HostingExampleTests(NodeFixture node) : HostTest(node)
+{
+    private static readonly TaskCompletionSource<string?> Billed = new();
+
+    [Fact]
+    public void Each_example_of_the_page_is_code_of_this_file() => Assert.Empty(PageExamples.MissingHere("Client.Hosting"));
+
+    [Fact]
+    public async Task An_application_has_a_client_a_consumer_and_a_health_check()
+    {
+        var builder = Host.CreateApplicationBuilder();
+        builder.Configuration.AddInMemoryCollection([KeyValuePair.Create("Milena:Addresses", (string?)Address), KeyValuePair.Create("Milena:Producer:Compression", (string?)"Zstd")]);
+
+        builder.Services.AddMilenaClient(builder.Configuration.GetSection("Milena"));
+        builder.Services.AddHealthChecks().AddMilenaClient();
+        builder.Services.AddMilenaConsumer<string, string, BillingHandler>("orders", group: "billing");
+
+        using var host = builder.Build();
+        await host.StartAsync(Patience);
+        await Observer.SendAsync("orders", "alice", "2 apples", Patience);
+        Assert.Equal("2 apples", await Billed.Task.WaitAsync(Patience));
+        await host.StopAsync(Patience);
+    }
+
+    [Fact]
+    public async Task A_record_that_fails_is_set_aside()
+    {
+        var builder = Host.CreateApplicationBuilder();
+        var (services, address) = (builder.Services, Address);
+        services.AddScoped<Shop>();
+
+        services.AddMilenaClient(address, options => options with { ClientId = "shop" });
+        services.AddMilenaConsumer<string, string>(
+            "returns",
+            group: "shop",
+            async (record, scope, stopping) => await scope.GetRequiredService<Shop>().TakeBackAsync(record.Value, stopping),
+            new HostedConsumerOptions { RetryBackoff = TimeSpan.FromMilliseconds(100), MaxAttempts = 3, DeadLetterTopic = "returns-failed" });
+
+        using var host = builder.Build();
+        await host.StartAsync(Patience);
+        await Observer.SendAsync("returns", "alice", "half an apple", Patience);
+        await using var failed = Observer.CreateConsumer<string, string>(["returns-failed"], group: null);
+        Assert.Equal("half an apple", (await failed.NextAsync(Patience)).Value);
+        await host.StopAsync(Patience);
+    }
+
+    private sealed class Shop
+    {
+        public Task TakeBackAsync(string? what, CancellationToken stopping) =>
+            stopping.IsCancellationRequested ? Task.FromCanceled(stopping) : throw new InvalidOperationException($"Nobody takes {what} back.");
+    }
+
+    private sealed class BillingHandler : IRecordHandler<string, string>
+    {
+        public Task HandleAsync(ConsumedRecord<string, string> record, CancellationToken stopping)
+        {
+            Billed.TrySetResult(record.Value);
+            return Task.CompletedTask;
+        }
+    }
+}

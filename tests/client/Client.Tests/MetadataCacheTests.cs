@@ -1,0 +1,55 @@
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Client.Tests;
+
+public sealed class MetadataCacheTests
+{
+    private static readonly Guid Topic = Guid.NewGuid();
+
+    [Fact]
+    public void An_answer_of_a_broker_that_is_behind_takes_no_newer_leader_back()
+    {
+        var known = Answer(Topic, (Leader: 2, Epoch: 7), (Leader: 1, Epoch: 3));
+        var leaders = Answer(Topic, (Leader: 1, Epoch: 6), (Leader: 3, Epoch: 4))
+            .KeepingNewer(known).Topics["orders"].Partitions.Select(partition => partition.Leader);
+        Assert.Equal([2, 3], leaders);
+    }
+
+    [Fact]
+    public void A_topic_that_was_created_again_begins_with_its_own_leaders()
+    {
+        var known = Answer(Topic, (Leader: 2, Epoch: 7));
+        Assert.Equal(1, Answer(Guid.NewGuid(), (Leader: 1, Epoch: 0)).KeepingNewer(known).Topics["orders"].Partitions[0].Leader);
+    }
+
+    [Fact]
+    public void Records_in_hand_are_not_processed_because_the_log_has_gone_on_without_them()
+    {
+        var position = PartitionPosition.At(new TopicPartition("orders", 0), new CommittedOffset(10));
+        position.ReturnedOffset = 15;
+        position.Lose(OffsetQuery.Start);
+        position.Found(100, epoch: 1);
+        Assert.Equal((10, 100), (position.ProcessedOffset, position.ReturnedOffset));
+        position.Processed();
+        Assert.Equal(100, position.ProcessedOffset);
+    }
+
+    private static ClusterView Answer(Guid id, params (int Leader, int Epoch)[] partitions) => ClusterView.Of(new MetadataResponse
+    {
+        Topics =
+        [
+            new()
+            {
+                Name = "orders",
+                TopicId = id,
+                Partitions =
+                [
+                    .. partitions.Select(
+                        (one, index) =>
+                            new MetadataResponse.MetadataResponsePartition { PartitionIndex = index, LeaderId = one.Leader, LeaderEpoch = one.Epoch })
+                ],
+            },
+        ],
+    });
+}

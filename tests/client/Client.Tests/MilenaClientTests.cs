@@ -1,0 +1,111 @@
+using Milena.Model;
+using Milena.Support;
+
+namespace Milena.Client.Tests;
+
+public sealed class NodeFixture : IDisposable
+{
+    public NodeProcess Node { get; } = new NodeProcess()
+        .Start("--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4");
+
+    public string Address => $"127.0.0.1:{Node.Port}";
+
+    public void Dispose() => Node.Dispose();
+}
+
+[Trait("Set", "Full")]
+public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
+{
+    private readonly MilenaClient _client = MilenaClient.Connect(node.Address);
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(60));
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await _client.DisposeAsync();
+        _patience.Dispose();
+    }
+
+    [Fact]
+    public async Task A_record_that_was_sent_is_read_by_a_group()
+    {
+        var position = await _client.SendAsync("orders", "alice", "2 apples");
+        Assert.Equal(new RecordPosition("orders", 0, 0), position);
+        await foreach (var record in _client.ConsumeAsync<string, string>("orders", group: "billing", _patience.Token))
+        {
+            Assert.Equal(("alice", "2 apples", 0L), (record.Key, record.Value, record.Offset));
+            break;
+        }
+    }
+
+    [Fact]
+    public async Task Records_that_are_sent_without_waiting_come_in_their_order()
+    {
+        const int count = 20_000;
+        var sent = Enumerable.Range(0, count).Select(number => _client.SendAsync("numbers", "key", number).AsTask()).ToList();
+        var positions = await Task.WhenAll(sent);
+        Assert.Equal(Enumerable.Range(0, count).Select(number => (long)number), positions.Select(position => position.Offset));
+        await using var consumer = _client.CreateConsumer<string, int>(["numbers"], group: null);
+        for (var number = 0; number < count; number++) Assert.Equal(number, (await consumer.NextAsync(_patience.Token)).Value);
+    }
+
+    [Fact]
+    public async Task A_group_goes_on_behind_what_it_has_processed()
+    {
+        for (var number = 0; number < 10; number++) await _client.SendAsync("steps", "key", number);
+        for (var number = 0; number < 10; number += 5)
+        {
+            await using var consumer = _client.CreateConsumer<string, int>(["steps"], "walkers");
+            for (var i = 0; i < 5; i++) Assert.Equal(number + i, (await consumer.NextAsync(_patience.Token)).Value);
+            await consumer.CommitAsync(_patience.Token);
+        }
+    }
+
+    [Fact]
+    public async Task What_the_cluster_refuses_says_why_and_the_next_record_is_written()
+    {
+        var tooLarge = await Assert.ThrowsAsync<ClientException>(async () => await _client.SendAsync("orders-2", "key", new byte[2_000_000]));
+        Assert.Equal((ErrorCode.MessageTooLarge, false), (tooLarge.Code, tooLarge.IsRetriable));
+        var named = await Assert.ThrowsAsync<ClientException>(async () => await _client.SendAsync("no such topic!", "key", "value"));
+        Assert.Equal(ErrorCode.InvalidTopicException, named.Code);
+        Assert.Equal(0, (await _client.SendAsync("orders-2", "key", "value")).Offset);
+    }
+
+    [Fact]
+    public async Task A_deleted_topic_comes_back_with_the_next_record_for_it_and_not_by_itself()
+    {
+        await _client.SendAsync("gone", "key", 1);
+        await using var consumer = _client.CreateConsumer<string, int>(["gone"], group: null);
+        Assert.Equal(1, (await consumer.NextAsync(_patience.Token)).Value);
+        await _client.Admin.DeleteTopicAsync("gone", _patience.Token);
+
+        // The consumer asks for its topic again and again, and a topic that is new to the client makes it ask for all that it does not find.
+        for (var number = 0; number < 10; number++)
+        {
+            await _client.SendAsync($"other-{number}", "key", number);
+            Assert.DoesNotContain(await _client.Admin.ListTopicsAsync(cancellation: _patience.Token), topic => topic.Name == "gone");
+        }
+
+        Assert.Equal(0, (await _client.SendAsync("gone", "key", 2)).Offset);
+    }
+
+    [Fact]
+    public async Task A_group_commits_what_it_read_of_a_deleted_topic_without_bringing_it_back()
+    {
+        await _client.SendAsync("read-and-gone", "key", 1);
+        await _client.SendAsync("read-and-there", "key", 1);
+        await using var consumer = _client.CreateConsumer<string, int>(
+            ["read-and-gone", "read-and-there"], "reader", new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero });
+        await consumer.NextAsync(_patience.Token);
+        await consumer.NextAsync(_patience.Token);
+        await _client.Admin.DeleteTopicAsync("read-and-gone", _patience.Token);
+        // A topic that is new to the client makes it ask for all that it uses, and so it learns that one is gone.
+        await _client.SendAsync("read-another", "key", 1);
+        await consumer.CommitAsync(
+            new Dictionary<TopicPartition, CommittedOffset> { [new("read-and-gone", 0)] = new(1), [new("read-and-there", 0)] = new(1) },
+            _patience.Token);
+        Assert.Equal([new TopicPartition("read-and-there", 0)], (await _client.Admin.ListGroupOffsetsAsync("reader", _patience.Token)).Keys);
+        Assert.DoesNotContain(await _client.Admin.ListTopicsAsync(cancellation: _patience.Token), topic => topic.Name == "read-and-gone");
+    }
+}

@@ -1,0 +1,58 @@
+using Milena.Model;
+
+namespace Milena.Client.Tests.Producing;
+
+/// <summary>Which batch of a partition may leave when, without a network.</summary>
+public sealed class BatchOrderTests
+{
+    private static readonly ProducerOptions Options = new() { BatchBytes = 1 };
+
+    private readonly PartitionQueue _queue = new(new TopicPartition("t", 0), Options, TimeProvider.System);
+
+    [Fact]
+    public void Until_a_broker_has_taken_a_batch_no_second_one_leaves()
+    {
+        // It takes any first sequence, and would write the second batch without the first.
+        Begin(batches: 3);
+        var first = Take()!;
+        Assert.Null(Take());
+        _queue.Returned(first, isWritten: true);
+        Assert.NotNull(Take());
+        Assert.NotNull(Take());
+    }
+
+    [Fact]
+    public void While_the_oldest_batch_has_no_answer_only_as_many_leave_as_a_broker_recognises()
+    {
+        Begin(batches: 10);
+        _queue.Returned(Take()!, isWritten: true);
+        var underWay = Enumerable.Range(0, Options.MaxInFlight).Select(_ => Take()!).ToList();
+        underWay[1..].ForEach(batch => _queue.Returned(batch, isWritten: true));
+        Assert.Null(Take());
+        _queue.Returned(underWay[0], isWritten: true);
+        Assert.NotNull(Take());
+    }
+
+    [Fact]
+    public void Batches_are_sent_again_in_their_order_where_sequences_wrap_around()
+    {
+        Begin(batches: 3);
+        _queue.Returned(Take()!, isWritten: true);
+        var (last, first) = (Take()!, Take()!);
+        (last.BaseSequence, first.BaseSequence) = (int.MaxValue, 0);
+        _queue.SendAgain(first, TimeSpan.Zero);
+        _queue.SendAgain(last, TimeSpan.Zero);
+        Assert.Same(last, Take());
+    }
+
+    private void Begin(int batches)
+    {
+        _queue.BeginSequences((1, 0));
+        for (var i = 0; i < batches; i++)
+        {
+            _queue.Append(new OutgoingRecord([], false, [1], true, null, null, 0, isPosted: false), out _, out _);
+        }
+    }
+
+    private ProducerBatch? Take() => _queue.TakeDue(hurry: true, out _);
+}

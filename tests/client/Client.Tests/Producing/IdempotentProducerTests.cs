@@ -1,0 +1,232 @@
+using Milena.Model;
+using Xunit.Abstractions;
+
+namespace Milena.Client.Tests.Producing;
+
+/// <summary>A producer on a network that loses requests and answers, with brokers that check sequences.</summary>
+[Trait("Set", "Full")]
+public sealed class IdempotentProducerTests(ITestOutputHelper output) : IDisposable
+{
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
+
+    public void Dispose() => _patience.Dispose();
+
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 40)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task Whatever_the_network_loses_acknowledged_records_are_written_once_and_in_order(int seed)
+    {
+        const int count = 600;
+        const int partitions = 3;
+        // One for the sender and one for the brokers, which are called one at a time: both at once would break a Random.
+        var (random, trouble) = (new Random(seed), new Random(-seed - 1));
+        output.WriteLine($"seed {seed}");
+        var brokers = new ModelBrokers(partitions);
+        brokers.Network = _ => trouble.Next(20) switch { 0 => Fate.LostRequest, 1 => Fate.LostAnswer, _ => Fate.Answered };
+        brokers.Refusal = (numbers, bytes) =>
+        {
+            if (trouble.Next(40) == 0)
+            {
+                brokers.MoveLeader(trouble.Next(partitions));
+            }
+
+            return bytes > 700 ? ErrorCode.MessageTooLarge : numbers.Any(IsRefused) ? ErrorCode.InvalidRecord : ErrorCode.None;
+        };
+        var areNamed = seed % 2 == 0;
+        brokers.Names = number => areNamed && IsRefused(number);
+        brokers.Latency = async () =>
+        {
+            for (var turns = Random.Shared.Next(50); turns > 0; turns--)
+            {
+                await Task.Yield();
+            }
+        };
+        await using var client = Connect(brokers, new ProducerOptions { BatchBytes = 900, Linger = TimeSpan.Zero });
+        var sent = new List<(int Partition, int Number, Task<RecordPosition> Sending)>();
+        for (var number = 0; number < count; number++)
+        {
+            var partition = random.Next(partitions);
+            sent.Add((partition, number, client.SendAsync(ModelBrokers.Topic, (string?)null, number, partition: partition).AsTask()));
+            if (random.Next(8) == 0)
+            {
+                await Task.Yield();
+            }
+        }
+
+        await ((Task)Task.WhenAll(sent.Select(one => one.Sending))).WaitAsync(_patience.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        _patience.Token.ThrowIfCancellationRequested();
+        Assert.All(
+            sent,
+            one =>
+                Assert.True(
+                    one.Sending.IsCompletedSuccessfully
+                        || one.Sending.Exception?.InnerException is ClientException { Code: ErrorCode.InvalidRecord }));
+        if (areNamed)
+        {
+            Assert.All(sent, one => Assert.Equal(IsRefused(one.Number), one.Sending.IsFaulted));
+            Assert.All(
+                sent.Where(one => IsRefused(one.Number)),
+                one => Assert.EndsWith($"not {one.Number}", one.Sending.Exception!.InnerException!.Message));
+        }
+
+        for (var partition = 0; partition < partitions; partition++)
+        {
+            Assert.Equal(
+                sent.Where(one => one.Partition == partition && one.Sending.IsCompletedSuccessfully).Select(one => one.Number),
+                brokers.Written(partition));
+        }
+    }
+
+    [Fact]
+    public async Task Records_that_a_broker_names_fail_alone()
+    {
+        var brokers = new ModelBrokers(partitions: 1)
+        {
+            Refusal = (numbers, _) => numbers.Any(number => number % 3 == 1) ? ErrorCode.InvalidRecord : ErrorCode.None,
+            Names = number => number % 3 == 1,
+        };
+        await using var client = Connect(brokers, new ProducerOptions { Linger = TimeSpan.FromMinutes(1) });
+        var sent = Enumerable.Range(0, 8).Select(number => SendAsync(client, number, partition: 0)).ToList();
+        await client.Producer.FlushAsync(_patience.Token);
+        Assert.Equal([0, 2, 3, 5, 6], brokers.Written(0));
+        foreach (var (number, offset) in new[] { (0, 0), (2, 1), (3, 2), (5, 3), (6, 4) })
+        {
+            Assert.Equal(offset, (await sent[number]).Offset);
+        }
+
+        foreach (var number in new[] { 1, 4, 7 })
+        {
+            Assert.Equal($"t-0 refuses the record: not {number}", (await Assert.ThrowsAsync<ClientException>(() => sent[number])).Message);
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task One_request_at_a_time_keeps_the_order_without_sequences_too(int seed)
+    {
+        const int count = 300;
+        var random = new Random(seed);
+        output.WriteLine($"seed {seed}");
+        var brokers = new ModelBrokers(partitions: 1)
+        {
+            // Without sequences, a lost answer means a record that is written twice.
+            Network = _ => random.Next(4) == 0 ? Fate.LostRequest : Fate.Answered,
+            Refusal = (_, bytes) => bytes > 300 ? ErrorCode.MessageTooLarge : ErrorCode.None,
+        };
+        await using var client = Connect(
+            brokers, new ProducerOptions { BatchBytes = 900, Linger = TimeSpan.Zero, Idempotent = false, MaxInFlight = 1 });
+        await Task.WhenAll(Enumerable.Range(0, count).Select(number => client.SendAsync(ModelBrokers.Topic, (string?)null, number).AsTask()))
+            .WaitAsync(_patience.Token);
+        Assert.Equal(Enumerable.Range(0, count), brokers.Written(0));
+    }
+
+    [Fact]
+    public async Task Requests_keep_their_order_while_a_connection_opens()
+    {
+        for (var attempt = 0; attempt < 200; attempt++)
+        {
+            var brokers = new ModelBrokers(partitions: 1);
+            brokers.Greeting = async () =>
+            {
+                for (var turns = attempt; turns > 0; turns--)
+                {
+                    await Task.Yield();
+                }
+            };
+            await using var client = Connect(brokers, new ProducerOptions { BatchBytes = 1, Linger = TimeSpan.Zero, Idempotent = false });
+            var sending = new List<Task>();
+            for (var number = 0; number < 30; number++)
+            {
+                sending.Add(SendAsync(client, number, partition: 0));
+                await Task.Yield();
+            }
+
+            await Task.WhenAll(sending);
+            Assert.Equal(Enumerable.Range(0, 30), brokers.Written(0));
+        }
+    }
+
+    [Fact]
+    public async Task A_batch_that_may_be_written_is_recognised_after_another_partition_has_lost_one()
+    {
+        var brokers = new ModelBrokers(partitions: 2);
+        var (isLost, isRefused) = (new TaskCompletionSource(), false);
+        brokers.Refusal = (numbers, _) => numbers.Contains(2) ? ErrorCode.InvalidRecord : ErrorCode.None;
+        brokers.Network = numbers =>
+        {
+            if (!numbers.Contains(1) || Volatile.Read(ref isRefused))
+            {
+                return Fate.Answered;
+            }
+
+            return isLost.TrySetResult() ? Fate.LostAnswer : Fate.LostRequest;
+        };
+        await using var client = Connect(brokers, new ProducerOptions { Linger = TimeSpan.Zero });
+        var lost = SendAsync(client, 1, partition: 1);
+        await isLost.Task.WaitAsync(_patience.Token);
+        await Assert.ThrowsAsync<ClientException>(() => SendAsync(client, 2, partition: 0));
+        await SendAsync(client, 3, partition: 0);
+        Volatile.Write(ref isRefused, true);
+        Assert.Equal(0, (await lost).Offset);
+        Assert.Equal([1], brokers.Written(1));
+    }
+
+    [Fact]
+    public async Task A_batch_that_may_be_written_is_recognised_after_the_one_before_it_came_too_late()
+    {
+        var time = new JumpingTime();
+        var brokers = new ModelBrokers(partitions: 1);
+        var (isCut, written, lost) = (false, new TaskCompletionSource(), new TaskCompletionSource());
+        brokers.Network = numbers =>
+        {
+            if (!Volatile.Read(ref isCut))
+            {
+                _ = numbers.Contains(1) && written.TrySetResult();
+                return Fate.Answered;
+            }
+
+            return numbers.Contains(2) && lost.TrySetResult() ? Fate.LostAnswer : Fate.LostRequest;
+        };
+        await using var client = Connect(
+            brokers, new ProducerOptions { Linger = TimeSpan.Zero, BatchBytes = 1, DeliveryTimeout = TimeSpan.FromMinutes(1) }, time);
+        await SendAsync(client, 0, partition: 0);
+        var never = new TaskCompletionSource();
+        brokers.Latency = () => never.Task;
+        var first = SendAsync(client, 1, partition: 0);
+        await written.Task.WaitAsync(_patience.Token);
+        time.Jump(TimeSpan.FromSeconds(40));
+        Volatile.Write(ref isCut, true);
+        var second = SendAsync(client, 2, partition: 0);
+        await lost.Task.WaitAsync(_patience.Token);
+        time.Jump(TimeSpan.FromSeconds(40));
+        Assert.Equal(ErrorCode.RequestTimedOut, (await Assert.ThrowsAsync<ClientException>(() => first.WaitAsync(_patience.Token))).Code);
+        brokers.Latency = () => Task.CompletedTask;
+        Volatile.Write(ref isCut, false);
+        Assert.Equal(2, (await second.WaitAsync(_patience.Token)).Offset);
+        Assert.Equal([0, 1, 2], brokers.Written(0));
+    }
+
+    [Fact]
+    public async Task More_requests_under_way_than_brokers_recognise_are_refused()
+    {
+        await using var client = Connect(new ModelBrokers(partitions: 1), new ProducerOptions { MaxInFlight = 6 });
+        Assert.Throws<ArgumentException>(() => client.Producer);
+    }
+
+    private Task<RecordPosition> SendAsync(MilenaClient client, int number, int partition) =>
+        client.SendAsync(ModelBrokers.Topic, (string?)null, number, partition: partition).AsTask().WaitAsync(_patience.Token);
+
+    private static bool IsRefused(int number) => number % 97 == 13;
+
+    private static MilenaClient Connect(ModelBrokers brokers, ProducerOptions producer, TimeProvider? time = null) => MilenaClient.Connect(
+        brokers, "model:1",
+        new ClientOptions
+        {
+            Producer = producer,
+            RetryBackoff = TimeSpan.FromMilliseconds(1),
+            RetryBackoffMax = TimeSpan.FromMilliseconds(4),
+            Time = time ?? TimeProvider.System
+        });
+}

@@ -1,0 +1,37 @@
+using System.Text;
+using Milena.Model;
+
+namespace Milena.Client.Tests.Producing;
+
+public sealed class InFlightBatchTests
+{
+    private readonly PartitionQueue _queue = new(new TopicPartition("t", 0), new ProducerOptions { Linger = TimeSpan.Zero }, TimeProvider.System);
+
+    public InFlightBatchTests() => _queue.BeginSequences((1, 0));
+
+    /// <summary>A broker knows the last five batches of a producer. One that it had forgotten would be written a second time.</summary>
+    [Fact]
+    public void No_new_batch_leaves_while_one_without_an_answer_might_be_forgotten()
+    {
+        _queue.Returned(Next()!, isWritten: true);
+        var unanswered = Next()!;
+        for (var others = 1; others < new ProducerOptions().MaxInFlight; others++)
+        {
+            _queue.Returned(Next()!, isWritten: true);
+        }
+
+        Assert.Null(Next());
+        _queue.SendAgain(unanswered, TimeSpan.Zero);
+        Assert.Same(unanswered, _queue.TakeDue(hurry: true, out _));
+        Assert.Null(_queue.TakeDue(hurry: true, out _));
+        _queue.Returned(unanswered, isWritten: true);
+        Assert.NotNull(_queue.TakeDue(hurry: true, out _));
+    }
+
+    /// <summary>Adds a record, and takes its batch if that may leave.</summary>
+    private ProducerBatch? Next()
+    {
+        _queue.Append(new OutgoingRecord(default, false, Encoding.UTF8.GetBytes("a"), true, null, null, 0, false), out _, out _);
+        return _queue.TakeDue(hurry: true, out _);
+    }
+}

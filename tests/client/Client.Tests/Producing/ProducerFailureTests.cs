@@ -1,0 +1,198 @@
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Wire;
+
+namespace Milena.Client.Tests.Producing;
+
+[Trait("Set", "Full")]
+public sealed class ProducerFailureTests : IDisposable
+{
+    private const string Topic = "trouble";
+
+    private readonly NodeProcess _node = new NodeProcess().Start("--set", "group.initial.rebalance.delay.ms=0");
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
+
+    public void Dispose()
+    {
+        _node.Dispose();
+        _patience.Dispose();
+    }
+
+    [Fact]
+    public async Task Each_record_is_written_once_and_in_order_though_the_node_is_killed_meanwhile()
+    {
+        const int count = 60_000;
+        await using var client = Connect(new ProducerOptions { BatchBytes = 2000 });
+        await client.SendAsync(Topic, "key", -1, _patience.Token);
+        var killed = Task.CompletedTask;
+        for (var number = 0; number < count; number++)
+        {
+            await client.PostAsync(Topic, "key", number, _patience.Token);
+            if (number == count / 2)
+            {
+                killed = Task.Run(() =>
+                {
+                    _node.Kill();
+                    _node.Start();
+                });
+            }
+        }
+
+        await killed;
+        await client.Producer.FlushAsync(_patience.Token);
+        Assert.Equal(Enumerable.Range(-1, count + 1), await ReadAsync(client, count + 1));
+    }
+
+    [Fact]
+    public async Task A_batch_that_its_topic_does_not_take_is_sent_in_parts()
+    {
+        await using var client = Connect(new ProducerOptions { BatchBytes = 200_000, Linger = TimeSpan.FromMilliseconds(50) });
+        await client.Admin.CreateTopicAsync(Topic, partitions: 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "3000" });
+        var positions = await Task.WhenAll(Enumerable.Range(0, 5000).Select(number => client.SendAsync(Topic, "key", number).AsTask()));
+        Assert.Equal(Enumerable.Range(0, 5000).Select(number => (long)number), positions.Select(position => position.Offset));
+        Assert.Equal(Enumerable.Range(0, 5000), await ReadAsync(client, 5000));
+        var refused = await Assert.ThrowsAsync<ClientException>(async () => await client.SendAsync(Topic, "key", new byte[4000]));
+        Assert.Equal(ErrorCode.MessageTooLarge, refused.Code);
+        Assert.Equal(5000, (await client.SendAsync(Topic, "key", 5000)).Offset);
+    }
+
+    [Fact]
+    public async Task A_flush_tells_once_of_records_that_nothing_waited_for()
+    {
+        await using var client = Connect(new ProducerOptions());
+        await client.Admin.CreateTopicAsync(Topic, partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
+        await client.PostAsync(Topic, (string?)null, "a compacted topic takes no record without a key", _patience.Token);
+        Assert.Equal(ErrorCode.InvalidRecord, (await Assert.ThrowsAsync<ClientException>(() => client.Producer.FlushAsync())).Code);
+        await client.PostAsync(Topic, "key", "value", _patience.Token);
+        await client.Producer.FlushAsync();
+    }
+
+    [Fact]
+    public async Task A_caller_that_is_faster_than_the_cluster_waits_for_room()
+    {
+        await using var client = Connect(new ProducerOptions { BufferBytes = 100_000 });
+        await client.SendAsync(Topic, "key", new byte[10]);
+        _node.Pause(paused: true);
+        var posts = new List<Task>();
+        while (posts.TrueForAll(post => post.IsCompleted))
+        {
+            posts.Add(client.PostAsync(Topic, "key", new byte[1000], _patience.Token).AsTask());
+        }
+
+        Assert.InRange(posts.Count, 90, 100);
+        using var impatient = new CancellationTokenSource(TimeSpan.FromMilliseconds(20));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await client.PostAsync(Topic, "key", new byte[1000], impatient.Token));
+        _node.Pause(paused: false);
+        await Task.WhenAll(posts);
+        await client.Producer.FlushAsync(_patience.Token);
+    }
+
+    [Fact]
+    public async Task A_record_that_cannot_be_delivered_in_time_fails_and_the_next_ones_are_written()
+    {
+        var time = new JumpingTime();
+        await using var client = MilenaClient.Connect(_node.Address, new ClientOptions { Time = time });
+        await client.SendAsync(Topic, "key", 1);
+        var port = _node.Port;
+        _node.Kill();
+        var sending = client.SendAsync(Topic, "key", 2, _patience.Token).AsTask();
+        while (!sending.IsCompleted)
+        {
+            time.Jump(TimeSpan.FromSeconds(30));
+            await Task.WhenAny(sending, Task.Delay(50, _patience.Token));
+        }
+
+        var late = await Assert.ThrowsAsync<ClientException>(() => sending);
+        Assert.Equal((ErrorCode.RequestTimedOut, true), (late.Code, late.IsRetriable));
+        _node.Start();
+        Assert.Equal(port, _node.Port);
+        await client.SendAsync(Topic, "key", 3, _patience.Token);
+    }
+
+    [Fact]
+    public async Task A_request_that_a_broker_does_not_read_is_given_up_in_time()
+    {
+        await using var connection = await new TcpCarrier().ConnectAsync("127.0.0.1", _node.Port, null, TimeSpan.FromSeconds(30), _patience.Token);
+        _node.Pause(paused: true);
+        // More than the system takes on the way.
+        var request = new ProduceRequest
+        {
+            Acks = -1,
+            TopicData = [new() { Name = Topic, PartitionData = [new() { Records = new Records(new byte[32 << 20]) }] }]
+        };
+        await Assert.ThrowsAsync<TimeoutException>(
+            () =>
+                connection.AskAsync<ProduceResponse>(ApiKey.Produce, request, TimeSpan.FromMilliseconds(200), CancellationToken.None)
+                    .WaitAsync(_patience.Token));
+        Assert.True(connection.IsClosed);
+        _node.Pause(paused: false);
+    }
+
+    [Fact]
+    public async Task Records_without_acknowledgement_fail_too_when_a_broker_does_not_read_them()
+    {
+        await using (var first = Connect(new ProducerOptions()))
+        {
+            await first.SendAsync(Topic, "key", new byte[10]);
+        }
+
+        var producer = new ProducerOptions { Acks = 0, Idempotent = false, DeliveryTimeout = TimeSpan.FromSeconds(1) };
+        await using var client = MilenaClient.Connect(
+            _node.Address, new ClientOptions { Producer = producer, RequestTimeout = TimeSpan.FromSeconds(1) });
+        while (true)
+        {
+            try
+            {
+                await client.SendAsync(Topic, "key", new byte[10], _patience.Token);
+                break;
+            }
+            catch (ClientException e) when (e.IsRetriable)
+            {
+                // The short times are for the node that is paused; a slow one may need another attempt.
+                _patience.Token.ThrowIfCancellationRequested();
+            }
+        }
+
+        _node.Pause(paused: true);
+        for (var i = 0; i < 30; i++) await client.PostAsync(Topic, "key", new byte[1_000_000], _patience.Token);
+        await Assert.ThrowsAsync<ClientException>(() => client.Producer.FlushAsync(_patience.Token));
+        _node.Pause(paused: false);
+    }
+
+    [Fact]
+    public async Task An_address_where_nothing_listens_is_told_when_the_time_of_the_call_is_over()
+    {
+        var port = FreePorts.One();
+        await using var client = MilenaClient.Connect($"127.0.0.1:{port}", new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(300) });
+        var failure = await Assert.ThrowsAsync<ClientException>(async () => await client.SendAsync(Topic, "key", "value"));
+        Assert.Equal(ErrorCode.NetworkException, failure.Code);
+        Assert.Contains($"127.0.0.1:{port}", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_closed_client_takes_nothing_more_and_has_sent_what_it_took()
+    {
+        var client = Connect(new ProducerOptions { Linger = TimeSpan.FromMinutes(1) });
+        await client.Admin.CreateTopicAsync(Topic, partitions: 1);
+        var sending = client.SendAsync(Topic, "key", 1);
+        await client.DisposeAsync();
+        Assert.Equal(0, (await sending).Offset);
+        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await client.SendAsync(Topic, "key", 2));
+        await client.DisposeAsync();
+    }
+
+    private MilenaClient Connect(ProducerOptions producer) => MilenaClient.Connect(_node.Address, new ClientOptions { Producer = producer });
+
+    private async Task<List<int>> ReadAsync(MilenaClient client, int count)
+    {
+        await using var consumer = client.CreateConsumer<string, int>([Topic], group: null);
+        var values = new List<int>();
+        while (values.Count < count)
+        {
+            values.AddRange((await consumer.NextBatchAsync(_patience.Token)).Select(record => record.Value));
+        }
+
+        return values;
+    }
+}

@@ -1,0 +1,33 @@
+using System.Collections.Concurrent;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Client.Tests.Producing;
+
+public sealed class ProducerMetadataTests(NodeFixture node) : IClassFixture<NodeFixture>
+{
+    [Fact]
+    public async Task A_new_topic_is_asked_for_without_those_that_are_known()
+    {
+        var asked = new ConcurrentQueue<string>();
+        var carrier = new WatchedCarrier
+        {
+            Asking = (_, request) =>
+            {
+                if (request is MetadataRequest { Topics: { } topics })
+                {
+                    asked.Enqueue(string.Join('+', topics.Select(topic => topic.Name)));
+                }
+            },
+        };
+        await using var client = MilenaClient.Connect(carrier, node.Address);
+        foreach (var topic in new[] { "one", "two", "three" })
+        {
+            await client.SendAsync(topic, "key", 1);
+        }
+
+        Assert.All(["one", "two", "three"], topic => Assert.Equal(topic, asked.First(names => names.Contains(topic, StringComparison.Ordinal))));
+        var positions = await Task.WhenAll(new[] { "one", "two", "three" }.Select(topic => client.SendAsync(topic, "key", 2).AsTask()));
+        Assert.All(positions, position => Assert.Equal(1, position.Offset));
+    }
+}

@@ -1,0 +1,130 @@
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Client.Tests.Producing;
+
+/// <summary>No call waits for ever, whatever keeps its record from being sent.</summary>
+public sealed class SendCompletionTests : IDisposable
+{
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(1));
+    private readonly ModelBrokers _brokers = new(partitions: 1);
+
+    public void Dispose() => _patience.Dispose();
+
+    [Fact]
+    public async Task Records_that_cannot_be_compressed_fail()
+    {
+        await using var client = Connect(new ProducerOptions { Compression = CompressionCodec.Gzip, CompressionLevel = 99, BatchBytes = 1 });
+        var sending = Enumerable.Range(0, 3).Select(number => SendAsync(client.Producer, number)).ToList();
+        Assert.All(await Task.WhenAll(sending.Select(Record)), code => Assert.Equal(ErrorCode.UnknownServerError, code));
+
+        static async Task<ErrorCode> Record(Task<RecordPosition> one) => (await Assert.ThrowsAsync<ClientException>(() => one)).Code;
+    }
+
+    [Fact]
+    public async Task A_cluster_that_gives_no_producer_ids_is_an_error()
+    {
+        _brokers.Other = request => request is InitProducerIdRequest ? throw new NotSupportedException("no producer ids") : null;
+        await using var client = Connect(new ProducerOptions());
+        Assert.Equal(ErrorCode.UnsupportedVersion, (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client.Producer, 1))).Code);
+        _brokers.Other = request =>
+            request is InitProducerIdRequest ? new InitProducerIdResponse { ErrorCode = ErrorCode.ClusterAuthorizationFailed } : null;
+        Assert.Equal(ErrorCode.ClusterAuthorizationFailed, (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client.Producer, 1))).Code);
+        _brokers.Other = _ => null;
+        Assert.Equal(0, (await SendAsync(client.Producer, 1)).Offset);
+    }
+
+    [Fact]
+    public async Task A_producer_that_outlives_its_client_can_be_disposed()
+    {
+        var client = Connect(new ProducerOptions());
+        var producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.FromMinutes(1) });
+        await SendWarmUpAsync(producer);
+        var sending = SendAsync(producer, 1);
+        await client.DisposeAsync();
+        await producer.DisposeAsync().AsTask().WaitAsync(_patience.Token);
+        await Assert.ThrowsAsync<ClientException>(() => sending);
+    }
+
+    [Fact]
+    public async Task A_partitioner_that_throws_takes_no_room()
+    {
+        await using var client = Connect(
+            new ProducerOptions { BufferBytes = 1000, Partitioner = (_, key, _, _) => key.Length > 0 ? throw new FormatException() : 0 });
+        await SendAsync(client.Producer, 0);
+        for (var attempt = 0; attempt < 100; attempt++)
+        {
+            await Assert.ThrowsAsync<FormatException>(async () => await client.SendAsync(ModelBrokers.Topic, "key", attempt, _patience.Token));
+        }
+
+        Assert.Equal(1, (await SendAsync(client.Producer, 1)).Offset);
+    }
+
+    [Fact]
+    public async Task Calls_for_a_topic_that_does_not_exist_wait_side_by_side()
+    {
+        var (time, asked, called) = (new JumpingTime(), 0, new TaskCompletionSource());
+        _brokers.Other = request =>
+        {
+            if (request is not MetadataRequest)
+            {
+                return null;
+            }
+
+            // Each call asks on a thread of its own.
+            Interlocked.Increment(ref asked);
+            time.Jump(TimeSpan.FromSeconds(1));
+            return new MetadataResponse
+            {
+                Brokers = [new() { NodeId = 1, Host = "one", Port = 1 }],
+                Topics = [new() { Name = "none", ErrorCode = ErrorCode.UnknownTopicOrPartition }]
+            };
+        };
+        // The clock goes on when all have begun.
+        _brokers.Greeting = () => called.Task;
+        await using var client = Connect(new ProducerOptions(), time);
+        var sending = Enumerable.Range(0, 10).Select(number => client.SendAsync("none", "key", number, _patience.Token).AsTask()).ToList();
+        called.SetResult();
+        foreach (var one in sending)
+        {
+            Assert.Equal(ErrorCode.UnknownTopicOrPartition, (await Assert.ThrowsAsync<ClientException>(() => one)).Code);
+        }
+
+        // One after the other they would ask a hundred times.
+        Assert.InRange(asked, 1, 20);
+    }
+
+    [Fact]
+    public void A_flush_finds_a_late_batch_until_its_failure_is_told()
+    {
+        var time = new JumpingTime();
+        var queue = new PartitionQueue(new TopicPartition("t", 0), new ProducerOptions(), time);
+        queue.Append(new OutgoingRecord([], false, [1], true, null, null, 0, isPosted: true), out _, out _);
+        Assert.Empty(queue.TakeWaiting(onlyExpired: true));
+        time.Jump(TimeSpan.FromHours(1));
+        var late = Assert.Single(queue.TakeWaiting(onlyExpired: true));
+        Assert.Same(late, Assert.Single(queue.All()));
+        queue.Returned(late, isWritten: false);
+        Assert.Empty(queue.All());
+    }
+
+    private MilenaClient Connect(ProducerOptions producer, TimeProvider? time = null) => MilenaClient.Connect(
+        _brokers, "model:1",
+        new ClientOptions
+        {
+            Producer = producer,
+            RetryBackoff = TimeSpan.FromMilliseconds(1),
+            CallTimeout = TimeSpan.FromSeconds(10),
+            Time = time ?? TimeProvider.System
+        });
+
+    private Task<RecordPosition> SendAsync(Producer producer, int number) =>
+        producer.SendAsync(ModelBrokers.Topic, null, number, Serdes.For<string>(), Serdes.For<int>()).AsTask().WaitAsync(_patience.Token);
+
+    private async Task SendWarmUpAsync(Producer producer)
+    {
+        var sending = SendAsync(producer, 0);
+        await producer.FlushAsync(_patience.Token);
+        await sending;
+    }
+}

@@ -1,0 +1,116 @@
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Client.Tests.Producing;
+
+public sealed class SenderLoopTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    private readonly ModelBrokers _brokers = new(partitions: 1);
+    private int _metadataRequests;
+
+    [Fact]
+    public async Task A_record_for_a_deleted_topic_does_not_ask_for_metadata_without_a_pause()
+    {
+        _brokers.Refusal = (_, _) => ErrorCode.UnknownTopicOrPartition;
+        _brokers.Other = request => request is MetadataRequest && ++_metadataRequests > 1
+            ? new MetadataResponse
+            {
+                Brokers = [new() { NodeId = 1, Host = "one", Port = 1 }],
+                Topics = [new() { Name = ModelBrokers.Topic, ErrorCode = ErrorCode.UnknownTopicOrPartition }],
+            }
+            : null;
+        var producer = new ProducerOptions { DeliveryTimeout = TimeSpan.FromMilliseconds(500) };
+        var options = new ClientOptions { RetryBackoff = TimeSpan.FromHours(1), Producer = producer };
+        await using var client = MilenaClient.Connect(_brokers, "model:1", options);
+
+        Assert.Equal(ErrorCode.RequestTimedOut, (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client))).Code);
+
+        Assert.InRange(_metadataRequests, 1, 2);
+    }
+
+    [Theory]
+    [InlineData(ErrorCode.NotEnoughReplicasAfterAppend)]
+    [InlineData(ErrorCode.RequestTimedOut)]
+    public async Task A_batch_that_is_perhaps_written_is_written_once_and_its_leader_is_looked_up(ErrorCode code)
+    {
+        var lookedUp = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _brokers.AfterAppend = () => code;
+        _brokers.Other = request =>
+        {
+            _ = request is MetadataRequest && _brokers.Written(0).Count > 0 && lookedUp.TrySetResult();
+            return null;
+        };
+        await using var client = MilenaClient.Connect(_brokers, "model:1", new ClientOptions());
+
+        Assert.Equal(0, (await SendAsync(client)).Offset);
+
+        await lookedUp.Task.WaitAsync(Patience);
+        Assert.Equal([7], _brokers.Written(0));
+    }
+
+    [Fact]
+    public async Task The_sender_outlives_an_unexpected_exception_and_logs_it()
+    {
+        var asked = 0;
+        _brokers.Other = request => request is InitProducerIdRequest && ++asked == 1
+            ? new InitProducerIdResponse { ErrorCode = ErrorCode.CoordinatorLoadInProgress }
+            : null;
+        var logs = new KeptLogs { Heard = FailOnWaiting };
+        var client = MilenaClient.Connect(_brokers, "model:1", new ClientOptions { Logs = logs });
+
+        await SendAsync(client);
+
+        Assert.Contains(logs.Messages, message => message.StartsWith("Sending has failed", StringComparison.Ordinal));
+        // Not with 'using': without a sender it would wait for ever.
+        await client.DisposeAsync();
+
+        static void FailOnWaiting(string message)
+        {
+            if (message.StartsWith("Records wait", StringComparison.Ordinal))
+            {
+                throw new IOException("The log's disk is full.");
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Waiting_records_are_not_logged_for_each_attempt()
+    {
+        var asked = 0;
+        _brokers.Other = request => request is InitProducerIdRequest && ++asked <= 10
+            ? new InitProducerIdResponse { ErrorCode = ErrorCode.CoordinatorLoadInProgress }
+            : null;
+        var logs = new KeptLogs();
+        var options = new ClientOptions { Logs = logs, RetryBackoff = TimeSpan.FromMilliseconds(1) };
+        await using var client = MilenaClient.Connect(_brokers, "model:1", options);
+
+        await SendAsync(client);
+
+        Assert.InRange(logs.Messages.Count(message => message.StartsWith("Records wait", StringComparison.Ordinal)), 1, 2);
+    }
+
+    [Fact]
+    public async Task The_log_tells_once_for_each_outage_that_records_wait()
+    {
+        var (logs, failures) = (new KeptLogs(), 0);
+        _brokers.Refusal = (_, _) => Volatile.Read(ref failures) > 0 ? ErrorCode.NotLeaderOrFollower : ErrorCode.None;
+        _brokers.Other = request =>
+            request is MetadataRequest && Interlocked.Decrement(ref failures) >= 0 ? throw new IOException("The cable is out.") : null;
+        var options = new ClientOptions { Logs = logs, RetryBackoff = TimeSpan.FromMilliseconds(1), RetryBackoffMax = TimeSpan.FromMilliseconds(1) };
+        await using var client = MilenaClient.Connect(_brokers, "model:1", options);
+        await SendAsync(client);
+
+        for (var outages = 1; outages <= 2; outages++)
+        {
+            Volatile.Write(ref failures, 30);
+            await SendAsync(client);
+            Assert.Equal(outages, logs.Messages.Count(message => message.StartsWith("Records wait", StringComparison.Ordinal)));
+        }
+    }
+
+    private static Task<RecordPosition> SendAsync(MilenaClient client) =>
+        client.Producer.SendAsync(ModelBrokers.Topic, null, 7, Serdes.For<string>(), Serdes.For<int>()).AsTask().WaitAsync(Patience);
+}

@@ -1,0 +1,120 @@
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Client.Tests.Producing;
+
+/// <summary>What is sent while a transaction ends belongs to it, or is not written.</summary>
+public sealed class TransactionEndTests : IDisposable
+{
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(1));
+    private readonly ModelBrokers _brokers = new(partitions: 2);
+    private long _producerIds;
+
+    /// <summary>Called before the coordinator hears of the end of a transaction.</summary>
+    private Action _ending = () => { };
+
+    public TransactionEndTests() => _brokers.Other = Answer;
+
+    public void Dispose() => _patience.Dispose();
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_record_that_comes_too_late_is_not_written_with_the_next_transaction(bool commit)
+    {
+        await using var client = Connect();
+        await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id", Linger = TimeSpan.FromMinutes(1) });
+        var late = Task.CompletedTask;
+        await using (var transaction = await producer.BeginTransactionAsync(_patience.Token))
+        {
+            await PostAsync(producer, 1);
+            await producer.FlushAsync(_patience.Token);
+            _ending = () => late = SendLateAsync();
+            await (commit ? transaction.CommitAsync(_patience.Token) : transaction.AbortAsync(_patience.Token));
+        }
+
+        _ending = () => { };
+        await late.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await using var next = await producer.BeginTransactionAsync(_patience.Token);
+        await PostAsync(producer, 3);
+        await next.CommitAsync(_patience.Token);
+        Assert.Equal([1, 3], _brokers.Written(0));
+        Assert.True(late.IsFaulted);
+
+        async Task SendLateAsync() => await PostAsync(producer, 2);
+    }
+
+    [Fact]
+    public async Task A_transaction_is_not_committed_without_a_record_that_nobody_waits_for()
+    {
+        await using var client = Connect(callTimeout: TimeSpan.FromMilliseconds(200));
+        await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id" });
+        await using (var before = await producer.BeginTransactionAsync(_patience.Token))
+        {
+            // So the topic is known, and the short time-out counts for the one that is missing alone.
+            await PostAsync(producer, 0);
+            await before.CommitAsync(_patience.Token);
+        }
+
+        var transaction = await producer.BeginTransactionAsync(_patience.Token);
+        var refused = PostAsync(producer, 1, topic: "none");
+        var written = PostAsync(producer, 2);
+        Assert.Equal(
+            ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(_patience.Token))).Code);
+        await Assert.ThrowsAsync<ClientException>(() => refused);
+        await written;
+        await transaction.AbortAsync(_patience.Token);
+        await using var next = await producer.BeginTransactionAsync(_patience.Token);
+        await next.CommitAsync(_patience.Token);
+    }
+
+    /// <remarks>Their time to be delivered is longer than the test has.</remarks>
+    [Fact]
+    public async Task An_aborted_transaction_does_not_wait_for_records_that_found_no_room()
+    {
+        await using var client = Connect();
+        await using var producer = client.CreateProducer(
+            new ProducerOptions { TransactionalId = "id", Linger = TimeSpan.FromHours(1), BufferBytes = 1, DeliveryTimeout = TimeSpan.FromHours(1) });
+        var transaction = await producer.BeginTransactionAsync(_patience.Token);
+        // The topic gets known with the first one, which fills the buffer.
+        await PostAsync(producer, 1);
+        Task[] waiting = [PostAsync(producer, 2), PostAsync(producer, 3)];
+        await transaction.AbortAsync(_patience.Token);
+        foreach (var record in waiting)
+        {
+            Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => record)).Code);
+        }
+
+        Assert.Empty(_brokers.Written(0));
+    }
+
+    private IResponseMessage? Answer(IRequestMessage request)
+    {
+        switch (request)
+        {
+            case ApiVersionsRequest:
+                return new ApiVersionsResponse
+                {
+                    FinalizedFeatures = [new() { Name = "transaction.version", MaxVersionLevel = 2, MinVersionLevel = 2 }]
+                };
+            case FindCoordinatorRequest:
+                return new FindCoordinatorResponse { Coordinators = [new() { Key = "id", NodeId = 1, Host = "one", Port = 1 }] };
+            case InitProducerIdRequest:
+                return new InitProducerIdResponse { ProducerId = ++_producerIds };
+            case EndTxnRequest:
+                _ending();
+                return new EndTxnResponse { ProducerId = ++_producerIds };
+            default:
+                return null;
+        }
+    }
+
+    private MilenaClient Connect(TimeSpan? callTimeout = null) =>
+        MilenaClient.Connect(
+            _brokers,
+            "model:1",
+            new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1), CallTimeout = callTimeout ?? TimeSpan.FromSeconds(10) });
+
+    private Task PostAsync(Producer producer, int number, string topic = ModelBrokers.Topic) =>
+        producer.PostAsync(topic, null, number, Serdes.For<string>(), Serdes.For<int>(), partition: 0, cancellation: _patience.Token).AsTask();
+}

@@ -1,0 +1,294 @@
+using Milena.Client.Tests.Consuming;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Client.Tests.Producing;
+
+[Trait("Set", "Full")]
+public sealed class TransactionalProducerOnMilenaTests(ShortSessionsFixture node)
+    : TransactionalProducerTests(node.Port), IClassFixture<ShortSessionsFixture>;
+
+[Trait("Set", "Full")]
+public sealed class TransactionalProducerOnKafkaTests(KafkaFixture kafka) : TransactionalProducerTests(kafka.Port), IClassFixture<KafkaFixture>;
+
+public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
+{
+    private static readonly ConsumerOptions Committed = new() { ReadCommitted = true, AutoCommitInterval = TimeSpan.Zero };
+
+    [SkippableFact]
+    public async Task Readers_see_what_is_committed_and_nothing_else()
+    {
+        CreateTopic("bills", 3);
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "bills" });
+        for (var round = 0; round < 6; round++)
+        {
+            await using var transaction = await producer.BeginTransactionAsync(Patience);
+            for (var partition = 0; partition < 3; partition++)
+            {
+                await SendAsync(producer, "bills", partition, (10 * round) + partition);
+            }
+
+            if (round % 3 == 0)
+            {
+                await transaction.CommitAsync(Patience);
+            }
+            else if (round % 3 == 1)
+            {
+                await transaction.AbortAsync(Patience);
+            }
+        }
+
+        await using var reader = Client.CreateConsumer<string, int>(["bills"], group: null, Committed);
+        Assert.Equal([0, 1, 2, 30, 31, 32], (await ReadAsync(reader, 6)).Order());
+        await using var all = Client.CreateConsumer<string, int>(["bills"], group: null);
+        Assert.Equal(18, (await ReadAsync(all, 18)).Distinct().Count());
+    }
+
+    [SkippableFact]
+    public async Task Records_that_are_not_written_yet_are_dropped_with_their_transaction()
+    {
+        CreateTopic("dropped", 1);
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "dropped", Linger = TimeSpan.FromMinutes(1) });
+        var transaction = await producer.BeginTransactionAsync(Patience);
+        var sending = SendAsync(producer, "dropped", 0, 1);
+        await transaction.DisposeAsync();
+        Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => sending)).Code);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => transaction.CommitAsync(Patience));
+        await using var next = await producer.BeginTransactionAsync(Patience);
+        await producer.PostAsync("dropped", null, 2, Serdes.For<string>(), Serdes.For<int>(), partition: 0, cancellation: Patience);
+        await next.CommitAsync(Patience);
+        await using var reader = Client.CreateConsumer<string, int>(["dropped"], group: null, Committed);
+        Assert.Equal([2], await ReadAsync(reader, 1));
+    }
+
+    [SkippableFact]
+    public async Task A_record_that_is_refused_leaves_only_the_abort()
+    {
+        CreateTopic("strict", 1, ("cleanup.policy", "compact"));
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "strict" });
+        var transaction = await producer.BeginTransactionAsync(Patience);
+        // A compacted topic takes no record without a key.
+        await Assert.ThrowsAsync<ClientException>(() => SendAsync(producer, "strict", 0, 1));
+        Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(Patience))).Code);
+        await transaction.AbortAsync(Patience);
+        await using var next = await producer.BeginTransactionAsync(Patience);
+        await producer.SendAsync("strict", "key", 2, Serdes.For<string>(), Serdes.For<int>(), cancellation: Patience);
+        await next.CommitAsync(Patience);
+    }
+
+    [SkippableFact]
+    public async Task Positions_of_a_consumer_are_committed_with_the_records_made_from_them()
+    {
+        CreateTopic("in", 2);
+        CreateTopic("out", 2);
+        await SendAsync("in", 0, 0, 10);
+        await SendAsync("in", 1, 10, 10);
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "copy" });
+        for (var seen = 0; seen < 20;)
+        {
+            await using var consumer = Client.CreateConsumer<string, int>(["in"], "copy", Committed with { MaxBatchRecords = 3 });
+            for (var round = 0; round < 3 && seen < 20; round++)
+            {
+                await using var transaction = await producer.BeginTransactionAsync(Patience);
+                var batch = await consumer.NextBatchAsync(Patience);
+                await Task.WhenAll(batch.Select(record => SendAsync(producer, "out", record.Partition, record.Value)));
+                await transaction.AddPositionsAsync(consumer, Patience);
+                if (round < 2)
+                {
+                    await transaction.CommitAsync(Patience);
+                    seen += batch.Count;
+                }
+
+                // The third one of each consumer is aborted, and the next consumer reads its records again.
+            }
+        }
+
+        await using var reader = Client.CreateConsumer<string, int>(["out"], group: null, Committed);
+        Assert.Equal(Enumerable.Range(0, 20), (await ReadAsync(reader, 20)).Order());
+    }
+
+    [SkippableFact]
+    public async Task A_position_in_a_topic_that_was_made_again_skips_none_of_the_new_records()
+    {
+        var partition = new TopicPartition("again", 0);
+        CreateTopic("again", 1);
+        await SendAsync("again", 0, 0, 10);
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "again" });
+        await using var consumer = Client.CreateConsumer<string, int>(["again"], "again", Committed);
+        await using var transaction = await producer.BeginTransactionAsync(Patience);
+        await ReadAsync(consumer, 10);
+        // A consumer that does not fetch does not notice.
+        consumer.Pause(partition);
+        await Client.Admin.DeleteTopicAsync("again", Patience);
+        CreateTopic("again", 1);
+        await transaction.AddPositionsAsync(consumer, Patience);
+        await transaction.CommitAsync(Patience);
+
+        Assert.DoesNotContain((await consumer.CommittedAsync([partition], Patience)).Values, committed => committed.Offset > 0);
+    }
+
+    [SkippableFact]
+    public async Task Offsets_are_found_for_a_topic_that_was_made_again_without_the_client_noticing()
+    {
+        var partition = new TopicPartition("unnoticed", 0);
+        CreateTopic("unnoticed", 1);
+        await using var consumer = Connect(new ClientOptions()).CreateConsumer<string, int>("unnoticed", Committed);
+        Assert.Empty(await consumer.CommittedAsync([partition], Patience));
+        await Client.Admin.DeleteTopicAsync("unnoticed", Patience);
+        CreateTopic("unnoticed", 1);
+        Assert.Empty(await consumer.CommittedAsync([partition], Patience));
+    }
+
+    [SkippableFact]
+    public async Task A_transaction_that_loses_a_partition_between_two_reads_can_only_be_aborted()
+    {
+        CreateTopic("moving", 2);
+        await SendAsync("moving", 0, 0, 10);
+        await SendAsync("moving", 1, 10, 10);
+        var options = Committed with { Assignors = [Assignor.CooperativeSticky], HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "moving" });
+        await using var first = Client.CreateConsumer<string, int>(["moving"], "moving", options);
+        await using (var transaction = await producer.BeginTransactionAsync(Patience))
+        {
+            for (var seen = 0; seen < 20;)
+            {
+                seen += (await first.NextBatchAsync(Patience)).Count;
+            }
+
+            await using var second = Client.CreateConsumer<string, int>(["moving"], "moving", options);
+            var reading = second.NextAsync(Patience).AsTask();
+            while (first.Assignment.Count == 2)
+            {
+                using var moment = CancellationTokenSource.CreateLinkedTokenSource(Patience);
+                moment.CancelAfter(TimeSpan.FromMilliseconds(100));
+                await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first.NextAsync(moment.Token).AsTask());
+            }
+
+            // The second one reads these records too.
+            Assert.Contains((await reading).Value, new[] { 0, 10 });
+            await Assert.ThrowsAsync<CommitFailedException>(() => transaction.AddPositionsAsync(first, Patience));
+            Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(Patience))).Code);
+        }
+    }
+
+    [SkippableFact]
+    public async Task A_transaction_that_ends_when_partitions_are_revoked_keeps_their_records()
+    {
+        CreateTopic("kept", 2);
+        await SendAsync("kept", 0, 0, 10);
+        await SendAsync("kept", 1, 10, 10);
+        var options = Committed with { Assignors = [Assignor.CooperativeSticky], HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "kept" });
+        var transaction = await producer.BeginTransactionAsync(Patience);
+        await using var first = Client.CreateConsumer<string, int>("kept", options);
+        first.Subscribe(["kept"], new RebalanceCallbacks
+        {
+            Revoked = async _ =>
+            {
+                await transaction.AddPositionsAsync(first, Patience);
+                await transaction.CommitAsync(Patience);
+                transaction = await producer.BeginTransactionAsync(Patience);
+            },
+        });
+        for (var seen = 0; seen < 20;)
+        {
+            seen += (await first.NextBatchAsync(Patience)).Count;
+        }
+
+        await using var second = Client.CreateConsumer<string, int>(["kept"], "kept", options);
+        var reading = second.NextAsync(Patience).AsTask();
+        while (first.Assignment.Count == 2)
+        {
+            using var moment = CancellationTokenSource.CreateLinkedTokenSource(Patience);
+            moment.CancelAfter(TimeSpan.FromMilliseconds(100));
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first.NextAsync(moment.Token).AsTask());
+        }
+
+        await SendAsync("kept", 0, 20, 1);
+        await SendAsync("kept", 1, 20, 1);
+        // The second one begins behind them.
+        Assert.Equal(20, (await reading).Value);
+        Assert.Equal(20, (await first.NextAsync(Patience)).Value);
+    }
+
+    [SkippableFact]
+    public async Task The_newest_producer_of_an_id_takes_it_from_the_others()
+    {
+        CreateTopic("fenced", 1);
+        await using var old = Client.CreateProducer(new ProducerOptions { TransactionalId = "fenced" });
+        var left = await old.BeginTransactionAsync(Patience);
+        await SendAsync(old, "fenced", 0, 1);
+        await using var young = Client.CreateProducer(new ProducerOptions { TransactionalId = "fenced" });
+        await using (var transaction = await young.BeginTransactionAsync(Patience))
+        {
+            await SendAsync(young, "fenced", 0, 2);
+            await transaction.CommitAsync(Patience);
+        }
+
+        await Assert.ThrowsAsync<ClientException>(() => left.CommitAsync(Patience));
+        await left.DisposeAsync();
+        await Assert.ThrowsAsync<ClientException>(() => old.BeginTransactionAsync(Patience));
+        await using var reader = Client.CreateConsumer<string, int>(["fenced"], group: null, Committed);
+        Assert.Equal([2], await ReadAsync(reader, 1));
+    }
+
+    [SkippableTheory]
+    [InlineData("dispose")]
+    [InlineData("abort")]
+    [InlineData("commit")]
+    public async Task A_producer_goes_on_after_a_commit_that_was_cancelled_too_late(string then)
+    {
+        var topic = $"late-{then}";
+        CreateTopic(topic, 1);
+        using var cancelling = new CancellationTokenSource();
+        var carrier = new WatchedCarrier { Answered = CancelFirstEndAsync };
+        await using var client = MilenaClient.Connect(carrier, Address, new ClientOptions());
+        await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = topic });
+        await using (var transaction = await producer.BeginTransactionAsync(Patience))
+        {
+            await SendAsync(producer, topic, 0, 1);
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => transaction.CommitAsync(cancelling.Token));
+            if (then == "abort")
+            {
+                var refusal = await Assert.ThrowsAsync<ClientException>(() => transaction.AbortAsync(Patience));
+                Assert.Contains("was committed", refusal.Message, StringComparison.Ordinal);
+            }
+
+            await (then == "commit" ? transaction.CommitAsync(Patience) : Task.CompletedTask);
+        }
+
+        await using var next = await producer.BeginTransactionAsync(Patience);
+        await SendAsync(producer, topic, 0, 2);
+        await next.CommitAsync(Patience);
+        await using var reader = Client.CreateConsumer<string, int>([topic], group: null, Committed);
+        Assert.Equal([1, 2], await ReadAsync(reader, 2));
+
+        async Task CancelFirstEndAsync(ApiKey key, IRequestMessage request)
+        {
+            if (key == ApiKey.EndTxn && !cancelling.IsCancellationRequested)
+            {
+                await cancelling.CancelAsync();
+                cancelling.Token.ThrowIfCancellationRequested();
+            }
+        }
+    }
+
+    [SkippableFact]
+    public async Task Nothing_is_sent_outside_a_transaction()
+    {
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "outside" });
+        await Assert.ThrowsAsync<InvalidOperationException>(() => SendAsync(producer, "bills", 0, 1));
+        await using (await producer.BeginTransactionAsync(Patience))
+        {
+            await Assert.ThrowsAsync<InvalidOperationException>(() => producer.BeginTransactionAsync(Patience));
+        }
+
+        await using var empty = await producer.BeginTransactionAsync(Patience);
+        await empty.CommitAsync(Patience);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Client.Producer.BeginTransactionAsync(Patience));
+    }
+
+    private Task<RecordPosition> SendAsync(Producer producer, string topic, int partition, int value) =>
+        producer.SendAsync(topic, null, value, Serdes.For<string>(), Serdes.For<int>(), partition: partition, cancellation: Patience).AsTask();
+}

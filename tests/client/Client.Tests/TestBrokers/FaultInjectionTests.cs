@@ -1,0 +1,137 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Milena.Client.Hosting;
+using Milena.Streams;
+using Milena.Testing;
+using Xunit.Abstractions;
+
+namespace Milena.Client.Tests.TestBrokers;
+
+public sealed class FaultInjectionTests(ITestOutputHelper output)
+{
+    private static readonly ConsumerOptions Quick = new() { HeartbeatInterval = TimeSpan.FromMilliseconds(100), AutoCommitInterval = TimeSpan.Zero };
+
+    private readonly ConcurrentDictionary<int, int> _handled = new();
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_consumer_is_caught_with_the_seed_if_and_only_if_it_commits_before_it_handles(bool commitsFirst)
+    {
+        var options = Options((client, killed) => ConsumeAsync(client, commitsFirst, killed)) with
+        {
+            Seed = 7,
+            Faults = [Fault.KilledAfterCommit],
+            Broker = new TestBrokerOptions { Topics = [new TestTopic("orders", Partitions: 2)] },
+        };
+        if (!commitsFirst)
+        {
+            await MilenaFaultTest.RunAsync(options);
+            return;
+        }
+
+        var failure = await Assert.ThrowsAsync<FaultTestException>(
+            () => MilenaFaultTest.RunAsync(options with { CheckTimeout = TimeSpan.FromSeconds(1) }));
+
+        Assert.Matches(@"(?s)^Seed = 7 has broken the application: .*killed after its next commit", failure.Message);
+        Assert.IsType<Xunit.Sdk.EmptyException>(failure.InnerException);
+    }
+
+    [Fact]
+    public async Task A_handler_that_counts_a_record_twice_is_caught()
+    {
+        var failure = await Assert.ThrowsAsync<FaultTestException>(() => MilenaFaultTest.RunAsync(
+            Options((client, killed) => ConsumeAsync(client, commitsFirst: false, killed)) with
+            {
+                Instances = 1,
+                Faults = [Fault.KilledBeforeCommit],
+                Broker = new TestBrokerOptions { Topics = ["orders"] },
+                CheckTimeout = TimeSpan.FromSeconds(1),
+                Check = (_, sent, _) => Task.Run(() => Assert.Equal(Enumerable.Repeat(1, sent), _handled.Values), CancellationToken.None),
+            }));
+
+        Assert.Contains(_handled.Values, count => count > 1);
+        Assert.StartsWith($"Seed = {failure.Seed} ", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Set", "Full")]
+    public Task A_hosted_consumer_comes_through_all_faults() => MilenaFaultTest.RunAsync(Options(async (client, killed) =>
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton(client).AddMilenaConsumer<int, int>(
+            "orders", "billing", (record, _, _) => Task.Run(() => Handle(record), killed),
+            new HostedConsumerOptions { Consumer = Quick with { AutoCommitInterval = TimeSpan.FromMilliseconds(100) } });
+        await builder.Build().RunAsync(killed);
+    }));
+
+    [Fact]
+    [Trait("Set", "Full")]
+    public Task A_stream_that_counts_exactly_once_comes_through_kills()
+    {
+        return MilenaFaultTest.RunAsync(Options(CountAsync) with
+        {
+            Faults = [Fault.KilledBeforeCommit, Fault.KilledAfterCommit],
+            Broker = new TestBrokerOptions { Topics = [new TestTopic("orders", Partitions: 2), "counts"] },
+            Check = async (client, sent, timeout) =>
+            {
+                await using var counts = client.CreateConsumer<int, long>(["counts"], group: null, new ConsumerOptions { ReadCommitted = true });
+                Dictionary<int, long> last = [];
+                for (var read = 0; read < sent; read++)
+                {
+                    var count = await counts.NextAsync(timeout);
+                    last[count.Key] = count.Value;
+                }
+
+                Assert.Equal(Enumerable.Range(0, sent).GroupBy(number => number % 10).ToDictionary(one => one.Key, one => one.LongCount()), last);
+            },
+        });
+
+        static async Task CountAsync(MilenaClient client, CancellationToken killed)
+        {
+            var builder = new StreamsBuilder();
+            builder.Stream<int, int>("orders").GroupByKey().Count().ToStream().To("counts");
+            await using var app = builder.Start(client, "till", new StreamsOptions { ExactlyOnce = true, Consumer = Quick });
+            await app.Completion.WaitAsync(killed);
+        }
+    }
+
+    [Fact]
+    public void A_seed_gives_the_same_faults_each_time_and_each_kind_in_each_round()
+    {
+        var options = Options((_, _) => Task.CompletedTask) with { Rounds = 2 };
+        var plan = PlannedFault.AllOf(options, seed: 1);
+
+        Assert.Equal(plan, PlannedFault.AllOf(options, seed: 1));
+        Assert.NotEqual(plan, PlannedFault.AllOf(options, seed: 2));
+        Assert.All(plan.Chunk(options.Faults.Count), round => Assert.Equal(options.Faults, round.Select(fault => fault.Kind).Order()));
+    }
+
+    private FaultTestOptions Options(Func<MilenaClient, CancellationToken, Task> run) => new()
+    {
+        Broker = new TestBrokerOptions { Nodes = 3, Topics = [new TestTopic("orders", Partitions: 3)] },
+        Send = async (client, number, ending) => await client.SendAsync("orders", number % 10, number, ending),
+        Run = run,
+        Check = (_, sent, _) =>
+        {
+            Assert.Empty(Enumerable.Range(0, sent).Except(_handled.Keys));
+            return Task.CompletedTask;
+        },
+        Log = output.WriteLine,
+    };
+
+    private void Handle(ConsumedRecord<int, int> record) => _handled.AddOrUpdate(record.Value, 1, (_, count) => count + 1);
+
+    private async Task ConsumeAsync(MilenaClient client, bool commitsFirst, CancellationToken killed)
+    {
+        await using var consumer = client.CreateConsumer<int, int>(["orders"], "billing", Quick);
+        while (true)
+        {
+            var record = await consumer.NextAsync(killed);
+            await (commitsFirst ? consumer.CommitAsync(record, killed) : Task.CompletedTask);
+            Handle(record);
+            await (commitsFirst ? Task.CompletedTask : consumer.CommitAsync(record, killed));
+        }
+    }
+}

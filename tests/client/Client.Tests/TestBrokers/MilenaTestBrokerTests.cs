@@ -1,0 +1,173 @@
+using Confluent.Kafka;
+using Milena.Metadata.Image;
+using Milena.Testing;
+
+namespace Milena.Client.Tests.TestBrokers;
+
+[Trait("Set", "Full")]
+public sealed class MilenaTestBrokerTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    [Fact]
+    public async Task A_record_that_the_own_client_sends_is_read_by_the_own_client()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync();
+        using var patience = new CancellationTokenSource(Patience);
+        await broker.Client.SendAsync("orders", "alice", "2 apples", patience.Token);
+        await foreach (var record in broker.Client.ConsumeAsync<string, string>("orders", group: "billing", patience.Token))
+        {
+            Assert.Equal(("alice", "2 apples"), (record.Key, record.Value));
+            break;
+        }
+    }
+
+    [Fact]
+    public async Task A_share_group_reads_what_the_own_client_sends()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync();
+        using var patience = new CancellationTokenSource(Patience);
+        await broker.Client.Admin.AlterConfigAsync(Client.ConfigResource.Group("packers"), "share.auto.offset.reset", "earliest", patience.Token);
+        await broker.Client.SendAsync("orders", "alice", "2 apples", patience.Token);
+        await using var consumer = broker.Client.CreateShareConsumer<string, string>(["orders"], "packers");
+        Assert.Equal("2 apples", (await consumer.NextAsync(patience.Token)).Value);
+    }
+
+    [Fact]
+    public async Task Clients_of_Confluent_share_it_with_the_own_client()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync();
+        using var producer = new ProducerBuilder<string, string>(new ProducerConfig { BootstrapServers = broker.BootstrapServers }).Build();
+        await producer.ProduceAsync("orders", new Message<string, string> { Key = "alice", Value = "2 apples" });
+        await broker.Client.SendAsync("orders", "bob", "3 pears");
+        using var consumer = new ConsumerBuilder<string, string>(
+            new ConsumerConfig { BootstrapServers = broker.BootstrapServers, GroupId = "billing", AutoOffsetReset = AutoOffsetReset.Earliest })
+                .Build();
+        consumer.Subscribe("orders");
+        Assert.Equal("2 apples", consumer.Consume(Patience)?.Message.Value);
+        Assert.Equal("3 pears", consumer.Consume(Patience)?.Message.Value);
+        consumer.Close();
+    }
+
+    [Fact]
+    public async Task Topics_settings_and_log_lines_are_as_the_options_say()
+    {
+        var lines = new System.Collections.Concurrent.ConcurrentQueue<string>();
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions
+        {
+            Settings = new Dictionary<string, string> { ["auto.create.topics.enable"] = "false" },
+            Topics =
+            [
+                new TestTopic("orders", Partitions: 3) { Settings = new Dictionary<string, string> { ["cleanup.policy"] = "compact" } }, "bills"
+            ],
+            Log = lines.Enqueue,
+        });
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
+        var topics = admin.GetMetadata(Patience).Topics.ToDictionary(topic => topic.Topic, topic => topic.Partitions.Count);
+        Assert.Equal(new Dictionary<string, int> { ["orders"] = 3, ["bills"] = 1 }, topics);
+        var configs = await admin.DescribeConfigsAsync([new() { Type = Confluent.Kafka.Admin.ResourceType.Topic, Name = "orders" }]);
+        Assert.Equal("compact", configs[0].Entries["cleanup.policy"].Value);
+        var client = broker.CreateClient(new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(200) });
+        var error = await Assert.ThrowsAsync<ClientException>(() => client.SendAsync("unknown", "key", "value").AsTask());
+        Assert.Equal(Model.ErrorCode.UnknownTopicOrPartition, error.Code);
+        await client.DisposeAsync();
+        Assert.Contains(lines, line => line.StartsWith("node 1 Information Milena.", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_wrong_setting_or_topic_is_told_at_the_start()
+    {
+        var setting = new TestBrokerOptions { Settings = new Dictionary<string, string> { ["log.retention.ms"] = "soon" } };
+        Assert.Contains(
+            "log.retention.ms",
+            (await Assert.ThrowsAsync<ArgumentException>(() => MilenaTestBroker.StartAsync(setting))).Message,
+            StringComparison.Ordinal);
+        var topic = new TestBrokerOptions { Topics = ["a/b"] };
+        Assert.Contains(
+            "a/b", (await Assert.ThrowsAsync<ArgumentException>(() => MilenaTestBroker.StartAsync(topic))).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_wanted_topic_that_a_node_was_quicker_to_create_is_no_error()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["audit"] });
+        await ClusterSetup.CreateTopicsAsync(broker.TestNodes, ["audit", "orders"], CancellationToken.None);
+        Assert.Empty((await broker.Client.Admin.DescribeTopicsAsync(["audit", "orders"])).Errors);
+    }
+
+    [Fact]
+    public async Task A_broker_that_was_killed_starts_again_with_its_records_at_its_address()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync();
+        var address = broker.BootstrapServers;
+        await broker.Client.SendAsync("orders", "alice", "2 apples");
+        await broker.KillAsync();
+        await broker.RestartAsync();
+        Assert.Equal(address, broker.BootstrapServers);
+        await broker.Client.SendAsync("orders", "bob", "3 pears");
+        using var patience = new CancellationTokenSource(Patience);
+        await using var consumer = broker.Client.CreateConsumer<string, string>(["orders"], group: null);
+        Assert.Equal("2 apples", (await consumer.NextAsync(patience.Token)).Value);
+        Assert.Equal("3 pears", (await consumer.NextAsync(patience.Token)).Value);
+    }
+
+    [Fact]
+    public async Task A_client_of_a_broker_that_was_killed_is_told_so()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["orders"] });
+        await using var client = broker.CreateClient(new ClientOptions { Time = broker.Clock });
+        await client.SendAsync("orders", "alice", "2 apples");
+        await broker.KillAsync();
+        using var patience = new CancellationTokenSource(Patience);
+        var sending = client.SendAsync("orders", "bob", "3 pears").AsTask();
+        while (!sending.IsCompleted)
+        {
+            broker.Clock.Advance(TimeSpan.FromMinutes(1));
+            await Task.Delay(20, patience.Token);
+        }
+
+        await Assert.ThrowsAsync<ClientException>(() => sending);
+    }
+
+    [Fact]
+    public async Task Of_three_nodes_one_may_be_killed_and_come_back()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync(
+            new TestBrokerOptions { Nodes = 3, Topics = [new TestTopic("orders", Partitions: 3)] });
+        for (var node = 1; node <= 3; node++)
+        {
+            await broker.KillAsync(node);
+            for (var key = 0; key < 10; key++) await broker.Client.SendAsync("orders", key, node);
+            await broker.RestartAsync(node);
+        }
+
+        using var patience = new CancellationTokenSource(Patience);
+        await using var consumer = broker.Client.CreateConsumer<int, int>(["orders"], group: null);
+        var read = new List<int>();
+        while (read.Count < 30) read.Add((await consumer.NextAsync(patience.Token)).Value);
+        Assert.Equal([10, 10, 10], read.CountBy(node => node).OrderBy(node => node.Key).Select(node => node.Value));
+    }
+
+    [Fact]
+    public async Task A_node_that_is_cut_off_leads_nothing_and_takes_part_again_when_the_network_is_healed()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync(
+            new TestBrokerOptions { Nodes = 3, Topics = [new TestTopic("orders", Partitions: 3)] });
+        broker.CutOff(3);
+        await UntilAsync(partition => partition.Leader != 3 && !partition.Isr.Contains(3), "node 3 is out");
+        for (var key = 0; key < 10; key++) await broker.Client.SendAsync("orders", key, "2 apples");
+        broker.Heal(3);
+        await UntilAsync(partition => partition.Isr.Length == 3, "node 3 is in sync again");
+
+        async Task UntilAsync(Func<PartitionRegistration, bool> condition, string what)
+        {
+            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+            var began = TimeProvider.System.GetTimestamp();
+            while (!broker.MetadataOf(1).TopicsById.Values.Single(topic => topic.Name == "orders").Partitions.All(condition))
+            {
+                Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}: {what}");
+                await pace.WaitForNextTickAsync();
+            }
+        }
+    }
+}

@@ -1,0 +1,106 @@
+using System.Diagnostics;
+using System.Net.NetworkInformation;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Client.Tests.TestBrokers;
+
+/// <summary>Alone in the process, so that what is counted is its own.</summary>
+[CollectionDefinition(nameof(TestBrokerLeakTests), DisableParallelization = true)]
+public sealed class AloneCollection;
+
+[Collection(nameof(TestBrokerLeakTests))]
+[Trait("Set", "Full")]
+public sealed class TestBrokerLeakTests
+{
+    private const int Brokers = 50;
+
+    /// <summary>Threads that the runtime itself adds as it likes, for its pool and its compiler.</summary>
+    private const int RuntimeThreads = 15;
+
+    /// <summary>Threads for the disk end when they had nothing to do for ten seconds.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    [SkippableFact]
+    public async Task Fifty_brokers_one_after_the_other_leave_no_thread_port_file_or_actor_system()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it starts fifty brokers; PROFILE=nightly has it");
+        await RunAsync(3);
+        var (threads, files, ports) = (Threads(), Files(), Ports());
+        var systems = await RunAsync(Brokers);
+        var began = TimeProvider.System.GetTimestamp();
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
+        while (Problem() is { } problem)
+        {
+            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, problem);
+            await pace.WaitForNextTickAsync();
+        }
+
+        string? Problem()
+        {
+            GC.Collect();
+            GC.WaitForPendingFinalizers();
+            return Threads() > threads + RuntimeThreads ? $"{Threads()} threads, and {threads} before"
+                : Files() is var open && open.Count > files.Count + 5
+                ? $"{open.Count} open files, and {files.Count} before. New: {string.Join(", ", open.Except(files))}"
+                : Ports() > ports + 5 ? $"{Ports()} ports, and {ports} before"
+                : systems.Count(system => system.IsAlive) is var alive and > 1 ? $"{alive} actor systems are still in memory"
+                : null;
+        }
+    }
+
+    [Fact]
+    public async Task The_folder_of_a_broker_goes_with_it_and_that_of_a_process_that_was_killed_with_the_next_start()
+    {
+        string path;
+        using (var folder = new TestFolder())
+        {
+            path = folder.Path;
+            await File.WriteAllTextAsync(Path.Combine(path, "file"), "");
+        }
+
+        Assert.False(Directory.Exists(path));
+        // What a killed process leaves: its folder, and a lock that nobody holds.
+        Directory.CreateDirectory(path);
+        await File.WriteAllTextAsync(path + ".lock", "");
+        using var held = new TestFolder();
+        TestFolder.Tidy();
+        Assert.False(Directory.Exists(path));
+        Assert.False(File.Exists(path + ".lock"));
+        Assert.True(Directory.Exists(held.Path));
+    }
+
+    private static async Task<List<WeakReference>> RunAsync(int brokers)
+    {
+        var systems = new List<WeakReference>();
+        for (var i = 0; i < brokers; i++)
+        {
+            await using var broker = await MilenaTestBroker.StartAsync();
+            await broker.Client.SendAsync("orders", "alice", "2 apples");
+            systems.Add(new WeakReference(broker.SystemOf(1)));
+        }
+
+        return systems;
+    }
+
+    private static int Threads()
+    {
+        using var process = Process.GetCurrentProcess();
+        return process.Threads.Count;
+    }
+
+    /// <summary>Assemblies stay open once they are loaded, whenever that is.</summary>
+    private static List<string> Files() => OperatingSystem.IsLinux()
+        ?
+        [
+            .. Directory.GetFiles("/proc/self/fd")
+                .Select(file => $"{Path.GetFileName(file)}={File.ResolveLinkTarget(file, returnFinalTarget: false)}")
+                .Where(file => !file.EndsWith(".dll", StringComparison.Ordinal))
+        ]
+        : [];
+
+    /// <summary>
+    /// On Linux an open port is an open file. Elsewhere those of other processes count too: they are few beside the 150 that the brokers would leave.
+    /// </summary>
+    private static int Ports() => OperatingSystem.IsLinux() ? 0 : IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Length;
+}

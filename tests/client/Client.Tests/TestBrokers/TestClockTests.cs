@@ -1,0 +1,117 @@
+using Confluent.Kafka;
+using Milena.Testing;
+
+namespace Milena.Client.Tests.TestBrokers;
+
+/// <summary>What follows the clock that a test moves, and what does not.</summary>
+public sealed class TestClockTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    [Fact]
+    public async Task Records_expire_when_their_retention_has_passed()
+    {
+        var topic = new TestTopic("orders") { Settings = new Dictionary<string, string> { ["retention.ms"] = "86400000" } };
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = [topic] });
+        await broker.Client.SendAsync("orders", "alice", "2 apples");
+        broker.Clock.Advance(TimeSpan.FromHours(23));
+        Assert.Equal(0, await FirstOffsetAsync(broker));
+        broker.Clock.Advance(TimeSpan.FromHours(2));
+        await UntilAsync(async () => await FirstOffsetAsync(broker) == 1, "the record has expired");
+        var position = await broker.Client.SendAsync("orders", "bob", "3 pears");
+        Assert.Equal(1, position.Offset);
+    }
+
+    [Fact]
+    public async Task A_member_that_is_not_heard_of_leaves_its_group()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["orders"] });
+        await broker.Client.SendAsync("orders", "alice", "2 apples");
+        using var consumer = new ConsumerBuilder<string, string>(new ConsumerConfig
+        {
+            BootstrapServers = broker.BootstrapServers,
+            GroupId = "billing",
+            AutoOffsetReset = AutoOffsetReset.Earliest,
+            SessionTimeoutMs = 300_000,
+            HeartbeatIntervalMs = 290_000,
+            MaxPollIntervalMs = 400_000,
+        }).Build();
+        consumer.Subscribe("orders");
+        Assert.Equal("2 apples", consumer.Consume(Patience)?.Message.Value);
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
+        Assert.Single((await DescribeAsync()).Members);
+        broker.Clock.Advance(TimeSpan.FromMinutes(3));
+        Assert.Single((await DescribeAsync()).Members);
+        broker.Clock.Advance(TimeSpan.FromMinutes(3));
+        await UntilAsync(async () => (await DescribeAsync()).Members.Count == 0, "the member is gone");
+
+        async Task<Confluent.Kafka.Admin.ConsumerGroupDescription> DescribeAsync() =>
+            (await admin.DescribeConsumerGroupsAsync(["billing"])).ConsumerGroupDescriptions[0];
+    }
+
+    [Fact]
+    public async Task A_cluster_stays_whole_while_a_month_passes()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3, Topics = ["orders"] });
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
+        for (var day = 0; day < 30; day++)
+        {
+            broker.Clock.Advance(TimeSpan.FromDays(1));
+            await broker.Client.SendAsync("orders", "day", day);
+            var partition = admin.GetMetadata("orders", Patience).Topics[0].Partitions[0];
+            Assert.Equal([1, 2, 3], partition.InSyncReplicas.Order());
+        }
+    }
+
+    [Fact]
+    public async Task Timers_come_in_time_and_when_the_clock_is_moved_past_them()
+    {
+        var clock = new TestClock();
+        var began = clock.GetTimestamp();
+        var (hour, day) = (Task.Delay(TimeSpan.FromHours(1), clock), Task.Delay(TimeSpan.FromDays(1), clock));
+        await Task.Delay(TimeSpan.FromMilliseconds(20), clock).WaitAsync(Patience);
+        Assert.InRange(clock.GetElapsedTime(began), TimeSpan.FromMilliseconds(20), Patience);
+        Assert.False(hour.IsCompleted);
+        clock.Advance(TimeSpan.FromHours(2));
+        await hour.WaitAsync(Patience);
+        Assert.False(day.IsCompleted);
+        Assert.InRange(clock.GetUtcNow() - DateTimeOffset.UtcNow, TimeSpan.FromHours(2) - Patience, TimeSpan.FromHours(2) + Patience);
+        clock.Advance(TimeSpan.FromHours(22));
+        await day.WaitAsync(Patience);
+    }
+
+    [Fact]
+    public async Task What_repeats_comes_once_for_all_the_time_that_is_skipped()
+    {
+        var clock = new TestClock();
+        var count = 0;
+        using var came = new SemaphoreSlim(0);
+        using var timer = clock.CreateTimer(
+            _ => { Interlocked.Increment(ref count); came.Release(); }, null, TimeSpan.FromHours(1), TimeSpan.FromHours(1));
+        clock.Advance(TimeSpan.FromDays(1));
+        Assert.True(await came.WaitAsync(Patience));
+        clock.Advance(TimeSpan.FromMinutes(59));
+        Assert.Equal(1, Volatile.Read(ref count));
+        clock.Advance(TimeSpan.FromMinutes(1));
+        Assert.True(await came.WaitAsync(Patience));
+        Assert.Equal(2, Volatile.Read(ref count));
+    }
+
+    private static async Task<long> FirstOffsetAsync(MilenaTestBroker broker)
+    {
+        using var consumer = new ConsumerBuilder<Ignore, Ignore>(new ConsumerConfig { BootstrapServers = broker.BootstrapServers, GroupId = "none" })
+            .Build();
+        return await Task.Run(() => consumer.QueryWatermarkOffsets(new TopicPartition("orders", 0), Patience).Low.Value);
+    }
+
+    private static async Task UntilAsync(Func<Task<bool>> condition, string what)
+    {
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        var began = TimeProvider.System.GetTimestamp();
+        while (!await condition())
+        {
+            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}: {what}");
+            await pace.WaitForNextTickAsync();
+        }
+    }
+}

@@ -1,0 +1,287 @@
+using System.Collections.Concurrent;
+using Confluent.Kafka;
+using Milena.Connectors.Tests.Http;
+using Milena.Connectors.Tests.S3;
+using Milena.Model;
+using Milena.Node.Configuration;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Client.Tests.TestBrokers;
+
+/// <summary>A topic of which only the newest records are on the brokers' disks, as its users see it.</summary>
+[Trait("Set", "Full")]
+public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<ObjectServer>
+{
+    private const string Topic = "orders";
+    private const int Records = 50;
+    private const int Deleted = 20;
+    private const long EarliestLocal = -4;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    [Fact]
+    public async Task Old_records_are_read_from_the_store_until_they_are_deleted_also_after_a_change_of_leader_and_a_pause_in_copying()
+    {
+        var store = Directory.CreateTempSubdirectory("milena-tier-");
+        try
+        {
+            await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions
+            {
+                Nodes = 2,
+                Settings = new Dictionary<string, string>
+                {
+                    ["remote.log.storage.system.enable"] = "true",
+                    ["milena.tier.url"] = new Uri(store.FullName).AbsoluteUri,
+                    ["remote.log.manager.task.interval.ms"] = "50",
+                    ["log.retention.check.interval.ms"] = "50",
+                },
+                Topics =
+                [
+                    new TestTopic(Topic)
+                    {
+                        Settings = new Dictionary<string, string> { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "3600000" }
+                    }
+                ],
+            });
+            for (var i = 0; i < Records; i++)
+            {
+                await broker.Client.SendAsync(Topic, "key", i);
+            }
+
+            Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
+            broker.Clock.Advance(TimeSpan.FromHours(2));
+            await UntilAsync(() => LocalStart(broker).Offset == Records, "no record is left on the leader's disk");
+            Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
+
+            var leader = LocalStart(broker).Node;
+            Assert.Equal((leader, 0), OffsetAt(broker, timestamp: 0));
+            Assert.False(FetchMuch(broker, leader).IsEmpty);
+            await DeleteAsync(broker, Deleted);
+            Assert.Equal((leader, Deleted), OffsetAt(broker, timestamp: 0));
+            await broker.KillAsync(leader);
+            await broker.RestartAsync(leader);
+            Assert.Equal(Enumerable.Range(Deleted, Records - Deleted), await ConsumeAsync(broker, Records - Deleted));
+
+            using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
+            var refused = await Assert.ThrowsAsync<Confluent.Kafka.Admin.IncrementalAlterConfigsException>(() => SetCopyingAsync(admin, false, "1"));
+            Assert.Contains("must be -2", refused.Results[0].Error.Reason, StringComparison.Ordinal);
+            await SetCopyingAsync(admin, false, "-2");
+            await broker.Client.SendAsync(Topic, "key", Records);
+            await SetCopyingAsync(admin, true, "3600000");
+            broker.Clock.Advance(TimeSpan.FromHours(2));
+            await UntilAsync(() => LocalStart(broker).Offset == Records + 1, "the record that came meanwhile has left the leader's disk");
+            Assert.Equal(Enumerable.Range(Deleted, Records + 1 - Deleted), await ConsumeAsync(broker, Records + 1 - Deleted));
+
+            await admin.DeleteTopicsAsync([Topic]);
+            await UntilAsync(() => store.GetFileSystemInfos().Length == 0, "the store is empty");
+        }
+        finally
+        {
+            store.Delete(recursive: true);
+        }
+    }
+
+    [SkippableFact]
+    public async Task A_bucket_whose_server_is_killed_holds_up_nothing_gets_everything_when_it_is_back_and_gives_it_to_a_new_disk()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        var lines = new ConcurrentQueue<string>();
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions
+        {
+            Settings = new Dictionary<string, string>
+            {
+                ["remote.log.storage.system.enable"] = "true",
+                ["milena.tier.url"] = $"s3://{bucket.Name}/clusters/one",
+                ["milena.tier.store.url"] = bucket.Url,
+                ["milena.tier.aws.access.key.id"] = ObjectServer.Key,
+                ["milena.tier.aws.secret.access.key"] = ObjectServer.Key,
+                ["remote.log.manager.task.interval.ms"] = "50",
+                ["log.retention.check.interval.ms"] = "50",
+            },
+            Topics =
+            [
+                new TestTopic(Topic)
+                {
+                    Settings = new Dictionary<string, string> { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "3600000" }
+                }
+            ],
+            Log = lines.Enqueue,
+        });
+        await broker.Client.SendAsync(Topic, "key", 0);
+        await ConsumeAsync(broker, 1);
+
+        server.Kill();
+        broker.Clock.Advance(TimeSpan.FromHours(2));
+        await UntilAsync(() => lines.Any(line => line.Contains("tiered storage cannot", StringComparison.Ordinal)), "the log tells of the store");
+        for (var i = 1; i < Records; i++)
+        {
+            await broker.Client.SendAsync(Topic, "key", i);
+        }
+
+        Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
+        Assert.Equal(0, LocalStart(broker).Offset);
+        Assert.Single(lines, line => line.Contains("tiered storage", StringComparison.Ordinal));
+
+        server.StartAgain();
+        broker.Clock.Advance(TimeSpan.FromHours(2));
+        await UntilAsync(() => LocalStart(broker).Offset == Records, "no record is left on the disk");
+        Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
+        Assert.All(await bucket.KeysAsync(), key => Assert.StartsWith("clusters/one/", key, StringComparison.Ordinal));
+
+        await DeleteAsync(broker, Deleted);
+
+        // As with a new disk.
+        var folder = LogDirectoryOf(broker);
+        await broker.KillAsync();
+        Directory.Delete(Path.Combine(folder, $"{Topic}-0"), recursive: true);
+        await broker.RestartAsync();
+        await broker.Client.SendAsync(Topic, "key", Records);
+        Assert.Equal(Enumerable.Range(Deleted, Records + 1 - Deleted), await ConsumeAsync(broker, Records + 1 - Deleted));
+    }
+
+    [SkippableFact]
+    public async Task A_bucket_at_Google_gives_back_what_has_left_the_disk()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "The contract of the stores is tested without a broker.");
+        await using var google = await TestService.StartAsync(new GcsMock().AnswerAsync);
+        var key = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(key, GcsMock.KeyJson);
+            var settings = new Dictionary<string, string> { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "3600000" };
+            await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions
+            {
+                Settings = new Dictionary<string, string>
+                {
+                    ["remote.log.storage.system.enable"] = "true",
+                    ["milena.tier.url"] = $"gs://{GcsMock.Bucket}/one",
+                    ["milena.tier.store.url"] = $"{google.Address}",
+                    ["milena.tier.gcs.credentials.path"] = key,
+                    ["remote.log.manager.task.interval.ms"] = "50",
+                    ["log.retention.check.interval.ms"] = "50",
+                },
+                Topics = [new TestTopic(Topic) { Settings = settings }],
+            });
+            for (var i = 0; i < Records; i++)
+            {
+                await broker.Client.SendAsync(Topic, "key", i);
+            }
+
+            broker.Clock.Advance(TimeSpan.FromHours(2));
+            await UntilAsync(() => LocalStart(broker).Offset == Records, "no record is left on the disk");
+            Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
+        }
+        finally
+        {
+            File.Delete(key);
+        }
+    }
+
+    [Fact]
+    public void A_container_of_Azure_needs_its_account()
+    {
+        var error = Assert.Throws<StartupException>(
+            () => NodeConfiguration.Load(CommandLine.Parse(["start", "--set", "milena.tier.url=az://container/one"]), []));
+        Assert.Contains("milena.tier.azblob.account.name", error.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("s3://key:secret@bucket/prefix")]
+    [InlineData("s3://key:sec/ret@bucket")]
+    [InlineData("https://key:secret@bucket")]
+    public void Credentials_in_an_address_are_refused_and_not_repeated(string url)
+    {
+        var error = Assert.Throws<StartupException>(
+            () => NodeConfiguration.Load(CommandLine.Parse(["start", "--set", $"milena.tier.url={url}"]), []));
+        Assert.Contains("milena.tier.aws.secret.access.key", error.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("key:sec", error.Message, StringComparison.Ordinal);
+    }
+
+    private static async Task DeleteAsync(MilenaTestBroker broker, int below)
+    {
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
+        var deleted = await admin.DeleteRecordsAsync(
+            [new TopicPartitionOffset(Topic, 0, below)], new() { OperationTimeout = Patience, RequestTimeout = Patience });
+        Assert.Equal(below, Assert.Single(deleted).Offset.Value);
+    }
+
+    private static Task SetCopyingAsync(IAdminClient admin, bool copies, string localRetentionMs) => admin.IncrementalAlterConfigsAsync(
+        new()
+        {
+            [new() { Type = Confluent.Kafka.Admin.ResourceType.Topic, Name = Topic }] =
+            [
+                new() { Name = "remote.log.copy.disable", Value = copies ? "false" : "true" },
+                new() { Name = "local.retention.ms", Value = localRetentionMs },
+            ],
+        },
+        new() { RequestTimeout = Patience });
+
+    private static Task<List<int>> ConsumeAsync(MilenaTestBroker broker, int count = Records) => Task.Run(() =>
+    {
+        using var consumer = new ConsumerBuilder<string, int>(
+            new ConsumerConfig { BootstrapServers = broker.BootstrapServers, GroupId = "none", AutoOffsetReset = AutoOffsetReset.Error }).Build();
+        consumer.Assign(new TopicPartitionOffset(Topic, 0, Offset.Beginning));
+        return Enumerable.Range(0, count).Select(_ => consumer.Consume(Patience)?.Message.Value ?? -1).ToList();
+    });
+
+    /// <summary>As a consumer does that would rather wait long than be given less than the store gives at once.</summary>
+    private static Records FetchMuch(MilenaTestBroker broker, int node)
+    {
+        var request = new FetchRequest
+        {
+            ReplicaId = -1,
+            MaxWaitMs = (int)TimeSpan.FromHours(1).TotalMilliseconds,
+            MinBytes = 10 << 20,
+            MaxBytes = 50 << 20,
+            Topics = [new() { Topic = Topic, Partitions = [new() { CurrentLeaderEpoch = -1, PartitionMaxBytes = 50 << 20 }] }],
+        };
+        using var client = new WireClient("127.0.0.1", PortsOf(broker)[node - 1]);
+        return ((FetchResponse)client.Ask(ApiKey.Fetch, 11, request)!).Responses[0].Partitions[0].Records;
+    }
+
+    private static List<int> PortsOf(MilenaTestBroker broker) =>
+        [.. broker.BootstrapServers.Split(',').Select(address => int.Parse(address.Split(':')[1]))];
+
+    private static string LogDirectoryOf(MilenaTestBroker broker)
+    {
+        using var client = new WireClient("127.0.0.1", PortsOf(broker)[0]);
+        return ((DescribeLogDirsResponse)client.Ask(ApiKey.DescribeLogDirs, 4, new DescribeLogDirsRequest())!).Results.Single().LogDir;
+    }
+
+    /// <summary>The leader, and the first offset on its disk; -1 while there is no leader.</summary>
+    private static (int Node, long Offset) LocalStart(MilenaTestBroker broker) => OffsetAt(broker, EarliestLocal);
+
+    private static (int Node, long Offset) OffsetAt(MilenaTestBroker broker, long timestamp)
+    {
+        var request = new ListOffsetsRequest
+        {
+            ReplicaId = -1,
+            Topics = [new() { Name = Topic, Partitions = [new() { PartitionIndex = 0, CurrentLeaderEpoch = -1, Timestamp = timestamp }] }]
+        };
+        var ports = PortsOf(broker);
+        for (var node = 1; node <= ports.Count; node++)
+        {
+            using var client = new WireClient("127.0.0.1", ports[node - 1]);
+            var answer = ((ListOffsetsResponse)client.Ask(ApiKey.ListOffsets, 8, request)!).Topics[0].Partitions[0];
+            if (answer.ErrorCode == Model.ErrorCode.None)
+            {
+                return (node, answer.Offset);
+            }
+        }
+
+        return (-1, -1);
+    }
+
+    private static async Task UntilAsync(Func<bool> condition, string what)
+    {
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        var began = TimeProvider.System.GetTimestamp();
+        while (!condition())
+        {
+            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}: {what}");
+            await pace.WaitForNextTickAsync();
+        }
+    }
+}

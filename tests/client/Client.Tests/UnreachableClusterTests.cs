@@ -1,0 +1,81 @@
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Wire;
+
+namespace Milena.Client.Tests;
+
+public sealed class UnreachableClusterTests
+{
+    [Theory]
+    [InlineData("the cable is out")]
+    [InlineData("no answer yet")]
+    public async Task The_log_tells_once_why_calls_wait(string reason)
+    {
+        var logs = new KeptLogs();
+        var options = new ClientOptions { Logs = logs, CallTimeout = TimeSpan.Zero };
+        await using var client = MilenaClient.Connect(reason == "no answer yet" ? new Silence() : new NoWay(), "away:9092", options);
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var start = options.Time.GetTimestamp();
+        for (var callsAfter = 0; callsAfter < 3; callsAfter += Math.Min(1, logs.Messages.Count))
+        {
+            _ = client.Producer.CountPartitionsAsync("orders");
+            await Task.Delay(20, patience.Token);
+        }
+
+        Assert.InRange(options.Time.GetElapsedTime(start), TimeSpan.FromSeconds(1), TimeSpan.MaxValue);
+        Assert.Equal($"No broker answers at away:9092: {reason}. The client goes on trying", Assert.Single(logs.Messages));
+    }
+
+    [Fact]
+    public async Task The_beginning_of_a_transaction_waits_for_the_call_timeout()
+    {
+        var options = new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(500) };
+        await using var client = MilenaClient.Connect(new NoWay(), "away:9092", options);
+        await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "patient" });
+        var start = options.Time.GetTimestamp();
+        var error = await Assert.ThrowsAsync<ClientException>(async () => await producer.BeginTransactionAsync());
+        Assert.InRange(options.Time.GetElapsedTime(start), options.CallTimeout, TimeSpan.MaxValue);
+        Assert.Equal("No broker answers at away:9092: the cable is out", error.Message);
+    }
+
+    [Fact]
+    public async Task Nobody_who_leaves_waits_for_a_connection_that_does_not_come_about()
+    {
+        await using var cluster = new ClusterLink(new Silence(), [new BrokerView(-1, "gone", 9092)], new ClientOptions());
+        var lane = cluster.OpenLane();
+        var connecting = cluster.ConnectAsync(-1, ConnectionUse.Group, CancellationToken.None, lane);
+        await cluster.CloseLaneAsync(lane).WaitAsync(TimeSpan.FromMinutes(2));
+        Assert.False(connecting.IsCompleted);
+    }
+
+    [Fact]
+    public async Task An_identity_provider_that_hangs_is_like_a_lost_connection()
+    {
+        var login = new SaslOptions { Mechanism = "OAUTHBEARER", Token = _ => throw new TaskCanceledException("no answer in time") };
+        await Assert.ThrowsAsync<IOException>(
+            () => SaslClient.LogInAsync(login, (_, _) => Task.FromResult<IResponseMessage>(new SaslHandshakeResponse()), CancellationToken.None));
+    }
+
+    private sealed class Silence : ICarrier
+    {
+        public bool AnswersInOrder => true;
+
+        public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+        {
+            await Task.Delay(Timeout.Infinite, cancellation);
+            throw new IOException("It cannot come to this.");
+        }
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    }
+
+    private sealed class NoWay : ICarrier
+    {
+        public bool AnswersInOrder => true;
+
+        public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+            Task.FromException<IBrokerConnection>(new IOException("the cable is out"));
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    }
+}

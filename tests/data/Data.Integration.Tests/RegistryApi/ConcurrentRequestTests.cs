@@ -1,0 +1,188 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Protocol;
+using Milena.SchemaRegistry;
+using Milena.SchemaRegistry.Rules;
+using Milena.SchemaRegistry.Storage;
+using Milena.Schemas;
+using Milena.Support;
+using Milena.Testing;
+using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+/// <summary>Requests share what the registry asks and writes, and are answered as if each had come alone.</summary>
+public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
+{
+    private const int Many = 50;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    private readonly ConcurrentQueue<ApiKey> _asked = new();
+    private readonly ConcurrentDictionary<ApiKey, (TaskCompletionSource Reached, TaskCompletionSource Released)> _held = new();
+    private readonly RegistryOptions _options = new() { Topic = $"_schemas-{Guid.NewGuid():N}", WriteTimeout = Patience };
+    private MilenaClient _client = null!;
+    private LocalRegistry _registry = null!;
+
+    public async Task InitializeAsync()
+    {
+        var carrier = new WatchedCarrier { Asking = (key, _) => _asked.Enqueue(key), Answered = (key, _) => PassAsync(key) };
+        _client = MilenaClient.Connect(carrier, milena.Broker.BootstrapServers, new ClientOptions { AllowTopicCreation = false });
+        _registry = new LocalRegistry(_options);
+        _registry.Open(_client);
+        await RegisterAsync("known", "\"int\"");
+        await RegisterAsync("known", "\"int\"");
+    }
+
+    public async Task DisposeAsync()
+    {
+        _held.Keys.ToList().ForEach(Release);
+        await _registry.DisposeAsync();
+        await _client.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Requests_share_the_question_for_the_end_of_the_topic()
+    {
+        await BeginRoundAsync();
+        _asked.Clear();
+        var known = Enumerable.Range(0, Many).Select(_ => RegisterAsync("known", "\"int\"")).ToList();
+        var added = Enumerable.Range(0, Many).Select(number => RegisterAsync($"s{number}", Record($"R{number}", "id:int"))).ToList();
+        var read = Enumerable.Range(0, Many).Select(_ => _registry.GetVersionAsync("known").AsTask()).ToList();
+        Release(ApiKey.ListOffsets);
+        Assert.All(await Task.WhenAll(known.Concat(read)), schema => Assert.Equal((1, 1), (schema.Id, schema.Version)));
+        Assert.Equal(Enumerable.Range(2, Many), (await Task.WhenAll(added)).Select(schema => schema.Id));
+        Assert.InRange(_asked.Count(key => key == ApiKey.ListOffsets), 1, Many / 2);
+    }
+
+    [Fact]
+    public async Task A_known_schema_is_registered_again_when_another_registry_has_just_deleted_it()
+    {
+        await using var other = await StartAsync(milena.Broker, _options.Topic);
+        _ = Hold(ApiKey.Fetch);
+        var before = await BeginRoundAsync();
+        Assert.Equal([1], (await other.DeleteAsync("/subjects/known")).Numbers);
+        var after = RegisterAsync("known", "\"int\"");
+        Release(ApiKey.ListOffsets);
+        Assert.Equal(1, (await before).Version);
+        Release(ApiKey.Fetch);
+        Assert.Equal(2, (await after).Version);
+    }
+
+    [Fact]
+    public async Task Each_change_is_decided_after_those_before_it_and_fails_alone()
+    {
+        using var leaving = new CancellationTokenSource();
+        await BeginRoundAsync();
+        var (first, again) = (RegisterAsync("users", "\"int\""), RegisterAsync("users", "\"int\""));
+        var incompatible = RegisterAsync("users", "\"string\"");
+        var left = RegisterAsync("left", "\"bytes\"", leaving.Token);
+        var large = RegisterAsync("large", $$"""{"type":"record","name":"Large","doc":"{{new string('x', 2 << 20)}}","fields":[]}""");
+        var second = RegisterAsync("users", "\"long\"");
+        await leaving.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => left);
+        Release(ApiKey.ListOffsets);
+        Assert.Equal([(1, 1), (1, 1), (2, 2)], (await Task.WhenAll(first, again, second)).Select(schema => (schema.Id, schema.Version!.Value)));
+        Assert.Equal(40901, (await Assert.ThrowsAsync<RegistryException>(() => incompatible)).ErrorCode);
+        Assert.Equal(42209, (await Assert.ThrowsAsync<RegistryException>(() => large)).ErrorCode);
+        Assert.Equal(["known", "users"], _registry.Log.State.Subjects.Keys);
+    }
+
+    [Fact]
+    public async Task A_refusal_that_rests_on_a_lost_write_is_decided_again()
+    {
+        await using var other = await StartAsync(milena.Broker, _options.Topic);
+        var before = await BeginRoundAsync();
+        var (first, second) = (RegisterAsync("users", "\"int\""), RegisterAsync("users", "\"string\""));
+        await LoseNextRoundAsync(before, first, () => other.RegisterAsync("users", "\"string\""));
+        Assert.Equal(40901, (await Assert.ThrowsAsync<RegistryException>(() => first)).ErrorCode);
+        Assert.Equal((2, 1), ((await second).Id, (await second).Version));
+    }
+
+    [Fact]
+    public async Task A_deletion_does_not_name_a_version_whose_write_was_lost()
+    {
+        await using var other = await StartAsync(milena.Broker, _options.Topic);
+        var before = await BeginRoundAsync();
+        var registering = RegisterAsync("known", "\"long\"");
+        IReadOnlyList<int>? begun = null;
+        var deleting = _registry.Log.WriteAsync(
+            state =>
+            {
+                var change = Deletion.DeleteSubject(state, "known", permanent: false, begun);
+                begun = change.Answer;
+                return change;
+            },
+            CancellationToken.None,
+            needsWrittenState: true);
+        await LoseNextRoundAsync(before, registering, () => other.PutAsync("/config/known", new JsonObject { ["compatibility"] = "FULL" }));
+        Assert.Equal(40901, (await Assert.ThrowsAsync<RegistryException>(() => registering)).ErrorCode);
+        Assert.Equal([1], await deleting);
+    }
+
+    [Fact]
+    public async Task A_read_does_not_join_a_question_that_is_under_way()
+    {
+        var (calls, begun, released) = (0, NewSignal(), NewSignal());
+        var shared = new SharedCall<int>(async () =>
+        {
+            begun.TrySetResult();
+            await released.Task;
+            return ++calls == 1 ? throw new TimeoutException() : calls;
+        });
+        var first = shared.JoinAsync();
+        await begun.Task;
+        var later = Task.WhenAll(shared.JoinAsync(), shared.JoinAsync());
+        released.SetResult();
+        await Assert.ThrowsAsync<TimeoutException>(() => first);
+        Assert.All(await later, call => Assert.Equal(2, call));
+    }
+
+    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private Task<RegisteredSchema> RegisterAsync(string subject, string schema, CancellationToken cancellation = default) =>
+        _registry.RegisterAsync(subject, new SchemaDefinition(SchemaFormat.Avro, schema), cancellation: cancellation).AsTask();
+
+    /// <summary>Sends a known schema, and holds back the broker's answer about the end of the topic. Later changes wait for the next round.</summary>
+    private async Task<Task<RegisteredSchema>> BeginRoundAsync()
+    {
+        var reached = Hold(ApiKey.ListOffsets);
+        var registering = RegisterAsync("known", "\"int\"");
+        await reached;
+        return registering;
+    }
+
+    /// <summary>Ends the held round, and lets another registry write after the next round has learnt the end of the topic.</summary>
+    private async Task LoseNextRoundAsync(Task held, Task change, Func<Task> writeElsewhere)
+    {
+        _ = Hold(ApiKey.Fetch);
+        var last = _held[ApiKey.ListOffsets];
+        var next = Hold(ApiKey.ListOffsets);
+        last.Released.SetResult();
+        await held;
+        await next;
+        await writeElsewhere();
+        var sent = Hold(ApiKey.Produce);
+        Release(ApiKey.ListOffsets);
+        await Task.WhenAny(sent, change);
+        Release(ApiKey.Produce);
+        Release(ApiKey.Fetch);
+    }
+
+    /// <returns>Completes when an answer is held.</returns>
+    private Task Hold(ApiKey key) => (_held[key] = (NewSignal(), NewSignal())).Item1.Task.WaitAsync(Patience);
+
+    private void Release(ApiKey key) => _held[key].Released.TrySetResult();
+
+    private Task PassAsync(ApiKey key)
+    {
+        if (!_held.TryGetValue(key, out var hold))
+        {
+            return Task.CompletedTask;
+        }
+
+        hold.Reached.TrySetResult();
+        return hold.Released.Task;
+    }
+}

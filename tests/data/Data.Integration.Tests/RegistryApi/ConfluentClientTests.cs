@@ -1,0 +1,62 @@
+using Avro;
+using Avro.Generic;
+using Confluent.Kafka;
+using Confluent.Kafka.SyncOverAsync;
+using Confluent.SchemaRegistry;
+using Confluent.SchemaRegistry.Serdes;
+using Milena.Testing;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+/// <summary>Confluent's own .NET client and Avro serializers.</summary>
+public sealed class ConfluentClientTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public async Task Records_travel_with_their_schemas()
+    {
+        await using var registry = await RegistryInTest.StartAsync(milena.Broker);
+        using var client = new CachedSchemaRegistryClient(new SchemaRegistryConfig { Url = registry.Url });
+        var schema = (RecordSchema)Avro.Schema.Parse(RegistryInTest.Record("User", "name:string"));
+        var user = new GenericRecord(schema);
+        user.Add("name", "Alice");
+        using var producer = new ProducerBuilder<string, GenericRecord>(new ProducerConfig { BootstrapServers = milena.Broker.BootstrapServers })
+            .SetValueSerializer(new AvroSerializer<GenericRecord>(client)).Build();
+        await producer.ProduceAsync("users", new Message<string, GenericRecord> { Key = "1", Value = user });
+
+        using var consumer = new ConsumerBuilder<string, GenericRecord>(
+                new ConsumerConfig
+                {
+                    BootstrapServers = milena.Broker.BootstrapServers,
+                    GroupId = "readers",
+                    AutoOffsetReset = AutoOffsetReset.Earliest
+                })
+            .SetValueDeserializer(new AvroDeserializer<GenericRecord>(client).AsSyncOverAsync()).Build();
+        consumer.Subscribe("users");
+        Assert.Equal("Alice", consumer.Consume(Patience)?.Message.Value["name"]);
+        consumer.Close();
+        Assert.Equal(["users-value"], await client.GetAllSubjectsAsync());
+    }
+
+    [Fact]
+    public async Task Its_calls_get_the_answers_that_they_expect()
+    {
+        await using var registry = await RegistryInTest.StartAsync(milena.Broker);
+        using var client = new CachedSchemaRegistryClient(new SchemaRegistryConfig { Url = registry.Url });
+        var (v1, v2) = (RegistryInTest.Record("User", "id:int"), RegistryInTest.Record("User", "id:int", "name:string"));
+        var id = await client.RegisterSchemaAsync("users", new Confluent.SchemaRegistry.Schema(v1, SchemaType.Avro));
+        Assert.Equal(v1, (await client.GetSchemaAsync(id)).SchemaString);
+        Assert.Equal(
+            (1, id),
+            ((await client.GetLatestSchemaAsync("users")).Version,
+                (await client.LookupSchemaAsync("users", new Confluent.SchemaRegistry.Schema(v1, SchemaType.Avro), false)).Id));
+        Assert.False(await client.IsCompatibleAsync("users", new Confluent.SchemaRegistry.Schema(v2, SchemaType.Avro)));
+        var refused = await Assert.ThrowsAsync<SchemaRegistryException>(
+            () => client.RegisterSchemaAsync("users", new Confluent.SchemaRegistry.Schema(v2, SchemaType.Avro)));
+        Assert.Equal(40901, refused.ErrorCode);
+        Assert.Equal(Compatibility.Full, await client.UpdateCompatibilityAsync(Compatibility.Full, "users"));
+        Assert.Equal(Compatibility.Full, await client.GetCompatibilityAsync("users"));
+        Assert.Equal([1], await client.GetSubjectVersionsAsync("users"));
+    }
+}

@@ -1,0 +1,40 @@
+using System.Text.Json.Nodes;
+using Milena.Testing;
+using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+public sealed class ContextReferenceTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    [Fact]
+    public async Task A_schema_that_another_one_of_its_context_refers_to_is_kept()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        await registry.RegisterAsync(":.eu:address", Record("Address", "street:string"));
+        await registry.RegisterAsync("address", Record("Address", "street:string"));
+        var person = Referring("Person", "Address", "address");
+        Assert.Equal("""{"id":2}""", (await registry.PostAsync("/contexts/.eu/subjects/person/versions", person)).Text);
+        Assert.Equal([2], (await registry.GetAsync("/contexts/.eu/subjects/address/versions/1/referencedby")).Numbers);
+        (await registry.DeleteAsync("/contexts/.eu/subjects/address")).AssertError(42206);
+        (await registry.DeleteAsync("/subjects/:.eu:address/versions/1")).AssertError(42206);
+
+        // The subject of the same name in the default context is another one.
+        Assert.Equal([1], (await registry.DeleteAsync("/subjects/address")).Numbers);
+    }
+
+    [Fact]
+    public async Task References_of_a_schema_in_another_context_are_names_of_that_one()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        await registry.RegisterAsync(":.eu:street", Record("Street", "name:string"));
+        Assert.Equal(200, (await registry.PostAsync("/subjects/:.eu:address/versions", Referring("Address", "Street", "street"))).Status);
+        var answer = await registry.PostAsync("/subjects/person/versions", Referring("Person", "Address", ":.eu:address"));
+        Assert.True(answer.Status == 200, answer.Text);
+    }
+
+    private static JsonObject Referring(string name, string type, string subject) => new()
+    {
+        ["schema"] = Record(name, $"part:{type}"),
+        ["references"] = new JsonArray(new JsonObject { ["name"] = type, ["subject"] = subject, ["version"] = 1 }),
+    };
+}

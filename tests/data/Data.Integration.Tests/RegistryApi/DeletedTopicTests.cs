@@ -1,0 +1,98 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Model;
+using Milena.SchemaRegistry.Storage;
+using Milena.Support;
+using Milena.Testing;
+using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+/// <summary>Records in other topics carry the ids of schemas, so a topic that is deleted while a registry runs must not take them along.</summary>
+[Trait("Set", "Full")]
+public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private static readonly Dictionary<string, string> Compacted = new() { ["cleanup.policy"] = "compact" };
+
+    /// <summary>A topic that brokers create by themselves deletes its records after a week, and all schemas with them.</summary>
+    [Fact]
+    public async Task A_node_replaces_a_deleted_topic_by_one_that_keeps_schemas()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true });
+        using var http = new HttpClient { BaseAddress = new Uri(broker.SchemaRegistryUrl) };
+        var subjects = new Uri("/subjects", UriKind.Relative);
+        Assert.Equal("[]", await http.GetStringAsync(subjects));
+        await broker.Client.Admin.CreateTopicAsync("_schemas", partitions: 1, configs: Compacted);
+        Assert.Equal("[]", await http.GetStringAsync(subjects));
+        await broker.Client.Admin.DeleteTopicAsync("_schemas");
+        Assert.Equal("[]", await http.GetStringAsync(subjects));
+
+        // There is nothing to write back, and no need for a topic.
+        var refused = await Assert.ThrowsAsync<ClientException>(() => broker.Client.Admin.DescribeTopicAsync("_schemas"));
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, refused.Code);
+        using var body = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, MediaType);
+        using var registered = await http.PostAsync(new Uri("/subjects/users/versions", UriKind.Relative), body);
+        Assert.Contains("\"id\":1,", await registered.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        await broker.Client.Admin.DeleteTopicAsync("_schemas");
+        using var other = new StringContent("""{"schema":"\"long\""}""", Encoding.UTF8, MediaType);
+        using var next = await http.PostAsync(new Uri("/subjects/others/versions", UriKind.Relative), other);
+        Assert.Contains("\"id\":2,", await next.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Equal("""["others","users"]""", await http.GetStringAsync(subjects));
+        Assert.Equal("compact", (await broker.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("_schemas")))["cleanup.policy"].Value);
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("compact")]
+    [InlineData("delete")]
+    public async Task A_topic_that_is_deleted_gets_back_what_the_registry_knows(string? policyOfTheNext)
+    {
+        using var logs = new KeptLogs();
+        await using var registry = await StartAsync(milena.Broker, logs: logs);
+        await registry.PutAsync("/config/users", new JsonObject { ["compatibility"] = "FULL" });
+        await registry.RegisterAsync("users", Record("User", "id:int"));
+        await registry.RegisterAsync("gone", Record("Gone", "id:int"));
+        await registry.DeleteAsync("/subjects/gone");
+        await registry.DeleteAsync("/subjects/gone?permanent=true");
+        await milena.Broker.Client.Admin.DeleteTopicAsync(registry.Topic);
+        if (policyOfTheNext is not null)
+        {
+            await milena.Broker.Client.Admin.CreateTopicAsync(
+                registry.Topic, partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = policyOfTheNext });
+        }
+
+        // The id 2 may still stand in records.
+        Assert.Equal(3, await registry.RegisterAsync("others", Record("Other", "id:int")));
+        Assert.Contains(logs.Messages, message => message.Contains($"{registry.Topic} was deleted", StringComparison.Ordinal));
+        Assert.Equal(
+            "compact", (await milena.Broker.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(registry.Topic)))["cleanup.policy"].Value);
+        await using var later = await StartAsync(milena.Broker, registry.Topic);
+        foreach (var one in new[] { registry, later })
+        {
+            Assert.Equal(["others", "users"], (await one.GetAsync("/subjects")).Texts);
+            Assert.Equal("""{"compatibilityLevel":"FULL"}""", (await one.GetAsync("/config/users")).Text);
+            Assert.Equal(Record("User", "id:int"), (await one.GetAsync("/schemas/ids/1/schema")).Text);
+        }
+    }
+
+    [Fact]
+    public void Schemas_of_the_new_topic_keep_their_ids_and_numbers()
+    {
+        var earlier = After(new RegistryState(), Version("a", 1, 1, "\"int\""), Version("a", 2, 2, "\"long\""), Version("b", 1, 3, "\"bytes\""));
+        var present = After(new RegistryState(), Version("c", 1, 1, "\"string\""), Version("a", 2, 2, "\"long\""));
+        var missing = WriteBack.Of(earlier, present);
+        Assert.Equal([RecordKey.UsedIds, new RecordKey(RecordKey.Schema, "b", 1)], missing.Records.Select(record => record.Key));
+        Assert.Equal(1, missing.Conflicts);
+
+        // Another registry may do the same at the same time.
+        var after = missing.Records.Aggregate(present, (state, record) => state.After(record.Key, record.Value));
+        Assert.Empty(WriteBack.Of(earlier, after).Records);
+    }
+
+    private static SchemaVersion Version(string subject, int version, int id, string schema) =>
+        new(subject, version, id, null, null, null, null, schema, Deleted: false);
+
+    private static RegistryState After(RegistryState state, params SchemaVersion[] versions) =>
+        versions.Aggregate(state, (before, version) => before.After(RecordKey.Of(version.Key), RegistryState.ToBytes(version)));
+}

@@ -1,0 +1,41 @@
+using System.Text;
+using Milena.Client;
+using Milena.SchemaRegistry.Storage;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+/// <summary>
+/// Topics of Confluent's registry may hold an id twice, when two of its nodes took themselves for the leader. That registry then leaves the second
+/// schema out.
+/// </summary>
+public sealed class DuplicateIdTests
+{
+    [Fact]
+    public void An_id_keeps_its_schema_when_another_one_has_it_too()
+    {
+        var replay = new TopicReplay(Guid.Empty);
+        Assert.Null(replay.Apply(Record(0, "a", """{"subject":"a","version":1,"id":1,"schema":"\"int\"","deleted":false}""")));
+        Assert.Contains(
+            "id 1",
+            replay.Apply(Record(1, "b", """{"subject":"b","version":1,"id":1,"schema":"\"long\"","deleted":false}""")),
+            StringComparison.Ordinal);
+        Assert.Equal("\"int\"", replay.State.ById[new ContextId(".", 1)][^1].Schema);
+    }
+
+    [Fact]
+    public void A_schema_that_is_gone_leaves_no_id_behind_that_means_another_one()
+    {
+        // Imports could give one id to one text with different references.
+        var replay = new TopicReplay(Guid.Empty);
+        replay.Apply(Record(0, "a", """{"id":1,"schema":"\"X\"","references":[{"name":"X","subject":"x","version":1}]}"""));
+        replay.Apply(Record(1, "b", """{"id":1,"schema":"\"X\"","references":[{"name":"X","subject":"x","version":2}]}"""));
+        var gone = SchemaFingerprint.Of(replay.State.VersionsOf("b")[1]);
+        replay.Apply(Record(2, "b", null));
+        Assert.DoesNotContain(gone, replay.State.Ids.Keys);
+        Assert.Single(replay.State.Ids);
+    }
+
+    private static ConsumedRecord<byte[], byte[]> Record(long offset, string subject, string? value) => new(
+        "_schemas", 0, offset, default, Encoding.UTF8.GetBytes($$"""{"keytype":"SCHEMA","subject":"{{subject}}","version":1,"magic":1}"""),
+        value is null ? null : Encoding.UTF8.GetBytes(value), []);
+}

@@ -1,0 +1,135 @@
+using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Json.Nodes;
+using Milena.Testing;
+using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+[Trait("Set", "Full")]
+public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private static readonly string User = Record("User", "id:int");
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("{")]
+    [InlineData("[]")]
+    [InlineData("\"schema\"")]
+    [InlineData("""{"schema":5}""")]
+    [InlineData("""{"schema":"\"int\"","references":[null]}""")]
+    [InlineData("""{"schema":"\"int\"","references":[{"name":"a"}]}""")]
+    [InlineData("""{"schema":"\"int\"","id":"x"}""")]
+    [InlineData("""{"schema":"\"int\"","metadata":[]}""")]
+    [InlineData("""{"schema":"\"int\"","metadata":{"properties":{"a":{}}}}""")]
+    [InlineData("""{"schema":"\"int\"","metadata":{"properties":{"a":"1","a":"2"}}}""")]
+    [InlineData("""{"schema":"\ud800"}""")]
+    public async Task Requests_of_another_shape_are_refused_and_store_nothing(string body)
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        (await registry.SendAsync(HttpMethod.Post, "/subjects/s/versions", body)).AssertError(400);
+        Assert.Equal("[]", (await registry.GetAsync("/subjects?deleted=true")).Text);
+        Assert.Equal(1, await registry.RegisterAsync("s", User));
+    }
+
+    [Fact]
+    public async Task Null_is_no_request()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        (await registry.SendAsync(HttpMethod.Post, "/subjects/s/versions", "null")).AssertError(422);
+    }
+
+    [Fact]
+    public async Task Files_are_read_as_people_save_them()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        var body = $$"""{{{"\r\n"}}  "schema": {{JsonValue.Create($"\uFEFF{User.Replace(",", ",\r\n", StringComparison.Ordinal)}").ToJsonString()}}{{"\r\n"}}}""";
+        foreach (var encoding
+            in new Encoding[]
+            {
+                new UTF8Encoding(true),
+                new UnicodeEncoding(bigEndian: false, byteOrderMark: true),
+                new UnicodeEncoding(true, true),
+                new UnicodeEncoding(false, false)
+            })
+        {
+            using var content = new ByteArrayContent([.. encoding.GetPreamble(), .. encoding.GetBytes(body)]);
+            content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+            using var answer = await registry.Http.PostAsync(new Uri("/subjects/users/versions", UriKind.Relative), content);
+            Assert.Equal("""{"id":1}""", await answer.Content.ReadAsStringAsync());
+        }
+
+        var proto = new JsonObject
+        {
+            ["schemaType"] = "PROTOBUF",
+            ["schema"] = "\uFEFFsyntax = \"proto3\";\r\n// of a shop\r\nmessage User {\r\n  int32 id = 1;\r\n}\r\n"
+        };
+        Assert.Equal("""{"id":2}""", (await registry.PostAsync("/subjects/proto/versions", proto)).Text);
+    }
+
+    [Fact]
+    public async Task A_schema_that_no_record_holds_is_refused_and_the_next_one_is_taken()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        var fields = Enumerable.Range(0, 60_000).Select(number => $"field{number}:string").ToArray();
+        (await registry.PostAsync("/subjects/large/versions", Body(Record("Large", fields)))).AssertError(42209);
+        (await registry.PostAsync("/subjects/larger/versions", Body(new string(' ', 5 << 20) + User))).AssertError(42201);
+        Assert.Equal("[]", (await registry.GetAsync("/subjects?deleted=true")).Text);
+        Assert.Equal(1, await registry.RegisterAsync("small", User));
+    }
+
+    [Fact]
+    public async Task A_schema_may_have_a_hundred_levels_and_not_a_hundred_thousand()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        static string Nested(int levels) =>
+            string.Concat(Enumerable.Repeat("""{"type":"array","items":""", levels)) + "\"int\"" + new string('}', levels);
+        Assert.Equal(1, await registry.RegisterAsync("deep", Nested(100)));
+        Assert.Equal(Nested(100), (await registry.GetAsync("/subjects/deep/versions/1/schema")).Text);
+        (await registry.PostAsync("/subjects/deeper/versions", Body(Nested(100_000)))).AssertError(42201);
+        (await registry.PostAsync("/subjects/deeper/versions", new JsonObject { ["schemaType"] = "JSON", ["schema"] = Nested(100_000) }))
+            .AssertError(42201);
+        (await registry.PostAsync("/subjects/deeper/versions", new JsonObject { ["schemaType"] = "PROTOBUF", ["schema"] = string.Concat(Enumerable.Repeat("message A {", 100_000)) })).AssertError(42201);
+    }
+
+    [Fact]
+    public async Task Circular_references_are_refused()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        await registry.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
+        JsonObject Referring(string name, string field, string other, int version) => new()
+        {
+            ["schema"] = Record(name, field),
+            ["references"] = new JsonArray(new JsonObject { ["name"] = other, ["subject"] = other, ["version"] = version }),
+        };
+        await registry.RegisterAsync("A", Record("A"));
+        Assert.Equal(200, (await registry.PostAsync("/subjects/B/versions", Referring("B", "a:A", "A", -1))).Status);
+
+        // With this version, the newest A would refer to the newest B, and that to the newest A.
+        (await registry.PostAsync("/subjects/A/versions", Referring("A", "b:B", "B", -1))).AssertError(42201);
+        Assert.Equal([1], (await registry.GetAsync("/subjects/A/versions")).Numbers);
+        Assert.Equal(200, (await registry.GetAsync("/subjects/B/versions/1?format=resolved")).Status);
+    }
+
+    [Theory]
+    [InlineData("%E2%80%AE")]
+    [InlineData("..")]
+    [InlineData("%2E%2E%2Fetc")]
+    [InlineData(":x")]
+    [InlineData("'%22%3B--")]
+    public async Task Odd_subjects_are_names_like_others(string subject)
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        var path = subject == ".." ? "%2E%2E" : subject;
+        var answer = await registry.PostAsync($"/subjects/{path}/versions", Body(User));
+        if (answer.Status == 200)
+        {
+            Assert.Equal([Uri.UnescapeDataString(subject)], (await registry.GetAsync("/subjects")).Texts);
+        }
+        else
+        {
+            // HTTP clients take dots out of paths before they send them.
+            Assert.Equal("..", subject);
+        }
+    }
+}

@@ -1,0 +1,65 @@
+using System.Text.Json.Nodes;
+using Milena.Testing;
+using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+[Trait("Set", "Full")]
+public sealed class MultipleRegistryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private const int Schemas = 25;
+
+    [Fact]
+    public async Task Two_registries_that_register_at_the_same_time_give_no_id_twice()
+    {
+        await using var first = await StartAsync(milena.Broker);
+        await using var second = await StartAsync(milena.Broker, first.Topic);
+        await first.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
+        RegistryInTest[] registries = [first, second];
+
+        // All go to one subject, so that the registries compete for its versions too.
+        var registered = await Task.WhenAll(Enumerable.Range(0, Schemas * 2).Select(async number =>
+        {
+            var schema = Record($"User{number}", "id:int");
+            return (Schema: schema, Id: await registries[number % 2].RegisterAsync("users", schema));
+        }));
+        Assert.Equal(Enumerable.Range(1, Schemas * 2), registered.Select(one => one.Id).Order());
+        await using var later = await StartAsync(milena.Broker, first.Topic);
+        foreach (var registry in registries.Append(later))
+        {
+            Assert.Equal(Enumerable.Range(1, Schemas * 2), (await registry.GetAsync("/subjects/users/versions")).Numbers);
+            foreach (var (schema, id) in registered)
+            {
+                Assert.Equal(schema, (await registry.GetAsync($"/schemas/ids/{id}/schema")).Text);
+            }
+        }
+    }
+
+    [Fact]
+    public async Task What_one_registry_has_answered_the_other_knows()
+    {
+        await using var first = await StartAsync(milena.Broker);
+        await using var second = await StartAsync(milena.Broker, first.Topic);
+        for (var number = 1; number <= Schemas; number++)
+        {
+            var (writer, reader) = number % 2 == 0 ? (first, second) : (second, first);
+            var schema = Record($"User{number}", "id:int");
+            Assert.Equal(number, await writer.RegisterAsync($"users-{number}", schema));
+            Assert.Equal(schema, (await reader.GetAsync($"/schemas/ids/{number}/schema")).Text);
+            Assert.Equal([1], (await reader.GetAsync($"/subjects/users-{number}/versions")).Numbers);
+        }
+    }
+
+    [Fact]
+    public async Task A_registry_goes_on_when_its_broker_has_restarted()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync();
+        await using var registry = await StartAsync(broker);
+        await registry.RegisterAsync("users", Record("User", "id:int"));
+        await broker.KillAsync();
+        Assert.Equal(200, (await registry.GetAsync("/schemas/ids/1")).Status);
+        Assert.Equal([1], (await registry.GetAsync("/subjects/users/versions")).Numbers);
+        await broker.RestartAsync();
+        Assert.Equal(2, await registry.RegisterAsync("others", Record("Other", "id:int")));
+    }
+}

@@ -1,0 +1,53 @@
+using Milena.SchemaRegistry.Rules;
+using Milena.SchemaRegistry.Storage;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+/// <summary>
+/// The records of a change may lie in several batches. When another registry writes between them, the first ones count and the others are left out,
+/// and the change is decided anew.
+/// </summary>
+public sealed class PartialWriteTests
+{
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_deletion_of_which_only_a_part_counts_is_finished(bool ofSubject)
+    {
+        var version = new SchemaVersion("a", 1, 1, null, null, null, null, "\"int\"", Deleted: false);
+        var state = new RegistryState()
+            .After(RecordKey.Of(version.Key), RegistryState.ToBytes(version))
+            .After(new RecordKey(RecordKey.Config, "a"), RegistryState.ToBytes(new SubjectConfig("a", Compatibility.None, null, null, null)))
+            .After(new RecordKey(RecordKey.Mode, "a"), RegistryState.ToBytes(new SubjectMode("a", Levels.ReadWrite)));
+        var records = Delete(state);
+        Assert.Equal(3, records.Count);
+        for (var counting = 0; counting < records.Count; counting++)
+        {
+            var part = After(state, records.Take(counting));
+            var end = After(part, Delete(part));
+            Assert.Empty(end.LiveVersionsOf("a"));
+            Assert.Empty(end.Configs);
+            Assert.Empty(end.Modes);
+        }
+
+        IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> Delete(RegistryState from) =>
+            ofSubject ? Deletion.DeleteSubject(from, "a", permanent: false).Records : Deletion.DeleteVersion(from, "a", 1, permanent: false).Records;
+    }
+
+    [Fact]
+    public void A_deletion_that_was_cut_short_answers_all_versions()
+    {
+        var versions = Enumerable.Range(1, 3)
+            .Select(number => new SchemaVersion("a", number, number, null, null, null, null, $"\"s{number}\"", Deleted: false));
+        var state = After(
+            new RegistryState(), versions.Select(version => KeyValuePair.Create(RecordKey.Of(version.Key), (byte[]?)RegistryState.ToBytes(version))));
+        var first = Deletion.DeleteSubject(state, "a", permanent: false);
+        var second = Deletion.DeleteSubject(After(state, first.Records.Take(2)), "a", permanent: false, first.Answer);
+        Assert.Equal([1, 2, 3], second.Answer);
+        Assert.Single(second.Records);
+        Assert.Equal([1, 2, 3], Deletion.DeleteSubject(After(state, first.Records), "a", permanent: false, first.Answer).Answer);
+    }
+
+    private static RegistryState After(RegistryState state, IEnumerable<KeyValuePair<RecordKey, byte[]?>> records) =>
+        records.Aggregate(state, (before, record) => before.After(record.Key, record.Value));
+}

@@ -1,0 +1,62 @@
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Testing;
+using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+public sealed class RegistryFailoverTests
+{
+    private const int Writers = 4;
+    private const int BeforeTheKill = 20;
+    private const int AfterTheKill = 20;
+
+    [Fact]
+    public async Task No_registered_schema_is_lost_and_no_id_given_twice_when_the_topics_leader_is_killed()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3 });
+        await using var first = await StartAsync(broker);
+        await using var second = await StartAsync(broker, first.Topic);
+        await first.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
+        var leader = (await broker.Client.Admin.DescribeTopicAsync(first.Topic)).Partitions[0].Leader!.Value;
+        var registered = new Dictionary<int, string>();
+        var number = 0;
+        var isKilled = false;
+        var enough = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var stop = int.MaxValue;
+        var writing = Enumerable.Range(0, Writers).Select(writer => Task.Run(async () =>
+        {
+            while (registered.Count < Volatile.Read(ref stop))
+            {
+                var schema = Record($"User{Interlocked.Increment(ref number)}", "id:int");
+                var answer = await (writer % 2 == 0 ? first : second).PostAsync("/subjects/users/versions", Body(schema));
+                if (answer.Status != 200)
+                {
+                    // A change may fail while there is no leader, and not otherwise.
+                    Assert.True(Volatile.Read(ref isKilled), answer.Text);
+                    continue;
+                }
+
+                lock (registered)
+                {
+                    registered.Add((int)answer.Json["id"]!, schema);
+                    if (registered.Count == BeforeTheKill)
+                    {
+                        enough.SetResult();
+                    }
+                }
+            }
+        })).ToList();
+        await Task.WhenAny([enough.Task, .. writing]);
+        Volatile.Write(ref isKilled, true);
+        await broker.KillAsync(leader);
+        Volatile.Write(ref stop, registered.Count + AfterTheKill);
+        await Task.WhenAll(writing);
+
+        await using var later = await StartAsync(broker, first.Topic);
+        foreach (var (id, schema) in registered)
+        {
+            Assert.Equal(schema, (await later.GetAsync($"/schemas/ids/{id}/schema")).Text);
+        }
+    }
+}

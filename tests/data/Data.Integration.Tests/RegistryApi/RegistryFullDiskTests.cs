@@ -1,0 +1,92 @@
+using Milena.Client;
+using Milena.Faults.Nodes;
+using Milena.SchemaRegistry;
+using Milena.Schemas;
+using Milena.Support;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+[Trait("Set", "Full")]
+public sealed class RegistryFullDiskTests
+{
+    private const int MaxTries = 1000;
+    private const int FieldsOfLarge = 2000;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+
+    [SkippableFact]
+    public async Task A_schema_that_finds_no_room_is_refused_and_all_others_stay()
+    {
+        Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
+        using var disk = new SmallDisk(megabytes: 40);
+        using var node = new NodeProcess();
+        var directories = $"{node.Data},{Path.Combine(disk.Folder, "data")}";
+        node.Start("--data", directories);
+        var registered = new List<RegisteredSchema>();
+        string topic;
+        await using (var client = MilenaClient.Connect(node.Address))
+        {
+            await using var registry = await OpenOnDiskAsync(client, disk);
+            topic = registry.Topic;
+            disk.Fill(leaveKilobytes: 1 << 10);
+            RegistryException? refusal = null;
+            while (refusal is null && registered.Count < MaxTries)
+            {
+                try
+                {
+                    registered.Add(await registry.Schemas.RegisterAsync($"subject-{registered.Count}", Large(registered.Count)));
+                }
+                catch (RegistryException e)
+                {
+                    refusal = e;
+                }
+            }
+
+            Assert.InRange(refusal!.ErrorCode, 50001, 50002);
+            Assert.NotEmpty(registered);
+            Assert.Equal(registered[^1].Schema, (await registry.Schemas.GetAsync(registered[^1].Id)).Schema);
+        }
+
+        node.Kill();
+        disk.Free();
+        node.Start("--data", directories);
+        await using var later = MilenaClient.Connect(node.Address);
+        await using var again = new LocalRegistry(new RegistryOptions { Topic = topic });
+        again.Open(later);
+        foreach (var schema in registered)
+        {
+            Assert.Equal(schema.Schema.CanonicalText, (await again.GetVersionAsync(schema.Subject!, 1)).Schema.CanonicalText);
+        }
+
+        // The schema that was refused may have been written all the same.
+        Assert.InRange((await again.RegisterAsync("after", Large(MaxTries))).Id, registered[^1].Id + 1, registered[^1].Id + 2);
+    }
+
+    /// <summary>The node chooses the directory of each topic.</summary>
+    private static async Task<OnDisk> OpenOnDiskAsync(MilenaClient client, SmallDisk disk)
+    {
+        for (var number = 1; ; number++)
+        {
+            var topic = $"_schemas-{number}";
+            var registry = new LocalRegistry(new RegistryOptions { Topic = topic, WriteTimeout = Patience });
+            registry.Open(client);
+            await registry.RegisterAsync("first", new SchemaDefinition(SchemaFormat.Avro, "\"int\""));
+            if (Directory.Exists(Path.Combine(disk.Folder, "data", $"{topic}-0")))
+            {
+                return new OnDisk(registry, topic);
+            }
+
+            await registry.DisposeAsync();
+        }
+    }
+
+    private static SchemaDefinition Large(int number) =>
+        new(
+            SchemaFormat.Avro,
+            RegistryInTest.Record($"Large{number}", [.. Enumerable.Range(0, FieldsOfLarge).Select(field => $"field{field}:string")]));
+
+    private sealed record OnDisk(LocalRegistry Schemas, string Topic) : IAsyncDisposable
+    {
+        public ValueTask DisposeAsync() => Schemas.DisposeAsync();
+    }
+}

@@ -1,0 +1,101 @@
+using System.Net;
+using System.Text;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.SchemaRegistry;
+using Milena.Schemas;
+using Milena.Testing;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+/// <summary>A registry on a test's broker, and a client that speaks plain HTTP with it.</summary>
+internal sealed class RegistryInTest : IAsyncDisposable
+{
+    public const string MediaType = "application/vnd.schemaregistry.v1+json";
+
+    private readonly MilenaClient _client;
+    private readonly RegistryServer _server;
+
+    private RegistryInTest(MilenaClient client, RegistryServer server, string topic)
+    {
+        (_client, _server, Topic) = (client, server, topic);
+        Http = new HttpClient { BaseAddress = server.Address };
+        // Ask as an old Java client does, whose answers are short enough to be compared as text.
+        Http.DefaultRequestHeaders.UserAgent.ParseAdd("Java/1.8.0_202");
+    }
+
+    public HttpClient Http { get; }
+
+    public string Topic { get; }
+
+    public ISchemaRegistry Schemas => _server.Schemas;
+
+    public LocalRegistry Local => (LocalRegistry)_server.Schemas;
+
+    public string Url => _server.Address.ToString().TrimEnd('/');
+
+    /// <param name="topic">Null for one of its own.</param>
+    public static async Task<RegistryInTest> StartAsync(MilenaTestBroker broker, string? topic = null, RegistryOptions? options = null, ILoggerFactory? logs = null)
+    {
+        topic ??= $"_schemas-{Guid.NewGuid():N}";
+        // As a node does: a topic that is asked for does not come to be.
+        var client = broker.CreateClient(new ClientOptions { AllowTopicCreation = false });
+        return new RegistryInTest(client, await RegistryServer.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), client, (options ?? new RegistryOptions()) with { Topic = topic }, logs), topic);
+    }
+
+    public Task<Answer> GetAsync(string path) => SendAsync(HttpMethod.Get, path);
+
+    public Task<Answer> PostAsync(string path, JsonNode body) => SendAsync(HttpMethod.Post, path, body.ToJsonString());
+
+    public Task<Answer> PutAsync(string path, JsonNode body) => SendAsync(HttpMethod.Put, path, body.ToJsonString());
+
+    public Task<Answer> DeleteAsync(string path) => SendAsync(HttpMethod.Delete, path);
+
+    /// <param name="path">Sent as it is, with its encoded characters.</param>
+    public async Task<Answer> SendAsync(HttpMethod method, string path, string? body = null, string mediaType = MediaType)
+    {
+        using var request = new HttpRequestMessage(method, new Uri(Url + path));
+        request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, mediaType);
+        using var response = await Http.SendAsync(request);
+        return new Answer((int)response.StatusCode, await response.Content.ReadAsStringAsync(), response.Content.Headers.ContentType?.MediaType);
+    }
+
+    /// <returns>The schema's id.</returns>
+    public async Task<int> RegisterAsync(string subject, string schema)
+    {
+        var answer = await PostAsync($"/subjects/{subject}/versions", Body(schema));
+        Assert.True(answer.Status == 200, answer.Text);
+        return (int)answer.Json["id"]!;
+    }
+
+    public static JsonObject Body(string schema) => new() { ["schema"] = schema };
+
+    /// <summary>An Avro record.</summary>
+    /// <param name="fields">Each as JSON, or as <c>name:type</c>.</param>
+    public static string Record(string name, params string[] fields) =>
+        $$"""{"type":"record","name":"{{name}}","fields":[{{string.Join(',', fields.Select(field => field.StartsWith('{') ? field : $$"""{"name":"{{field.Split(':')[0]}}","type":"{{field.Split(':')[1]}}"}"""))}}]}""";
+
+    public async ValueTask DisposeAsync()
+    {
+        Http.Dispose();
+        await _server.DisposeAsync();
+        await _client.DisposeAsync();
+    }
+}
+
+internal sealed record Answer(int Status, string Text, string? MediaType)
+{
+    public JsonNode Json => JsonNode.Parse(Text)!;
+
+    public IEnumerable<int> Numbers => Json.AsArray().Select(one => (int)one!);
+
+    public IEnumerable<string> Texts => Json.AsArray().Select(one => (string)one!);
+
+    /// <summary>Asserts an error, and its body's shape.</summary>
+    public string AssertError(int code)
+    {
+        Assert.Equal((code, code > 999 ? code / 100 : code), ((int?)Json["error_code"], Status));
+        return (string)Json["message"]!;
+    }
+}

@@ -1,0 +1,198 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using Milena.SchemaRegistry;
+using Milena.SchemaRegistry.Mirroring;
+using Milena.Testing;
+using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
+{
+    private const string Everything = "/schemas?deleted=true&subjectPrefix=:*:";
+
+    private readonly Link _link = new();
+    private RegistryInTest _source = null!;
+    private RegistryInTest _own = null!;
+    private RegistryMirror[] _mirrors = [];
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Ids_versions_references_deleted_versions_contexts_rules_and_settings_come_along(bool listsSchemas)
+    {
+        _link.ListsSchemas = listsSchemas;
+        await _source.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
+        await _source.RegisterAsync("z-part", Record("Part", "a:int"));
+        await _source.RegisterAsync("z-part", Record("Part", "a:long"));
+        await ReferAsync(_source, "a-value", 2);
+        await _source.DeleteAsync("/subjects/z-part/versions/1");
+        await _source.RegisterAsync(":.other:a-value", "\"bytes\"");
+        var ruled = Body("\"string\"");
+        ruled["ruleSet"] = JsonNode.Parse("""{"domainRules":[{"name":"r","kind":"CONDITION","mode":"WRITE","type":"CEL","expr":"true"}]}""");
+        Assert.Equal(200, (await _source.PostAsync("/subjects/ruled/versions", ruled)).Status);
+        await _source.PutAsync("/config/a-value", new JsonObject { ["compatibility"] = "FULL" });
+
+        Assert.Empty(await CopyAsync());
+        foreach (var path in new[] { Everything, "/config", "/config/a-value", "/subjects/z-part/versions" })
+        {
+            Assert.Equal((await _source.GetAsync(path)).Text, (await _own.GetAsync(path)).Text);
+        }
+
+        var written = _own.Local.Log.State.NextOffset;
+        Assert.Empty(await CopyAsync());
+        Assert.Equal(written, _own.Local.Log.State.NextOffset);
+        Assert.Equal(0, _link.Writes);
+    }
+
+    [Fact]
+    public async Task Deletions_and_settings_are_copied_only_while_the_source_decides()
+    {
+        await _source.RegisterAsync("a-value", "\"int\"");
+        await _source.RegisterAsync("b-value", "\"long\"");
+        await CopyAsync();
+        await _own.PutAsync("/config/b-value", new JsonObject { ["compatibility"] = "FULL" });
+        await _source.DeleteAsync("/subjects/a-value");
+        await _source.DeleteAsync("/subjects/b-value");
+        await _mirrors[0].CopyAsync(subject => subject != "b-value", null, default);
+        Assert.Equal(["b-value"], (await _own.GetAsync("/subjects")).Texts);
+        Assert.Equal("FULL", (string?)(await _own.GetAsync("/config/b-value")).Json["compatibilityLevel"]);
+        Assert.Equal(200, (await _own.GetAsync("/schemas/ids/1")).Status);
+    }
+
+    [Fact]
+    public async Task A_schema_that_the_source_got_a_moment_ago_is_found_and_keeps_its_id()
+    {
+        Connect();
+        var read = await _source.RegisterAsync("a-value", "\"int\"");
+        Assert.Equal("\"int\"", (string?)(await _own.GetAsync($"/schemas/ids/{read}")).Json["schema"]);
+        Assert.Equal(await _source.RegisterAsync("b-value", "\"long\""), await _own.RegisterAsync("b-value", "\"long\""));
+        var local = await _source.RegisterAsync(":.other:c", "\"bytes\"");
+        Assert.Equal("\"bytes\"", (await _own.Schemas.GetAsync(local, ":.other:c")).Schema.CanonicalText);
+        (await _own.GetAsync("/schemas/ids/99")).AssertError(40403);
+
+        _link.IsDown = true;
+        (await _own.GetAsync("/schemas/ids/99")).AssertError(50003);
+        Assert.Equal(read, await _own.RegisterAsync("a-value", "\"int\""));
+        Assert.True(await _own.RegisterAsync("d-value", "\"float\"") > RegistryMirror.FirstOwnId);
+    }
+
+    [Fact]
+    public async Task An_id_that_means_another_schema_here_is_named_and_nothing_builds_on_it()
+    {
+        await _own.RegisterAsync("z-part", Record("Part", "mine:int"));
+        await _source.RegisterAsync("z-part", Record("Part", "theirs:int"));
+        var referrer = await ReferAsync(_source, "a-value", 1);
+        await _source.RegisterAsync("b-value", "\"int\"");
+        Assert.Equal(["a-value", "z-part"], (await CopyAsync()).Where(note => note.IsConflict).Select(note => note.Subject).Order());
+        Assert.Equal(["b-value", "z-part"], (await _own.GetAsync("/subjects")).Texts);
+        (await _own.GetAsync($"/schemas/ids/{referrer}")).AssertError(40403);
+
+        await _own.DeleteAsync("/subjects/z-part");
+        await _own.DeleteAsync("/subjects/z-part?permanent=true");
+        Assert.Empty(await CopyAsync());
+        Assert.Equal((await _source.GetAsync(Everything)).Text, (await _own.GetAsync(Everything)).Text);
+    }
+
+    [Fact]
+    public async Task Both_registries_give_ids_and_each_id_means_one_schema_on_both_sides()
+    {
+        await _source.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
+        await CopyAsync();
+        var ids = new List<int>();
+        for (var round = 0; round < 3; round++)
+        {
+            ids.Add(await _own.RegisterAsync("z-part", Record("Part", $"own{round}:int")));
+            ids.Add(await _own.RegisterAsync("own-value", Record("Other", $"own{round}:int")));
+            ids.Add(await _source.RegisterAsync("z-part", Record("Part", $"source{round}:int")));
+            ids.Add(await ReferAsync(_source, $"a{round}-value", (await _source.GetAsync("/subjects/z-part/versions")).Numbers.Last()));
+            // At first only a part goes back, after which the source counts on.
+            var notes = await _mirrors[0].CopyAsync(_ => true, subject => round > 0 || subject == "z-part", default);
+            Assert.DoesNotContain(notes, note => note.IsConflict);
+        }
+
+        Assert.Equal(ids.Count, ids.Distinct().Count());
+        foreach (var path in ids.Select(id => $"/schemas/ids/{id}?format=resolved"))
+        {
+            Assert.Equal((string)(await _source.GetAsync(path)).Json["schema"]!, (string)(await _own.GetAsync(path)).Json["schema"]!);
+        }
+
+        (await _source.GetAsync("/mode/z-part")).AssertError(40409);
+        var (written, writes) = (_own.Local.Log.State.NextOffset, _link.Writes);
+        await _mirrors[0].CopyAsync(_ => true, _ => true, default);
+        Assert.Equal((written, writes), (_own.Local.Log.State.NextOffset, _link.Writes));
+    }
+
+    [Fact]
+    public async Task The_settings_of_the_whole_registry_stay_where_it_has_subjects_of_its_own()
+    {
+        await _own.RegisterAsync("mine", "\"int\"");
+        await _source.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
+        Assert.Equal(["the registry", "mine"], (await CopyAsync()).Select(note => note.Subject));
+        Assert.Equal("BACKWARD", (string?)(await _own.GetAsync("/config")).Json["compatibilityLevel"]);
+    }
+
+    [Fact]
+    public async Task A_subject_is_in_conflict_until_its_encryption_keys_are_here()
+    {
+        var body = Body("\"string\"");
+        body["ruleSet"] = JsonNode.Parse("""{"domainRules":[{"name":"r","kind":"TRANSFORM","mode":"WRITEREAD","type":"ENCRYPT","tags":["PII"]}]}""");
+        Assert.Equal(200, (await _source.PostAsync("/subjects/a-value/versions", body)).Status);
+        await AddKeyAsync(_source);
+        Assert.Equal([("a-value", true)], (await CopyAsync()).Select(note => (note.Subject, note.IsConflict)));
+        await AddKeyAsync(_own);
+        Assert.Empty(await CopyAsync());
+
+        static async Task AddKeyAsync(RegistryInTest registry)
+        {
+            await registry.PostAsync("/dek-registry/v1/keks", new JsonObject { ["name"] = "k", ["kmsType"] = "local-kms", ["kmsKeyId"] = "k" });
+            await registry.PostAsync("/dek-registry/v1/keks/k/deks/a-value", new JsonObject { ["encryptedKeyMaterial"] = "AAAA" });
+        }
+    }
+
+    public async Task InitializeAsync()
+    {
+        _source = await StartAsync(milena.Broker);
+        _own = await StartAsync(milena.Broker, options: new RegistryOptions { Mirrors = () => _mirrors });
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _own.DisposeAsync();
+        await _source.DisposeAsync();
+        _link.Dispose();
+    }
+
+    private static async Task<int> ReferAsync(RegistryInTest registry, string subject, int version)
+    {
+        var body = Body(Record("Whole", "part:Part"));
+        body["references"] = new JsonArray(new JsonObject { ["name"] = "Part", ["subject"] = "z-part", ["version"] = version });
+        return (int)(await registry.PostAsync($"/subjects/{subject}/versions", body)).Json["id"]!;
+    }
+
+    private RegistryMirror Connect() =>
+        (_mirrors = _mirrors is [] ? [new(_own.Local, new HttpClient(_link) { BaseAddress = _source.Http.BaseAddress })] : _mirrors)[0];
+
+    private Task<IReadOnlyList<SchemaNote>> CopyAsync() => Connect().CopyAsync(_ => true, null, default);
+
+    private sealed class Link() : DelegatingHandler(new SocketsHttpHandler())
+    {
+        public bool IsDown { get; set; }
+
+        public bool ListsSchemas { get; set; } = true;
+
+        public int Writes { get; private set; }
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            if (request.Method != HttpMethod.Get)
+            {
+                Writes++;
+            }
+
+            return IsDown ? throw new HttpRequestException("Connection refused")
+                : !ListsSchemas && request.RequestUri!.AbsolutePath == "/schemas" ? Task.FromResult(new HttpResponseMessage(HttpStatusCode.NotFound))
+                : base.SendAsync(request, cancellationToken);
+        }
+    }
+}

@@ -1,0 +1,56 @@
+using System.Text.Json;
+using Milena.Client;
+using Milena.SchemaRegistry;
+using Milena.SchemaRegistry.Storage;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+public sealed class TopicReplayTests
+{
+    private static readonly Guid Topic = new("11111111-2222-3333-4444-555555555555");
+
+    [Fact]
+    public void The_second_of_two_writers_that_expected_one_offset_does_not_count()
+    {
+        var replay = new TopicReplay(Topic);
+        replay.Apply(Record(replay, offset: 0, expected: 0, Version("a", id: 1, "\"int\"")));
+        replay.Apply(Record(replay, offset: 1, expected: 0, Version("a", id: 1, "\"long\"")));
+        Assert.Equal("\"int\"", replay.State.ById[new ContextId(".", 1)].Single().Schema);
+        Assert.Equal(2, replay.State.NextOffset);
+
+        // Compaction would keep the second one.
+        Assert.Equal([new RecordKey(RecordKey.Schema, "a", 1)], replay.Unsettled);
+        replay.Apply(Record(replay, offset: 2, expected: 2, Version("a", id: 1, "\"int\"")));
+        Assert.Empty(replay.Unsettled);
+    }
+
+    [Fact]
+    public void What_does_not_count_still_does_not_after_compaction()
+    {
+        var replay = new TopicReplay(Topic);
+        replay.Apply(Record(replay, offset: 8, expected: 5, Version("b", id: 1, "\"long\"")));
+        Assert.Empty(replay.State.Subjects);
+    }
+
+    [Fact]
+    public void Unreadable_records_are_left_out_and_named()
+    {
+        var replay = new TopicReplay(Topic);
+        Assert.NotNull(replay.Apply(Raw(0, "no JSON", "{}")));
+        Assert.NotNull(replay.Apply(Raw(1, """{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}""", "no JSON")));
+        Assert.NotNull(replay.Apply(new ConsumedRecord<byte[], byte[]>("_schemas", 0, 2, default, null, null, [])));
+        Assert.Equal(3, replay.State.NextOffset);
+        Assert.Empty(replay.State.Subjects);
+    }
+
+    private static SchemaVersion Version(string subject, int id, string schema) =>
+        new(subject, 1, id, null, null, null, null, schema, Deleted: false);
+
+    private static ConsumedRecord<byte[], byte[]> Record(TopicReplay replay, long offset, long expected, SchemaVersion version) =>
+        new(
+            "_schemas", 0, offset, default, RecordKey.Of(version.Key).ToBytes(),
+            JsonSerializer.SerializeToUtf8Bytes(version, RegistryJson.Relaxed.SchemaVersion), [replay.HeaderFor(expected)]);
+
+    private static ConsumedRecord<byte[], byte[]> Raw(long offset, string key, string value) =>
+        new("_schemas", 0, offset, default, System.Text.Encoding.UTF8.GetBytes(key), System.Text.Encoding.UTF8.GetBytes(value), []);
+}

@@ -1,0 +1,21 @@
+using Milena.SchemaRegistry.Rules;
+using Milena.SchemaRegistry.Storage;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+public sealed class UnreadableVersionTests
+{
+    /// <summary>Topics hold schemas whose references are gone, or which an older registry took for valid.</summary>
+    [Fact]
+    public void An_old_version_that_cannot_be_read_keeps_no_new_one_out()
+    {
+        var old = new SchemaVersion("a", 1, 1, null, [new("X", "gone", 1)], null, null, """{"type":"array","items":"X"}""", Deleted: false);
+        var state = new RegistryState()
+            .After(RecordKey.Of(old.Key), RegistryState.ToBytes(old))
+            .After(new RecordKey(RecordKey.Config, "a"), RegistryState.ToBytes(new SubjectConfig("a", Compatibility.None, null, null, null)));
+        var reader = new SchemaReader();
+        var change = new Registration(reader, new Compatibility(reader))
+            .Register(state, "a", new("\"int\"", null, null, null, null, null, null), normalize: false);
+        Assert.Equal(2, change.Answer.Id);
+    }
+}

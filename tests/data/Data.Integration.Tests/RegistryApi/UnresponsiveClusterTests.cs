@@ -1,0 +1,49 @@
+using Milena.Support;
+using Milena.Testing;
+using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+[Trait("Set", "Full")]
+public sealed class UnresponsiveClusterTests
+{
+    /// <summary>Consumers take 404 for final, and skip the record or stop. Any other registry may have given the id.</summary>
+    [Fact]
+    public async Task An_unknown_id_is_not_denied_without_asking_the_cluster()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync();
+        await using var first = await StartAsync(broker);
+        await using var second = await StartAsync(broker, first.Topic);
+        await first.RegisterAsync("users", Record("User", "id:int"));
+        Assert.Equal([1], (await second.GetAsync("/subjects/users/versions")).Numbers);
+        await broker.KillAsync();
+
+        // From here on the second registry serves reads from memory for some seconds.
+        Assert.Equal([1], (await second.GetAsync("/subjects/users/versions")).Numbers);
+        (await second.GetAsync("/schemas/ids/2")).AssertError(50002);
+        await broker.RestartAsync();
+        Assert.Equal(2, await first.RegisterAsync("others", Record("Other", "id:int")));
+        Assert.Equal(200, (await second.GetAsync("/schemas/ids/2")).Status);
+    }
+
+    [Fact]
+    public async Task Lists_are_new_again_as_soon_as_the_cluster_answers()
+    {
+        var again = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var logs = new KeptLogs
+        {
+            Heard = message => _ = message.Contains("reads the topic", StringComparison.Ordinal) && again.TrySetResult()
+        };
+        await using var broker = await MilenaTestBroker.StartAsync();
+        await using var first = await StartAsync(broker);
+        await using var second = await StartAsync(broker, first.Topic, logs: logs);
+        await first.RegisterAsync("users", Record("User", "id:int"));
+        Assert.Equal(["users"], (await second.GetAsync("/subjects")).Texts);
+        await broker.KillAsync();
+        Assert.Equal(["users"], (await second.GetAsync("/subjects")).Texts);
+        await broker.RestartAsync();
+        await first.RegisterAsync("others", Record("Other", "id:int"));
+        await again.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal(["others", "users"], (await second.GetAsync("/subjects")).Texts);
+    }
+}

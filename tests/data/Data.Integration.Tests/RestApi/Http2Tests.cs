@@ -1,0 +1,78 @@
+using System.IO.Pipelines;
+using System.Net;
+using System.Net.Http.Json;
+using System.Text;
+using System.Text.Json.Nodes;
+using Milena.Data.Integration.Tests.RestApi.V3;
+using Milena.Testing;
+
+namespace Milena.Data.Integration.Tests.RestApi;
+
+public sealed class Http2Tests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    [Fact]
+    public async Task Each_record_of_a_stream_is_answered_before_the_next_is_sent()
+    {
+        await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
+        var topic = await cluster.CreateTopicAsync();
+        var record = """{"value": {"type": "STRING", "data": "a"}}"""u8.ToArray();
+        var body = new Pipe();
+        using var request = Post($"{cluster.Path}/topics/{topic}/records", new DuplexContent(body.Reader));
+        await body.Writer.WriteAsync(record);
+
+        using var response = await cluster.Rest.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+        using var answers = new StreamReader(await response.Content.ReadAsStreamAsync());
+        var first = await answers.ReadLineAsync().WaitAsync(Patience);
+        await body.Writer.WriteAsync(record);
+        await body.Writer.CompleteAsync();
+        var second = await answers.ReadToEndAsync().WaitAsync(Patience);
+
+        Assert.Equal(HttpVersion.Version20, response.Version);
+        Assert.Equal((0, 1), ((int)JsonNode.Parse(first!)!["offset"]!, (int)JsonNode.Parse(second)!["offset"]!));
+    }
+
+    [Fact]
+    public async Task The_address_of_a_consumer_instance_has_the_scheme_that_the_client_used()
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker);
+        using var request = Post("/consumers/two", new StringContent("""{"name": "one"}""", Encoding.UTF8, "application/vnd.kafka.v2+json"));
+
+        using var response = await rest.Http.SendAsync(request);
+
+        Assert.Equal($"{rest.Url}/consumers/two/instances/one", (string?)(await response.Content.ReadFromJsonAsync<JsonNode>())!["base_uri"]);
+    }
+
+    private static HttpRequestMessage Post(string path, HttpContent content) => new(HttpMethod.Post, new Uri(path, UriKind.Relative))
+    {
+        Version = HttpVersion.Version20,
+        VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        Content = content,
+    };
+
+    /// <summary>Sends each piece at once, while the response is read.</summary>
+    private sealed class DuplexContent : HttpContent
+    {
+        private readonly PipeReader _pieces;
+
+        public DuplexContent(PipeReader pieces) => (_pieces, Headers.ContentType) = (pieces, new("application/json"));
+
+        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
+        {
+            await using var source = _pieces.AsStream();
+            var piece = new byte[1024];
+            while (await source.ReadAsync(piece) is var count and > 0)
+            {
+                await stream.WriteAsync(piece.AsMemory(0, count));
+                await stream.FlushAsync();
+            }
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = 0;
+            return false;
+        }
+    }
+}

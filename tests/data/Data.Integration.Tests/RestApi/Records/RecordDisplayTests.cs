@@ -1,0 +1,59 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.RestProxy.Records;
+using Milena.RestProxy.V3.Consuming;
+using Milena.Schemas;
+
+namespace Milena.Data.Integration.Tests.RestApi.Records;
+
+public sealed class RecordDisplayTests
+{
+    [Theory]
+    [InlineData(0)]
+    [InlineData(50001)]
+    public async Task A_stream_shows_data_by_its_schema_again_when_the_registry_is_well(int error)
+    {
+        var registry = new Failing { Error = error };
+        await registry.Inner.RegisterAsync("a", new SchemaDefinition(SchemaFormat.Avro, "\"long\""));
+        var text = new RecordText(
+            new RecordCodecs(registry), registry, new ReadRequest(null, null, StartPoint.Beginning, null, null, TimeSpan.Zero, null, null));
+        Assert.Equal("BINARY", await TypeAsync());
+        registry.Error = null;
+        Assert.Equal("AVRO", await TypeAsync());
+
+        async Task<string?> TypeAsync()
+        {
+            var json = new ArrayBufferWriter<byte>();
+            await text.WriteAsync(
+                new ConsumedRecord<byte[], byte[]>("t", 0, 0, DateTimeOffset.UnixEpoch, null, [0, 0, 0, 0, 1, 2], []), json, CancellationToken.None);
+            return (string?)JsonNode.Parse(Encoding.UTF8.GetString(json.WrittenSpan))!["value"]!["type"];
+        }
+    }
+
+    private sealed class Failing : ISchemaRegistry
+    {
+        public MemoryRegistry Inner { get; } = new();
+
+        public int? Error { get; set; }
+
+        public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
+            Well().GetAsync(id, subject, cancellation);
+
+        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => Well().GetAsync(guid, cancellation);
+
+        public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+            Well().GetVersionAsync(subject, version, cancellation);
+
+        public ValueTask<RegisteredSchema> FindAsync(
+            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
+            Well().FindAsync(subject, schema, normalize, cancellation);
+
+        public ValueTask<RegisteredSchema> RegisterAsync(
+            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
+            Well().RegisterAsync(subject, schema, normalize, cancellation);
+
+        private MemoryRegistry Well() => Error is { } code ? throw new RegistryException(code, "The registry is not well.") : Inner;
+    }
+}

@@ -1,0 +1,97 @@
+using System.Net;
+using System.Text;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.RestProxy;
+using Milena.Testing;
+
+namespace Milena.Data.Integration.Tests.RestApi;
+
+/// <summary>A proxy of a test's broker with a schema registry, and a client that speaks plain HTTP with it.</summary>
+internal sealed class RestInTest : IAsyncDisposable
+{
+    private readonly RestServer _server;
+
+    private RestInTest(MilenaClient client, RestServer server)
+    {
+        (Client, _server) = (client, server);
+        Http = new HttpClient { BaseAddress = server.Address, Timeout = TimeSpan.FromMinutes(3) };
+    }
+
+    /// <summary>The way around the proxy: the test looks there what HTTP has done, and prepares what HTTP is to show.</summary>
+    public MilenaClient Client { get; }
+
+    public HttpClient Http { get; }
+
+    public MemoryRegistry Schemas { get; } = new();
+
+    /// <summary>Without a slash at its end.</summary>
+    public string Url => _server.Address.ToString().TrimEnd('/');
+
+    /// <param name="options">Null for those with which a read waits until there is something, however slow the machine is.</param>
+    /// <param name="client">Null for one that the broker makes.</param>
+    public static async Task<RestInTest> StartAsync(MilenaTestBroker broker, RestOptions? options = null, MilenaClient? client = null)
+    {
+        options ??= new RestOptions { ReadTimeout = TimeSpan.FromMinutes(1) };
+        var rest = new RestInTest(
+            client ?? broker.CreateClient(),
+            await RestServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), options, new LoggerFactory([new UnreadLogs()])));
+        rest._server.Open(rest.Client, rest.Schemas);
+        return rest;
+    }
+
+    public Task<Answer> GetAsync(string path, string? accept = null) => SendAsync(HttpMethod.Get, path, accept: accept);
+
+    public Task<Answer> PostAsync(string path, JsonNode body, string mediaType = "application/json") =>
+        SendAsync(HttpMethod.Post, path, body.ToJsonString(), mediaType);
+
+    public Task<Answer> PutAsync(string path, JsonNode body) => SendAsync(HttpMethod.Put, path, body.ToJsonString());
+
+    public Task<Answer> DeleteAsync(string path) => SendAsync(HttpMethod.Delete, path);
+
+    /// <param name="path">Sent as it is, with its encoded characters.</param>
+    public async Task<Answer> SendAsync(
+        HttpMethod method, string path, string? body = null, string mediaType = "application/json", string? accept = null)
+    {
+        using var request = new HttpRequestMessage(method, new Uri(Url + path));
+        request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, mediaType);
+        if (accept is not null)
+        {
+            request.Headers.TryAddWithoutValidation("Accept", accept);
+        }
+
+        using var response = await Http.SendAsync(request);
+        return new Answer(
+            (int)response.StatusCode,
+            await response.Content.ReadAsStringAsync(),
+            response.Content.Headers.ContentType?.MediaType,
+            response.Headers.Location);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        Http.Dispose();
+        await _server.DisposeAsync();
+        await Client.DisposeAsync();
+    }
+}
+
+internal sealed record Answer(int Status, string Text, string? MediaType, Uri? Location)
+{
+    public JsonNode Json => JsonNode.Parse(Text)!;
+
+    /// <summary>The body, after asserting the status.</summary>
+    public JsonNode Expect(int status)
+    {
+        Assert.True(Status == status, $"{Status}: {Text}");
+        return Text.Length == 0 ? new JsonObject() : Json;
+    }
+
+    /// <summary>Asserts an error, and its body's shape.</summary>
+    public string AssertError(int code)
+    {
+        Assert.Equal((code, code > 999 ? code / 100 : code), ((int?)Json["error_code"], Status));
+        return (string)Json["message"]!;
+    }
+}

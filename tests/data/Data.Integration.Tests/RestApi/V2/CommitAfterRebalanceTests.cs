@@ -1,0 +1,46 @@
+using Milena.Client;
+using Milena.RestProxy;
+using Milena.Testing;
+
+namespace Milena.Data.Integration.Tests.RestApi.V2;
+
+public sealed class CommitAfterRebalanceTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    [Fact]
+    public async Task An_instance_goes_on_committing_when_another_one_has_got_some_of_its_partitions()
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
+        var (topic, group) = (await milena.Broker.NewTopicAsync(partitions: 2), RestV2.NewName("group"));
+        for (var partition = 0; partition < 2; partition++)
+        {
+            (await rest.PostAsync($"/topics/{topic}/partitions/{partition}", RestV2.Parse("""{"records":[{"value":1}]}"""), RestV2.Json)).Expect(200);
+        }
+
+        var first = await rest.SubscribeAsync(group, topic);
+        await rest.ReadAsync(first, 2);
+        var second = await rest.SubscribeAsync(group, topic);
+        milena.Broker.Clock.Advance(TimeSpan.FromSeconds(6));
+        await RestV2.WaitUntilAsync(
+            async () => await CountAsync(rest, first) == 1 && await CountAsync(rest, second) == 1, "each instance has one of two partitions");
+        (await rest.SendAsync(HttpMethod.Post, $"{first}/offsets")).Expect(200);
+        var kept = (int)(await rest.GetAsync($"{first}/assignments")).Json["partitions"]![0]!["partition"]!;
+        var committed = await milena.Broker.Client.Admin.ListGroupOffsetsAsync(group);
+        Assert.Equal([(kept, 1L)], committed.Select(one => (one.Key.Partition, one.Value.Offset)));
+    }
+
+    [Fact]
+    public async Task After_another_subscription_no_record_of_the_old_one_comes()
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker);
+        var (old, next) = (await milena.Broker.NewTopicAsync(), await milena.Broker.NewTopicAsync());
+        await rest.SendAsync(old, "1", "2", "3");
+        await rest.SendAsync(next, "9");
+        var instance = await rest.SubscribeAsync(RestV2.NewName("group"), old);
+        Assert.Equal(["1"], (await rest.ReadAsync(instance, 1, query: "?max_bytes=1")).Values());
+        (await rest.PostAsync($"{instance}/subscription", RestV2.Parse($$"""{"topics":["{{next}}"]}"""), RestV2.Plain)).Expect(204);
+        Assert.Equal(["9"], (await rest.ReadAsync(instance, 1, query: "?timeout=1000")).Values());
+    }
+
+    private static async Task<int> CountAsync(RestInTest rest, string instance) =>
+        (await rest.GetAsync($"{instance}/assignments")).Json["partitions"]!.AsArray().Count;
+}

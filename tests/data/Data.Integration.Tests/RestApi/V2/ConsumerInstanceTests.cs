@@ -1,0 +1,178 @@
+using Milena.Client;
+using Milena.RestProxy;
+using Milena.Testing;
+
+namespace Milena.Data.Integration.Tests.RestApi.V2;
+
+/// <summary>What users of consumer instances have met elsewhere, and must not meet here.</summary>
+[Trait("Set", "Full")]
+public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    [Theory]
+    [InlineData(1)]
+    [InlineData(30)]
+    public async Task A_record_larger_than_max_bytes_holds_nothing_up(int maxBytes)
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker);
+        var topic = await milena.Broker.NewTopicAsync();
+        await rest.SendAsync(topic, $"\"{new string('a', 50)}\"", "1", $"\"{new string('b', 50)}\"");
+        var instance = await rest.SubscribeAsync(RestV2.NewName("group"), topic);
+        var first = await rest.GetAsync($"{instance}/records?max_bytes={maxBytes}", RestV2.Json);
+        Assert.Equal([0], first.Expect(200).AsArray().Select(record => (int)record!["offset"]!));
+        Assert.Equal([1, 2], (await rest.ReadAsync(instance, 2, query: $"?max_bytes={maxBytes}")).Select(record => (int)record["offset"]!));
+    }
+
+    [Fact]
+    public async Task A_record_that_is_no_json_is_named_and_passed_over()
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker);
+        var topic = await milena.Broker.NewTopicAsync();
+        foreach (var value in new[] { "1", "d5f8eacd-01dc", "2" })
+        {
+            await milena.Broker.Client.SendAsync<string, string>(topic, null, value);
+        }
+
+        var instance = await rest.SubscribeAsync(RestV2.NewName("group"), topic);
+        Assert.Equal(["1"], (await rest.ReadAsync(instance, 1)).Values());
+        Assert.Contains(
+            $"{topic}-0, offset 1", (await rest.GetAsync($"{instance}/records", RestV2.Json)).AssertError(40801), StringComparison.Ordinal);
+        Assert.Equal(["2"], (await rest.ReadAsync(instance, 1)).Values());
+    }
+
+    [Fact]
+    public async Task A_read_does_not_wait_longer_than_it_may_for_a_group_without_a_partition_left()
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker);
+        var (topic, group) = (await milena.Broker.NewTopicAsync(), RestV2.NewName("group"));
+        await rest.SendAsync(topic, "1");
+        await rest.ReadAsync(await rest.SubscribeAsync(group, topic), 1);
+        var second = await rest.SubscribeAsync(group, topic);
+        using var impatient = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        Assert.Equal("[]", await rest.Http.GetStringAsync(new Uri($"{rest.Url}{second}/records?timeout=100"), impatient.Token));
+    }
+
+    [Fact]
+    public async Task An_instance_without_requests_does_not_hold_up_its_group()
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
+        var (topic, group) = (await milena.Broker.NewTopicAsync(partitions: 2), RestV2.NewName("group"));
+        var idle = await rest.SubscribeAsync(group, topic);
+        await RestV2.WaitUntilAsync(
+            async () => (await rest.GetAsync($"{idle}/records?timeout=100")).Status == 200
+                && (await rest.GetAsync($"{idle}/assignments")).Json["partitions"]!.AsArray().Count == 2,
+            "the first instance has all partitions");
+        var busy = await rest.SubscribeAsync(group, topic);
+        milena.Broker.Clock.Advance(TimeSpan.FromSeconds(6));
+        await RestV2.WaitUntilAsync(
+            async () => (await rest.GetAsync($"{busy}/assignments")).Json["partitions"]!.AsArray().Count == 1,
+            "the second instance has one of two partitions");
+        // Each hears of its share by itself.
+        await RestV2.WaitUntilAsync(
+            async () => (await rest.GetAsync($"{idle}/assignments")).Json["partitions"]!.AsArray().Count == 1,
+            "the first instance has the other one");
+    }
+
+    [Fact]
+    public async Task A_rebalance_repeats_and_loses_nothing()
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
+        var (topic, group) = (await milena.Broker.NewTopicAsync(), RestV2.NewName("group"));
+        await rest.SendAsync(topic, "0", "1", "2", "3");
+        var instance = await rest.SubscribeAsync(group, topic, """{"format":"json","auto.offset.reset":"earliest","auto.commit.enable":false}""");
+        Assert.Equal(["0", "1"], (await rest.ReadAsync(instance, 2, query: "?max_bytes=2")).Values());
+        var other = await rest.SubscribeAsync(group, RestV2.NewName("other"));
+        milena.Broker.Clock.Advance(TimeSpan.FromSeconds(6));
+        await RestV2.WaitUntilAsync(
+            async () => (await milena.Broker.Client.Admin.DescribeGroupAsync(group)) is { Members.Count: 2, State: "Stable" },
+            "both instances are in the group");
+        Assert.Equal(["2", "3"], (await rest.ReadAsync(instance, 2)).Values());
+        (await rest.DeleteAsync(other)).Expect(204);
+    }
+
+    [Fact]
+    public async Task An_instance_without_requests_ends_and_leaves_its_group()
+    {
+        var options = new RestOptions { Time = milena.Broker.Clock, InstanceTimeout = TimeSpan.FromSeconds(20) };
+        await using var rest = await RestInTest.StartAsync(milena.Broker, options);
+        var (topic, group) = (await milena.Broker.NewTopicAsync(), RestV2.NewName("group"));
+        await rest.SendAsync(topic, "0");
+        var instance = await rest.SubscribeAsync(group, topic);
+        await rest.ReadAsync(instance, 1);
+        // The session of a silent member would last for 45 s.
+        milena.Broker.Clock.Advance(options.InstanceTimeout);
+        await RestV2.WaitUntilAsync(
+            async () => (await milena.Broker.Client.Admin.DescribeGroupAsync(group)).Members.Count == 0, "the instance has left its group");
+        (await rest.GetAsync($"{instance}/records")).AssertError(40403);
+        // Its client never came back for more, and may have failed with the record in its hands.
+        Assert.Equal(["0"], (await rest.ReadAsync(await rest.SubscribeAsync(group, topic), 1)).Values());
+    }
+
+    [Fact]
+    public async Task Requests_for_one_instance_take_turns()
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker);
+        var topic = await milena.Broker.NewTopicAsync();
+        await rest.SendAsync(topic, [.. Enumerable.Range(0, 200).Select(number => $"{number}")]);
+        var instance = await rest.SubscribeAsync(RestV2.NewName("group"), topic);
+        var answers = await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => rest.ReadAsync(instance, 1, query: "?max_bytes=40")));
+        var records = answers.SelectMany(answer => answer).ToList();
+        records.AddRange(await rest.ReadAsync(instance, 200 - records.Count));
+        Assert.Equal(Enumerable.Range(0, 200), records.Select(record => (int)record["offset"]!).Order());
+    }
+
+    [Fact]
+    public async Task A_deleted_instance_ends_the_request_that_waits_with_it()
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker);
+        var instance = await rest.SubscribeAsync(
+            RestV2.NewName("group"), await milena.Broker.NewTopicAsync(), """{"format":"json","consumer.request.timeout.ms":600000}""");
+        await rest.GetAsync($"{instance}/records?timeout=1");
+        var waiting = rest.GetAsync($"{instance}/records");
+        (await rest.DeleteAsync(instance)).Expect(204);
+        Assert.Contains((await waiting.WaitAsync(TimeSpan.FromSeconds(60))).Status, new[] { 200, 404 });
+    }
+
+    [Fact]
+    public async Task A_client_that_hangs_up_loses_no_records()
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker);
+        var topic = await milena.Broker.NewTopicAsync();
+        var instance = await rest.SubscribeAsync(
+            RestV2.NewName("group"),
+            topic,
+            """{"format":"json","auto.offset.reset":"earliest","fetch.min.bytes":1000,"consumer.request.timeout.ms":600000}""");
+        await rest.GetAsync($"{instance}/records?timeout=1");
+        using (var hangUp = new CancellationTokenSource())
+        {
+            var lost = rest.Http.GetAsync(new Uri($"{rest.Url}{instance}/records"), hangUp.Token);
+            await rest.SendAsync(topic, "1", "2");
+            await hangUp.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => lost);
+        }
+
+        Assert.Equal(["1", "2"], (await rest.ReadAsync(instance, 2, query: "?timeout=500")).Values());
+    }
+
+    [Fact]
+    public async Task An_answer_comes_when_there_are_records_and_not_when_the_time_is_over()
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker);
+        var topic = await milena.Broker.NewTopicAsync();
+        var instance = await rest.SubscribeAsync(
+            RestV2.NewName("group"), topic, """{"format":"json","auto.offset.reset":"earliest","consumer.request.timeout.ms":600000}""");
+        await rest.SendAsync(topic, "1");
+        Assert.Single((await rest.GetAsync($"{instance}/records").WaitAsync(TimeSpan.FromSeconds(60))).Expect(200).AsArray());
+    }
+
+    [Fact]
+    public async Task Large_answers_are_whole()
+    {
+        await using var rest = await RestInTest.StartAsync(milena.Broker);
+        var topic = await milena.Broker.NewTopicAsync();
+        var value = new string('x', 100_000);
+        await rest.SendAsync(topic, [.. Enumerable.Range(0, 50).Select(_ => $"\"{value}\"")]);
+        var instance = await rest.SubscribeAsync(RestV2.NewName("group"), topic);
+        var records = await rest.ReadAsync(instance, 50);
+        Assert.All(records, record => Assert.Equal(value, (string)record["value"]!));
+    }
+}

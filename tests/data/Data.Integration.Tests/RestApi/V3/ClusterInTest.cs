@@ -1,0 +1,43 @@
+using System.Text.Json.Nodes;
+using Milena.RestProxy;
+using Milena.Testing;
+
+namespace Milena.Data.Integration.Tests.RestApi.V3;
+
+/// <summary>A proxy, and the path of its cluster.</summary>
+internal sealed class ClusterInTest(RestInTest rest, string id) : IAsyncDisposable
+{
+    public RestInTest Rest => rest;
+
+    public string Id => id;
+
+    /// <summary>Without the address.</summary>
+    public string Path => $"/v3/clusters/{id}";
+
+    public static async Task<ClusterInTest> StartAsync(MilenaTestBroker broker, RestOptions? options = null)
+    {
+        var rest = await RestInTest.StartAsync(broker, options);
+        return new ClusterInTest(rest, (string)(await rest.GetAsync("/v3/clusters")).Expect(200)["data"]![0]!["cluster_id"]!);
+    }
+
+    /// <param name="path">Below the cluster.</param>
+    public Task<Answer> GetAsync(string path) => rest.GetAsync(Path + path);
+
+    public Task<Answer> PostAsync(string path, JsonNode body) => rest.PostAsync(Path + path, body);
+
+    public Task<Answer> PutAsync(string path, JsonNode body) => rest.PutAsync(Path + path, body);
+
+    public Task<Answer> DeleteAsync(string path) => rest.DeleteAsync(Path + path);
+
+    public Task<Answer> SendAsync(HttpMethod method, string path, string body) => rest.SendAsync(method, Path + path, body);
+
+    /// <returns>A topic's name that no other test uses.</returns>
+    public async Task<string> CreateTopicAsync(int partitions = 1)
+    {
+        var name = $"topic-{Guid.NewGuid():N}";
+        (await PostAsync("/topics", new JsonObject { ["topic_name"] = name, ["partitions_count"] = partitions })).Expect(201);
+        return name;
+    }
+
+    public ValueTask DisposeAsync() => rest.DisposeAsync();
+}

@@ -1,0 +1,49 @@
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.RestProxy;
+using Milena.Testing;
+
+namespace Milena.Data.Integration.Tests.RestApi.V3;
+
+public sealed class GroupReadTests
+{
+    [Fact]
+    public async Task Records_of_an_array_that_never_left_are_read_again_by_the_group()
+    {
+        const int count = 40;
+        await using var broker = await MilenaTestBroker.StartAsync();
+        await using var cluster = await ClusterInTest.StartAsync(broker, new RestOptions { Time = broker.Clock });
+        var topic = await cluster.CreateTopicAsync();
+        var (group, admin) = ($"g-{topic}", cluster.Rest.Client.Admin);
+        var url = new Uri($"{cluster.Rest.Url}{cluster.Path}/topics/{topic}/records?group={group}&from=beginning&limit={count}&timeout=300000");
+        using var hangingUp = new CancellationTokenSource();
+        await cluster.Rest.Client.SendAsync(topic, "k", "0");
+        var reading = cluster.Rest.Http.GetAsync(url, hangingUp.Token);
+        await V2.RestV2.WaitUntilAsync(
+            async () => (await admin.DescribeGroupsAsync([group])).Values.GetValueOrDefault(group) is { State: "Stable", Members.Count: 1 },
+            "the request is a member of the group");
+        for (var i = 1; i < count - 1; i++)
+        {
+            if (i % 8 == 0)
+            {
+                // Members commit every few seconds. In all, less time passes than a session has: a heartbeat may be late.
+                broker.Clock.Advance(TimeSpan.FromSeconds(6));
+            }
+
+            await cluster.Rest.Client.SendAsync(topic, "k", $"{i}");
+            for (var asked = 0; asked < 10; asked++)
+            {
+                // Meanwhile the record gets into the array.
+                await admin.ListGroupOffsetsAsync(group);
+            }
+        }
+
+        await hangingUp.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);
+        await V2.RestV2.WaitUntilAsync(async () => (await admin.DescribeGroupAsync(group)).Members.Count == 0, "the member has left");
+        await cluster.Rest.Client.SendAsync(topic, "k", $"{count - 1}");
+        var records = JsonNode.Parse(
+            await cluster.Rest.Http.GetStringAsync(new Uri($"{url}".Replace($"limit={count}", "limit=1", StringComparison.Ordinal))))!.AsArray();
+        Assert.Equal([0], records.Select(record => (int)record!["offset"]!));
+    }
+}

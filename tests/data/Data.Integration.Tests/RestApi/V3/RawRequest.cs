@@ -1,0 +1,42 @@
+using System.Net.Sockets;
+using System.Text;
+
+namespace Milena.Data.Integration.Tests.RestApi.V3;
+
+/// <summary>A POST whose body is sent in pieces, while its answer is read: <see cref="HttpClient"/> reads nothing before it has sent all.</summary>
+internal sealed class RawRequest : IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    private readonly TcpClient _connection = new();
+    private StreamReader _reader = null!;
+
+    public static async Task<RawRequest> OpenAsync(
+        RestInTest rest, string path, string method = "POST", string headers = "Transfer-Encoding: chunked\r\n")
+    {
+        var request = new RawRequest();
+        await request._connection.ConnectAsync(rest.Http.BaseAddress!.Host, rest.Http.BaseAddress.Port);
+        request._reader = new StreamReader(request._connection.GetStream(), Encoding.UTF8);
+        await request.SendAsync($"{method} {path} HTTP/1.1\r\nHost: localhost\r\n{headers}\r\n");
+        return request;
+    }
+
+    public Task SendChunkAsync(string text) => SendAsync($"{Encoding.UTF8.GetByteCount(text):x}\r\n{text}\r\n");
+
+    /// <summary>The next line of the answer that fits, also among its headers and the sizes of its pieces.</summary>
+    public async Task<string> ReadLineAsync(Func<string, bool> fits)
+    {
+        while (true)
+        {
+            var line = await _reader.ReadLineAsync().WaitAsync(Patience) ?? throw new IOException("The connection was closed.");
+            if (fits(line))
+            {
+                return line;
+            }
+        }
+    }
+
+    public void Dispose() => _connection.Dispose();
+
+    private async Task SendAsync(string text) => await _connection.GetStream().WriteAsync(Encoding.UTF8.GetBytes(text));
+}

@@ -1,0 +1,144 @@
+using Milena.Data.Integration.Tests.RoundTrips.Ways;
+using Milena.Schemas;
+
+namespace Milena.Data.Integration.Tests.RoundTrips;
+
+internal enum Format
+{
+    Avro, Protobuf, JsonSchema, Json, Delimited,
+
+    /// <summary>One value, as Kafka's own serializers write it.</summary>
+    Plain,
+}
+
+/// <summary>One type in one format, and the topic to which all ways write it.</summary>
+internal sealed record Cell(Shape Shape, Format Format, string Topic)
+{
+    /// <summary>The shape of a record's whole value.</summary>
+    public Shape Row => Format == Format.Plain ? Shape : Shape.In(Kind.Struct);
+
+    public bool IsJson => Format is Format.Json or Format.JsonSchema;
+
+    public bool HasSchema => Format <= Format.JsonSchema;
+
+    /// <summary>The schema that an application would register. SQL and Connect make their own.</summary>
+    public SchemaDefinition Definition => Format switch
+    {
+        Format.Avro => new(SchemaFormat.Avro, AvroOf(Row)),
+        Format.Protobuf => new(SchemaFormat.Protobuf, ProtobufFile()),
+        _ => new(SchemaFormat.Json, JsonSchemaOf(Row)),
+    };
+
+    /// <summary>Whether the format has a type for the shape.</summary>
+    public bool Exists => Format switch
+    {
+        Format.Plain => Shape.Kind is Kind.Int32 or Kind.Int64 or Kind.Double or Kind.Text or Kind.Bytes,
+        Format.Delimited => (Shape.Kind == Kind.Optional ? Shape.Inner! : Shape).Kind < Kind.Enum,
+        Format.Json => Shape.Kind is not (Kind.Enum or Kind.Union),
+        Format.Protobuf => Shape.Kind != Kind.Union
+            && !Shape.Levels.Any(one =>
+                one is { Kind: Kind.Optional or Kind.Array or Kind.Map, Inner.Kind: Kind.Optional or Kind.Array or Kind.Map }),
+        _ => true,
+    };
+
+    /// <summary>The values of whole records. DELIMITED cannot tell an empty text from null.</summary>
+    public List<object?> Rows(int seed) =>
+    [
+        .. Samples.Of(Shape, seed)
+            .Where(value => Format != Format.Delimited || value is not ("" or byte[] { Length: 0 }))
+            .Select(value => Format == Format.Plain ? value : Shape.StructOf(value)),
+    ];
+
+    /// <summary>Whether the format's specification has no place for a value, so that any way may refuse it.</summary>
+    public bool Lacks(Shape leaf, object value) => value switch
+    {
+        float or double => IsJson && !double.IsFinite(Convert.ToDouble(value, null)),
+        long => Format == Format.Protobuf && Spelling.IsFar(leaf, value),
+        _ => false,
+    };
+
+    private static string AvroOf(Shape shape) => shape.Kind switch
+    {
+        Kind.Int8 or Kind.Int16 => $$"""{"type":"int","connect.type":"{{shape.Kind.ToString().ToLowerInvariant()}}"}""",
+        Kind.Int32 => "\"int\"",
+        Kind.Int64 => "\"long\"",
+        Kind.Text => "\"string\"",
+        Kind.Decimal => $$"""{"type":"bytes","logicalType":"decimal","precision":{{shape.Precision}},"scale":{{shape.Scale}}}""",
+        Kind.Date => """{"type":"int","logicalType":"date"}""",
+        Kind.Time => """{"type":"int","logicalType":"time-millis"}""",
+        Kind.Timestamp => """{"type":"long","logicalType":"timestamp-millis"}""",
+        Kind.Enum => $$"""{"type":"enum","name":"Colour","symbols":{{Trees.Json(Shape.Symbols)}}}""",
+        Kind.Union => """["int","string"]""",
+        Kind.Optional => $"""["null",{AvroOf(shape.Inner!)}]""",
+        Kind.Array => $$"""{"type":"array","items":{{AvroOf(shape.Inner!)}}}""",
+        Kind.Map => $$"""{"type":"map","values":{{AvroOf(shape.Inner!)}}}""",
+        Kind.Struct =>
+            $$"""{"type":"record","name":"{{NameOf(shape)}}","fields":[{"name":"V","type":{{AvroOf(shape.Inner!)}}},{"name":"Z","type":"int"}]}""",
+        _ => $"\"{shape.Kind.ToString().ToLowerInvariant()}\"",
+    };
+
+    /// <summary>With the keywords by which Confluent's converter tells the types that JSON lacks.</summary>
+    private static string JsonSchemaOf(Shape shape) => shape.Kind switch
+    {
+        Kind.Boolean => """{"type":"boolean"}""",
+        Kind.Float or Kind.Double => $$"""{"type":"number","connect.type":"float{{(shape.Kind == Kind.Float ? 32 : 64)}}"}""",
+        Kind.Text => """{"type":"string"}""",
+        Kind.Bytes => """{"type":"string","connect.type":"bytes"}""",
+        Kind.Decimal => $$"""
+            {"type":"number","title":"org.apache.kafka.connect.data.Decimal","connect.type":"bytes",
+             "connect.parameters":{"scale":"{{shape.Scale}}","connect.decimal.precision":"{{shape.Precision}}"} }
+            """,
+        Kind.Date or Kind.Time or Kind.Timestamp => $$"""
+            {"type":"integer","title":"org.apache.kafka.connect.data.{{shape.Kind}}","connect.type":"int{{(shape.Kind == Kind.Timestamp ? 64 : 32)}}"}
+            """,
+        Kind.Enum => $$"""{"type":"string","enum":{{Trees.Json(Shape.Symbols)}}}""",
+        Kind.Union => """{"oneOf":[{"type":"integer","connect.type":"int32"},{"type":"string"}]}""",
+        Kind.Optional => $$"""{"oneOf":[{"type":"null"},{{JsonSchemaOf(shape.Inner!)}}]}""",
+        Kind.Array => $$"""{"type":"array","items":{{JsonSchemaOf(shape.Inner!)}}}""",
+        Kind.Map => $$"""{"type":"object","connect.type":"map","additionalProperties":{{JsonSchemaOf(shape.Inner!)}}}""",
+        Kind.Struct => $$"""{"type":"object","properties":{"V":{{JsonSchemaOf(shape.Inner!)}},"Z":{{JsonSchemaOf(Shape.Int32)}} } }""",
+        _ => $$"""{"type":"integer","connect.type":"{{shape.Kind.ToString().ToLowerInvariant()}}"}""",
+    };
+
+    private string ProtobufFile()
+    {
+        string[] imports = Shape.Leaf.Kind switch
+        {
+            Kind.Decimal => ["confluent/meta", "confluent/type/decimal"],
+            Kind.Date => ["google/type/date"],
+            Kind.Time => ["google/type/timeofday"],
+            Kind.Timestamp => ["google/protobuf/timestamp"],
+            _ => [],
+        };
+        var messages = Row.Levels.Where(one => one.Kind == Kind.Struct)
+            .Select(one => $"message {NameOf(one)} {{ {ProtobufOf(one.Inner!)} V = 1{OptionsOf(one.Inner!)}; int32 Z = 2; }}\n");
+        return $"syntax = \"proto3\";\n{string.Concat(imports.Select(file => $"import \"{file}.proto\";\n"))}{string.Concat(messages)}"
+            + $"enum Colour {{ {string.Concat(Shape.Symbols.Select((symbol, number) => $"{symbol} = {number}; "))}}}\n";
+
+        static string OptionsOf(Shape field) => (field.Kind == Kind.Struct ? field : field.Inner ?? field) is { Kind: Kind.Decimal } number
+            ? $$"""
+                [(confluent.field_meta) = {
+                  params: [{ key: "precision", value: "{{number.Precision}}" }, { key: "scale", value: "{{number.Scale}}" }] }]
+                """
+            : "";
+    }
+
+    private static string ProtobufOf(Shape shape) => shape.Kind switch
+    {
+        Kind.Boolean => "bool",
+        Kind.Int8 or Kind.Int16 => "int32",
+        Kind.Text => "string",
+        Kind.Decimal => "confluent.type.Decimal",
+        Kind.Date => "google.type.Date",
+        Kind.Time => "google.type.TimeOfDay",
+        Kind.Timestamp => "google.protobuf.Timestamp",
+        Kind.Enum => "Colour",
+        Kind.Optional => $"optional {ProtobufOf(shape.Inner!)}",
+        Kind.Array => $"repeated {ProtobufOf(shape.Inner!)}",
+        Kind.Map => $"map<string, {ProtobufOf(shape.Inner!)}>",
+        Kind.Struct => NameOf(shape),
+        _ => shape.Kind.ToString().ToLowerInvariant(),
+    };
+
+    public static string NameOf(Shape record) => $"Level{record.Levels.Count()}";
+}

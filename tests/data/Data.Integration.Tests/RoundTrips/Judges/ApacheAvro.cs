@@ -1,0 +1,71 @@
+using System.Collections;
+using System.Collections.Concurrent;
+using Avro;
+using Avro.Generic;
+using Avro.IO;
+using Milena.Data.Integration.Tests.RoundTrips.Ways;
+
+namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
+
+/// <summary>Avro's own library, on the types beneath the logical ones, where it has no limits.</summary>
+internal sealed class ApacheAvro(TestNode node) : Way(node)
+{
+    private readonly ConcurrentDictionary<string, Schema> _schemas = [];
+
+    public override bool Writes(Cell cell) => cell.Format == Format.Avro;
+
+    public override bool Reads(Cell cell) => Writes(cell);
+
+    public override object Shown(Cell cell, Shape leaf, object value) => Spelling.InAvro(leaf, value);
+
+    /// <summary>A tree as the library's objects.</summary>
+    public static object? DatumOf(Schema schema, object? tree)
+    {
+        switch (schema, tree)
+        {
+            case (UnionSchema union, not null):
+                return DatumOf(union.Schemas[^1], tree);
+            case (RecordSchema type, _):
+                var record = new GenericRecord(type);
+                type.Fields.ForEach(field => record.Add(field.Name, DatumOf(field.Schema, tree.At(field.Name))));
+                return record;
+            default:
+                return (schema, tree) switch
+                {
+                    (ArraySchema array, List<object?> items) => items.Select(item => DatumOf(array.ItemSchema, item)).ToArray(),
+                    (MapSchema map, Dictionary<string, object?> all) => all.ToDictionary(one => one.Key, one => DatumOf(map.ValueSchema, one.Value)),
+                    (EnumSchema symbols, string symbol) => new GenericEnum(symbols, symbol),
+                    _ => tree,
+                };
+        }
+    }
+
+    public static object? TreeOf(object? datum) => datum switch
+    {
+        GenericRecord record => record.Schema.Fields.ToDictionary(field => field.Name, field => TreeOf(record[field.Name])),
+        GenericEnum symbol => symbol.Value,
+        IDictionary<string, object> map => map.ToDictionary(one => one.Key, one => TreeOf(one.Value)),
+        IList items and not byte[] => items.Cast<object?>().Select(TreeOf).ToList(),
+        _ => datum,
+    };
+
+    public static Schema WithoutLogicalTypes(string text) => Schema.Parse(text.Replace("logicalType", "unused", StringComparison.Ordinal));
+
+    protected override async Task<object?> WriteAsync(Cell cell, Sent row)
+    {
+        var schema = _schemas.GetOrAdd(cell.Definition.Text, WithoutLogicalTypes);
+        using var data = new MemoryStream();
+        new GenericWriter<object?>(schema).Write(DatumOf(schema, row.Row), new BinaryEncoder(data));
+        return await Node.FramedAsync(cell, data.ToArray());
+    }
+
+    protected override async Task<object?> ReadAsync(Cell cell, byte[] bytes)
+    {
+        var registered = await Node.Registry.GetAsync(Confluent.Kafka.Deserializers.Int32.Deserialize(bytes.AsSpan(1, 4), false, default));
+        var schema = _schemas.GetOrAdd(registered.Schema.CanonicalText, WithoutLogicalTypes);
+        using var data = new MemoryStream(bytes[5..]);
+        var datum = new GenericReader<object?>(schema, schema).Read(null, new BinaryDecoder(data));
+        Assert.Equal(data.Length, data.Position);
+        return TreeOf(datum);
+    }
+}

@@ -1,0 +1,61 @@
+using System.Diagnostics;
+using System.Text;
+using Milena.Data.Integration.Tests.RoundTrips.Ways;
+using Milena.Support;
+
+namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
+
+/// <summary>Kafka's own JsonConverter, in Java. It takes part where <c>KAFKA_LIBS</c> is set.</summary>
+internal sealed class KafkaJsonConverter(TestNode node) : Way(node), IDisposable
+{
+    private readonly Process? _java = Start();
+
+    public override bool ReadsLooseJson => true;
+
+    // It reads "NaN", the infinities and -0.0 as 0, so it is no judge of those.
+    public override bool Passes(Cell cell, Way writer, Shape leaf, object value) => cell.Lacks(leaf, value) || Trees.Json(value) == "-0.0";
+
+    public override bool Writes(Cell cell) => _java is not null && cell.Format == Format.Json;
+
+    public override bool Reads(Cell cell) => Writes(cell);
+
+    public override async Task<object?[]> WriteAsync(Cell cell, IReadOnlyList<Sent> rows) =>
+        await RewriteAsync(cell, rows.Select(row => Encoding.UTF8.GetBytes(Trees.Json(row.Row))));
+
+    public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records) =>
+        [.. (await RewriteAsync(cell, records.Select(record => record.Bytes))).Select(result => result is byte[] json ? Trees.Parse(json) : result)];
+
+    public void Dispose()
+    {
+        _java?.Kill();
+        _java?.Dispose();
+    }
+
+    private static Process? Start() => Environment.GetEnvironmentVariable("KAFKA_LIBS") is { Length: > 0 } libs
+        ? Process.Start(new ProcessStartInfo(
+            "java", [.. QuickJava.Options, "-cp", ClassPath(libs), Path.Combine(AppContext.BaseDirectory, "RoundTrips", "Judges", "Rewrite.java")])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        })
+        : null;
+
+    /// <summary>Without the loggers, which would write to the standard output.</summary>
+    private static string ClassPath(string libs) =>
+        string.Join(
+            Path.PathSeparator, Directory.GetFiles(libs, "*.jar").Where(jar => !Path.GetFileName(jar).StartsWith("log4j", StringComparison.Ordinal)));
+
+    private async Task<object?[]> RewriteAsync(Cell cell, IEnumerable<byte[]> records)
+    {
+        var schema = Convert.ToBase64String(Encoding.UTF8.GetBytes(await Converters.JsonOfAsync(Converters.SchemaOf(cell.Row))));
+        var results = new List<object?>();
+        foreach (var record in records)
+        {
+            await _java!.StandardInput.WriteLineAsync($"{schema} {Convert.ToBase64String(record)}");
+            var line = await _java.StandardOutput.ReadLineAsync() ?? throw new IOException("Java has ended.");
+            results.Add(line.StartsWith('!') ? new Refusal(line) : Convert.FromBase64String(line));
+        }
+
+        return [.. results];
+    }
+}

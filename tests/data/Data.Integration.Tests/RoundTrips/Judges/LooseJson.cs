@@ -1,0 +1,22 @@
+using System.Text;
+using Milena.Data.Integration.Tests.RoundTrips.Ways;
+
+namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
+
+/// <summary>JSON as other programs write it, and as Kafka's converter accepts it.</summary>
+internal sealed class LooseJson(TestNode node, string name, Func<string, string> loosen) : Way(node)
+{
+    public override string Name => name;
+
+    public static IEnumerable<Way> All(TestNode node) =>
+    [
+        new LooseJson(node, "JSON behind a byte order mark", json => $"\ufeff{json}"),
+        new LooseJson(node, "JSON before a zero byte", json => $"{json}\0"),
+        new LooseJson(node, "JSON with 7.0 for an int", json => json.Replace("\"Z\":7", "\"Z\":7.0", StringComparison.Ordinal)),
+    ];
+
+    public override bool Writes(Cell cell) => cell.IsJson && cell.Shape.Kind is Kind.Int32 or Kind.Text;
+
+    protected override async Task<object?> WriteAsync(Cell cell, Sent row) =>
+        await Node.FramedAsync(cell, Encoding.UTF8.GetBytes(loosen(Trees.Json(row.Row))));
+}

@@ -1,0 +1,41 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Milena.Data.Integration.Tests.RoundTrips.Ways;
+
+namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
+
+/// <summary>JSON by RFC 8259, as System.Text.Json reads it, and lines by RFC 4180.</summary>
+internal sealed partial class PlainTexts(TestNode node) : Way(node)
+{
+    public override bool Writes(Cell cell) => cell.IsJson || cell.Format == Format.Delimited;
+
+    public override bool Reads(Cell cell) => Writes(cell);
+
+    /// <summary>A row as a line, with quotes around texts.</summary>
+    public static string LineOf(object? row) => row.At("V") switch
+    {
+        null => ",7",
+        string text => $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\",7",
+        var other => $"{Trees.Json(other)},7",
+    };
+
+    protected override async Task<object?> WriteAsync(Cell cell, Sent row) =>
+        await Node.FramedAsync(cell, Encoding.UTF8.GetBytes(cell.IsJson ? Trees.Json(row.Row) : LineOf(row.Row)));
+
+    protected override Task<object?> ReadAsync(Cell cell, byte[] bytes)
+    {
+        if (cell.IsJson)
+        {
+            return Task.FromResult(Trees.Parse(cell.HasSchema ? bytes[5..] : bytes));
+        }
+
+        var line = Line().Match(Encoding.UTF8.GetString(bytes));
+        Assert.True(line.Success, Encoding.UTF8.GetString(bytes));
+        var text = line.Groups["field"].Value.Replace("\"\"", "\"", StringComparison.Ordinal);
+        var isText = cell.Shape.Leaf.Kind is Kind.Text or Kind.Bytes || text is "NaN" or "Infinity" or "-Infinity";
+        return Task.FromResult<object?>(Shape.StructOf(text.Length == 0 ? null : isText ? text : Trees.Parse(text)));
+    }
+
+    [GeneratedRegex("""^("(?<field>([^"]|"")*)"|(?<field>[^",\r\n]*)),7\z""")]
+    private static partial Regex Line();
+}

@@ -1,0 +1,118 @@
+using System.Numerics;
+using Milena.Connect.Api;
+using Milena.Support;
+
+namespace Milena.Data.Integration.Tests.RoundTrips;
+
+/// <summary>The types of the matrix, and their values: the limits of each, and values that follow from a seed.</summary>
+internal static class Samples
+{
+    public const string HalfAnEmoji = "cut \ud83d";
+    public const long Day = 86_400_000;
+
+    // 0001-01-01 and 9999-12-31.
+    public const long FirstDay = -719_162;
+    public const long LastDay = 2_932_896;
+
+    // PostgreSQL's limits: -4713-11-24 and 294276-12-31.
+    private const long EarliestDay = -2_440_588;
+    private const long LatestDay = 106_762_939;
+
+    private static readonly Shape[] Leaves =
+    [
+        .. Enum.GetValues<Kind>().Where(kind => kind is < Kind.Enum and not Kind.Decimal).Select(kind => new Shape(kind)),
+        new(Kind.Decimal, null, 4, 2), new(Kind.Decimal, null, 19, 0), new(Kind.Decimal, null, 28, 10), new(Kind.Decimal, null, 38, 9),
+    ];
+
+    private static readonly Shape Text = new(Kind.Text);
+
+    /// <summary>Each shape by its name. A shape that a seed has made has the seed in its name.</summary>
+    public static IReadOnlyDictionary<string, (Shape Shape, int Seed)> Shapes { get; } = Leaves
+        .Concat([
+            new(Kind.Enum), new(Kind.Union), Text.In(Kind.Optional), new Shape(Kind.Int64).In(Kind.Optional),
+            new Shape(Kind.Double).In(Kind.Array), Text.In(Kind.Optional).In(Kind.Map), new Shape(Kind.Timestamp).In(Kind.Struct).In(Kind.Array),
+        ])
+        .Select(shape => (Shape: shape, Seed: 0))
+        .Concat(TestProfile.Seeds(3, 200).Select(seed => (Shape: Nested(new Random(seed)), Seed: seed)))
+        .ToDictionary(one => one.Seed == 0 ? $"{one.Shape}" : $"seed {one.Seed}: {one.Shape}");
+
+    public static IEnumerable<object?> Of(Shape shape, int seed)
+    {
+        var random = new Random(seed);
+        return LimitsOf(shape).Concat(TestProfile.Seeds(2, 40).Select(_ => Any(shape, random)));
+    }
+
+    private static Shape Nested(Random random)
+    {
+        var shape = Leaves[random.Next(Leaves.Length)];
+        for (var levels = random.Next(1, 5); levels > 0; levels--)
+        {
+            var outer = (Kind)random.Next((int)Kind.Optional, (int)Kind.Struct + 1);
+            shape = outer == Kind.Optional && shape.Kind == outer ? shape : shape.In(outer);
+        }
+
+        return shape;
+    }
+
+    private static IEnumerable<object?> LimitsOf(Shape shape) => shape.Kind switch
+    {
+        Kind.Boolean => [false, true],
+        Kind.Int8 or Kind.Int16 or Kind.Int32 => [0L, -1L, -1L << (BitsOf(shape) - 1), ~(-1L << (BitsOf(shape) - 1))],
+        Kind.Int64 => [0L, -1L, long.MinValue, long.MaxValue, (1L << 53) + 1, int.MinValue - 1L],
+        Kind.Float => [0f, -0f, 0.1f, 16_777_215f, float.MaxValue, float.MinValue, float.Epsilon, float.NaN, float.NegativeInfinity],
+        Kind.Double => [0d, -0d, 0.1 + 0.2, 1e7, 1e23, double.MaxValue, double.Epsilon, double.NaN, double.PositiveInfinity, double.NegativeInfinity],
+        Kind.Text => ["", " a ", "null", "-1", "Grüße, 世界 😀", HalfAnEmoji, "a\0b", "\ufeffa", "\"a\",'b'\\n;", "a\r\nb\t\u2028\u007f\uffff"],
+        Kind.Bytes =>
+            [Array.Empty<byte>(), new byte[1], new byte[] { 0xef, 0xbb, 0xbf }, Enumerable.Range(0, 256).Select(one => (byte)one).ToArray()],
+        Kind.Decimal => new[] { 0, 1, -1, 128, -129, 1000, BigInteger.Pow(10, shape.Precision) - 1, 1 - BigInteger.Pow(10, shape.Precision) }
+            .Select(unscaled => (object)new BigDecimal(unscaled, shape.Scale)),
+        // Java's calendar begins the year 1 two days earlier. 1582-10-10 is a day that it lacks.
+        Kind.Date =>
+            [0L, -1L, FirstDay, FirstDay - 2, LastDay, LastDay + 1, -141_432L, EarliestDay, LatestDay, (long)int.MaxValue, (long)int.MinValue],
+        Kind.Time => [0L, 1L, 45_296_789L, Day - 1, Day],
+        // 02:30 comes twice in Berlin on 2026-10-25, and never on 2026-03-29.
+        Kind.Timestamp =>
+        [
+            0L, -1L, 1_792_888_200_000L, 1_792_891_800_000L, 1_774_751_400_000L, FirstDay * Day, (FirstDay - 2) * Day, ((LastDay + 1) * Day) - 1,
+            (LastDay + 1) * Day, EarliestDay * Day, ((LatestDay + 1) * Day) - 1, long.MaxValue, long.MinValue,
+        ],
+        Kind.Enum => Shape.Symbols,
+        Kind.Union => [0L, (long)int.MinValue, "", "7"],
+        Kind.Optional => LimitsOf(shape.Inner!).Prepend(null),
+        Kind.Array => LimitsOf(shape.Inner!).Select(item => new List<object?> { item, item }).Prepend([]),
+        Kind.Map => LimitsOf(shape.Inner!)
+            .Select(item => new Dictionary<string, object?> { [""] = item, ["ü.\"K"] = item, ["ü.\"k"] = item }).Prepend([]),
+        _ => LimitsOf(shape.Inner!).Select(Shape.StructOf),
+    };
+
+    private static object? Any(Shape shape, Random random) => shape.Kind switch
+    {
+        Kind.Boolean => random.Next(2) == 0,
+        Kind.Int8 or Kind.Int16 or Kind.Int32 or Kind.Int64 => random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(64 - BitsOf(shape), 64),
+        Kind.Float => (random.NextSingle() - 0.5f) * MathF.Pow(10, random.Next(-37, 38)),
+        Kind.Double => (random.NextDouble() - 0.5) * Math.Pow(10, random.Next(2) == 0 ? random.Next(-300, 300) : random.Next(-5, 20)),
+        Kind.Text => string.Concat(Some(random, 20, () => char.ConvertFromUtf32(random.Next(3) switch
+        {
+            0 => random.Next(0x80),
+            1 => random.Next(0xd800),
+            _ => random.Next(0x10000, 0x110000),
+        }))),
+        Kind.Bytes => Some(random, 200, () => (byte)random.Next(256)).ToArray(),
+        Kind.Decimal => BigDecimal.Parse($"{(random.Next(2) == 0 ? "-" : "")}0{string.Concat(Some(random, shape.Precision, () => random.Next(10)))}")
+            with
+        { Scale = shape.Scale },
+        Kind.Date => random.NextInt64(FirstDay, LastDay),
+        Kind.Time => random.NextInt64(Day),
+        Kind.Timestamp => random.NextInt64(FirstDay * Day, LastDay * Day),
+        Kind.Enum => Shape.Symbols[random.Next(Shape.Symbols.Length)],
+        Kind.Union => Any(random.Next(2) == 0 ? Shape.Int32 : Text, random),
+        Kind.Optional => random.Next(3) == 0 ? null : Any(shape.Inner!, random),
+        Kind.Array => Some(random, 4, () => Any(shape.Inner!, random)),
+        Kind.Map => Some(random, 4, () => Any(shape.Inner!, random)).Index().ToDictionary(one => $"{Any(Text, random)}{one.Index}", one => one.Item),
+        _ => Shape.StructOf(Any(shape.Inner!, random)),
+    };
+
+    private static int BitsOf(Shape shape) => 8 << (shape.Kind - Kind.Int8);
+
+    private static List<T> Some<T>(Random random, int most, Func<T> next) => [.. Enumerable.Range(0, random.Next(1, most + 1)).Select(_ => next())];
+}

@@ -1,0 +1,61 @@
+namespace Milena.Data.Integration.Tests.RoundTrips;
+
+internal enum Kind
+{
+    Boolean, Int8, Int16, Int32, Int64, Float, Double, Text, Bytes, Decimal, Date, Time, Timestamp, Enum,
+
+    /// <summary>An int or a text.</summary>
+    Union,
+    Optional, Array, Map,
+
+    /// <summary>The field V of the inner shape, and behind it the int Z, which shows that a reader has found the end of V.</summary>
+    Struct,
+}
+
+/// <summary>A type, in the terms of no format.</summary>
+/// <remarks>
+/// Whole numbers, dates (days since 1970), times and timestamps (milliseconds) are <see cref="long"/>; decimals are <c>BigDecimal</c>; arrays are
+/// <see cref="List{T}"/>; maps and structs are <see cref="Dictionary{TKey, TValue}"/> by names.
+/// </remarks>
+internal sealed record Shape(Kind Kind, Shape? Inner = null, int Precision = 0, int Scale = 0)
+{
+    public static readonly Shape Int32 = new(Kind.Int32);
+    public static readonly string[] Symbols = ["NONE", "RED", "dark_green"];
+
+    public Shape Leaf => Inner?.Leaf ?? this;
+
+    public bool IsTime => Kind is Kind.Date or Kind.Time or Kind.Timestamp;
+
+    /// <summary>This shape and those within it.</summary>
+    public IEnumerable<Shape> Levels => Inner is null ? [this] : Inner.Levels.Prepend(this);
+
+    public Shape In(Kind outer) => new(outer, this);
+
+    public static Dictionary<string, object?> StructOf(object? value) => new() { ["V"] = value, ["Z"] = 7L };
+
+    /// <summary>The same tree with other leaves.</summary>
+    public object? Map(object? value, Func<Shape, object, object> leaf) => (Kind, value) switch
+    {
+        (_, null) => null,
+        (Kind.Optional, _) => Inner!.Map(value, leaf),
+        (Kind.Array, List<object?> items) => items.ConvertAll(item => Inner!.Map(item, leaf)),
+        (_, Dictionary<string, object?> members) => members.ToDictionary(one => one.Key, one => Of(one.Key).Map(one.Value, leaf)),
+        _ => leaf(this, value),
+    };
+
+    public List<(Shape Shape, object Value)> LeavesOf(object? value)
+    {
+        var leaves = new List<(Shape, object)>();
+        Map(value, (shape, leaf) =>
+        {
+            leaves.Add((shape, leaf));
+            return leaf;
+        });
+        return leaves;
+    }
+
+    /// <summary>The shape of a member of this map or struct.</summary>
+    public Shape Of(string member) => Kind == Kind.Struct && member == "Z" ? Int32 : Inner!;
+
+    public override string ToString() => Kind == Kind.Decimal ? $"Decimal({Precision},{Scale})" : Inner is null ? $"{Kind}" : $"{Kind}<{Inner}>";
+}

@@ -1,0 +1,95 @@
+using System.Text;
+using Milena.Client;
+using Milena.Data.Integration.Tests.RoundTrips.Judges;
+using Milena.Data.Integration.Tests.RoundTrips.Ways;
+using Milena.Node;
+using Milena.Operations.Records;
+using Milena.Schemas;
+using Milena.Schemas.Serdes;
+using Milena.Support.Nodes;
+
+namespace Milena.Data.Integration.Tests.RoundTrips;
+
+/// <summary>One node with a registry, the REST proxy and SQL, and all ways to it.</summary>
+public sealed class TestNode : IAsyncLifetime
+{
+    private const string AnyPort = "127.0.0.1:0";
+
+    private InProcessCluster _cluster = null!;
+    private int _topics;
+
+    internal MilenaNode Running => _cluster[1];
+
+    internal string BootstrapServers => _cluster.BootstrapServers;
+
+    internal HttpClient Http { get; } = new() { Timeout = InProcessCluster.Patience };
+
+    internal MilenaClient Client { get; private set; } = null!;
+
+    internal SchemaRegistryClient Registry { get; private set; } = null!;
+
+    internal string Folder { get; } = Directory.CreateTempSubdirectory("milena-values-").FullName;
+
+    /// <summary>SQL is first: it registers its schema only for a topic that has none. The command line follows: it writes with the newest.</summary>
+    internal IReadOnlyList<Way> Ways { get; private set; } = [];
+
+    public async Task InitializeAsync()
+    {
+        _cluster = await InProcessCluster.StartedAsync(1, "--registry-listen", AnyPort, "--rest-listen", AnyPort, "--sql-listen", AnyPort);
+        await _cluster.UntilAsync(
+            () => Running is { RegistryAddress: not null, RestAddress: not null, SqlAddress: not null }, "the node serves HTTP");
+        (Client, Registry) = (Running.CreateClient(), new SchemaRegistryClient($"{Running.RegistryAddress}"));
+        // Each way registers a schema of its own under the topic's subject.
+        using var none = new StringContent("""{"compatibility":"NONE"}""", Encoding.UTF8, "application/json");
+        (await Http.PutAsync(new Uri(Running.RegistryAddress!, "config"), none)).EnsureSuccessStatusCode();
+        Ways =
+        [
+            new SqlRows(this), new SqlLiterals(this), new SqlPrint(this), new CommandLine(this),
+            new Judges.ApacheAvro(this), new GoogleProtobuf(this), new PlainTexts(this), new ConfluentSerializers(this), new KafkaJsonConverter(this),
+            new Converters(this), new Serializers(this), new Rest(this), new Ways.WebConsole(this),
+            new SourceFiles(this, "json"), new SourceFiles(this, "csv"),
+            new S3Objects(this, "Avro"), new S3Objects(this, "Json"), new S3Objects(this, "Parquet"), .. LooseJson.All(this),
+        ];
+    }
+
+    public async Task DisposeAsync()
+    {
+        foreach (var way in Ways.OfType<IDisposable>())
+        {
+            way.Dispose();
+        }
+
+        Http.Dispose();
+        Registry.Dispose();
+        await Client.DisposeAsync();
+        await _cluster.DisposeAsync();
+        Directory.Delete(Folder, recursive: true);
+    }
+
+    internal async Task<Cell> CreateAsync(Shape shape, Format format)
+    {
+        var cell = new Cell(shape, format, $"CELL{Interlocked.Increment(ref _topics)}");
+        await Client.Admin.CreateTopicAsync(cell.Topic, partitions: 1);
+        return cell;
+    }
+
+    /// <summary>Registers the cell's own schema, where the format has schemas.</summary>
+    internal async Task<RegisteredSchema?> SchemaAsync(Cell cell) =>
+        cell.HasSchema ? await Registry.RegisterAsync($"{cell.Topic}-value", cell.Definition) : null;
+
+    /// <summary>Puts the id of the cell's schema before data.</summary>
+    internal async Task<byte[]> FramedAsync(Cell cell, byte[] data) => await SchemaAsync(cell) is { Id: var id }
+        ? [0, .. Confluent.Kafka.Serializers.Int32.Serialize(id, default), .. new byte[cell.Format == Format.Protobuf ? 1 : 0], .. data]
+        : data;
+
+    internal async Task<List<ShownRecord>> ShowAsync(Cell cell, PartFormat format) => await new TopicReader(Client, Registry)
+        .StreamAsync(new RecordQuery(cell.Topic) { Start = RecordStart.Oldest, ValueFormat = format, MaxRecords = int.MaxValue }, false)
+        .ToListAsync();
+
+    internal async Task<string> PostAsync(Uri server, string path, string body)
+    {
+        using var content = new StringContent(body, Encoding.UTF8, "application/json");
+        using var answer = await Http.PostAsync(new Uri(server, path), content);
+        return await answer.Content.ReadAsStringAsync();
+    }
+}

@@ -1,0 +1,119 @@
+using System.Text.RegularExpressions;
+using Milena.Connect.Api;
+using Milena.Data.Integration.Tests.RoundTrips.Judges;
+using Milena.Data.Integration.Tests.RoundTrips.Ways;
+using Milena.Operations.Records;
+
+namespace Milena.Data.Integration.Tests.RoundTrips;
+
+/// <summary>The run of one cell: each way writes all samples to the cell's topic, and each way reads all that is there.</summary>
+internal sealed partial class Trial(TestNode node, Cell cell)
+{
+    private readonly Dictionary<string, (Way Writer, object? Row)> _written = [];
+    private readonly List<(string Fault, string Writer)> _faults = [];
+
+    /// <returns>A line for each fault.</returns>
+    public async Task<IEnumerable<string>> RunAsync(int seed)
+    {
+        var rows = cell.Rows(seed);
+        foreach (var way in node.Ways.Where(way => way.Writes(cell)))
+        {
+            await WriteAsync(way, rows);
+        }
+
+        var records = (await node.ShowAsync(cell, PartFormat.Base64))
+            .ConvertAll(record => new Stored(record.Key!.Text, Convert.FromBase64String(record.Value!.Text)));
+        Assert.Equal(_written.Keys.Order(), records.Select(record => record.Key).Order());
+        Assert.NotEmpty(records);
+        foreach (var way in node.Ways.Where(way => way.Reads(cell)))
+        {
+            await ReadAsync(way, records);
+        }
+
+        return _faults.GroupBy(one => one.Fault, one => one.Writer).Select(one => $"{one.Key} [{string.Join(", ", one.Distinct())}]");
+    }
+
+    private async Task WriteAsync(Way way, List<object?> rows)
+    {
+        var taken = rows.Select((row, index) => (Row: row, Sent: new Sent($"{way.Name} #{index}", Spell(row, way.Taken))))
+            .Where(one => one.Sent.Row is not OverflowException && !Passes(way, way, one.Row)).ToList();
+        var sending = new List<Task>();
+        foreach (var ((row, sent), result) in taken.Zip(await way.WriteAsync(cell, taken.ConvertAll(one => one.Sent))))
+        {
+            if (result is Refusal or Exception)
+            {
+                Judge(way, row, result, way, isWriting: true);
+                continue;
+            }
+
+            _written[sent.Key] = (way, row);
+            if (result is byte[] bytes)
+            {
+                sending.Add(node.Client.SendAsync(cell.Topic, sent.Key, bytes).AsTask());
+            }
+        }
+
+        await Task.WhenAll(sending);
+    }
+
+    private async Task ReadAsync(Way way, List<Stored> records)
+    {
+        var results = await way.ReadAsync(cell, records);
+        Assert.Equal(records.Count, results.Length);
+        foreach (var (record, got) in records.Zip(results))
+        {
+            var (writer, row) = _written[record.Key];
+            if ((writer is not LooseJson || way.ReadsLooseJson) && !Passes(way, writer, row))
+            {
+                Judge(way, row, got, writer, isWriting: false);
+            }
+        }
+    }
+
+    private void Judge(Way way, object? row, object? got, Way writer, bool isWriting)
+    {
+        var wanted = Spell(row, way.Shown);
+        var beyond = cell.Row.LeavesOf(row).FindAll(leaf =>
+            cell.Lacks(leaf.Shape, leaf.Value) || way.Lacks(cell, leaf.Shape, leaf.Value) || (isWriting && leaf.Value is Samples.HalfAnEmoji));
+        var fault = got switch
+        {
+            Unjudged => null,
+            Exception e => $"{e.GetType().Name}: {e.Message} {e.StackTrace?.Split('\n').FirstOrDefault(line => line.Contains(":line"))?.Trim()}",
+            Refusal refusal when beyond.Count == 0 => $"refused: {refusal.Message ?? "the row is left out"}",
+            Refusal { Message: { } message } when !beyond.Exists(leaf => Names(message, leaf.Shape, leaf.Value)) => $"names no value: {message}",
+            Refusal => null,
+            _ when wanted is OverflowException => $"got {Cut(got)} in place of an error",
+            _ => Trees.AreSame(cell.Row, wanted, got) ? null : $"got {Cut(got)} in place of {Cut(wanted)}",
+        };
+        if (fault is not null)
+        {
+            _faults.Add(($"{cell.Format}: {way.Name} {(isWriting ? "writes" : "reads")} {Cut(row)}: {fault}", writer.Name));
+        }
+    }
+
+    private bool Passes(Way way, Way writer, object? row) =>
+        cell.Row.LeavesOf(row).Exists(leaf => way.Passes(cell, writer, leaf.Shape, leaf.Value));
+
+    /// <summary>Whether a message has the value, the name of its field, or words for the value.</summary>
+    private static bool Names(string message, Shape leaf, object value) => Field().IsMatch(message)
+        || new[] { (value as BigDecimal?)?.Unscaled ?? value, Spelling.InText(leaf, value) }
+            .Any(one => message.Contains(Trees.Json(one).Trim('"'), StringComparison.OrdinalIgnoreCase));
+
+    /// <returns>The exception, if the notation has no place for a leaf.</returns>
+    private object? Spell(object? row, Func<Cell, Shape, object, object> notation)
+    {
+        try
+        {
+            return cell.Row.Map(row, (leaf, value) => notation(cell, leaf, value));
+        }
+        catch (OverflowException e)
+        {
+            return e;
+        }
+    }
+
+    private static string Cut(object? tree) => Trees.Json(tree) is var text && text.Length > 150 ? $"{text[..150]}…" : text;
+
+    [GeneratedRegex(@"\bV\b|half a surrogate pair|infinity cannot be written")]
+    private static partial Regex Field();
+}

@@ -1,0 +1,71 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Milena.Cli;
+
+namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
+
+/// <summary><c>milena produce</c> with the JSON encoding of each format, and <c>milena consume</c>, which shows what the console shows.</summary>
+internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
+{
+    public override object Taken(Cell cell, Shape leaf, object value) => Spelling.InJsonOf(cell, leaf, value);
+
+    public override async Task<object?[]> WriteAsync(Cell cell, IReadOnlyList<Sent> rows)
+    {
+        string[] format = ["--value-format", cell.HasSchema ? "schema" : NameOf(cell)];
+        if (cell.Row.Kind == Kind.Text)
+        {
+            // A line cannot have a line break.
+            return await Task.WhenAll(rows.Select(async row =>
+                await RunAsync(["produce", cell.Topic, "--key", row.Key, "--value", TextOf(row), .. format]) as Refusal));
+        }
+
+        await Node.SchemaAsync(cell);
+        var (results, file) = (new object?[rows.Count], Path.Combine(Node.Folder, $"{cell.Topic}.txt"));
+        // Nothing of a file with a faulty line is sent, so the file is sent again without that line.
+        for (var left = Enumerable.Range(0, rows.Count).ToList(); left.Count > 0;)
+        {
+            await File.WriteAllLinesAsync(file, left.Select(i => $"{rows[i].Key}|{TextOf(rows[i])}"));
+            if (await RunAsync(["produce", cell.Topic, "--file", file, "--separator", "|", .. format]) is not Refusal refusal)
+            {
+                break;
+            }
+
+            Assert.Matches(Line(), refusal.Message!);
+            var line = int.Parse(Line().Match(refusal.Message!).ValueSpan, CultureInfo.InvariantCulture);
+            results[left[line - 1]] = refusal;
+            left.RemoveAt(line - 1);
+        }
+
+        return results;
+    }
+
+    public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records)
+    {
+        var output = await RunAsync(
+            ["consume", cell.Topic, "--from", "earliest", "--output", "json", .. cell.HasSchema ? [] : new[] { "--value-format", NameOf(cell) }]);
+        return
+        [
+            .. Assert.IsType<string>(output).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => Trees.Parse(line).At("value") switch
+            {
+                // Data that cannot be shown comes as its bytes. The console's way judges the warning.
+                string when cell.Format != Format.Plain => new Refusal(null),
+                string text => TreeOf(cell, text),
+                var tree => tree,
+            }),
+        ];
+    }
+
+    private static string NameOf(Cell cell) => $"{FormatOf(cell)}".ToLowerInvariant();
+
+    /// <returns>The output, or a refusal.</returns>
+    private async Task<object> RunAsync(string[] arguments)
+    {
+        using StringWriter output = new(), errors = new();
+        var code = await new CommandTree([]).RunAsync(
+            [.. arguments, "--server", Node.BootstrapServers, "--registry", $"{Node.Running.RegistryAddress}"], new Terminal(output, errors));
+        return code == ExitCodes.Success ? output.ToString() : new Refusal(errors.ToString().Trim());
+    }
+
+    [GeneratedRegex(@"(?<=Line )\d+")]
+    private static partial Regex Line();
+}

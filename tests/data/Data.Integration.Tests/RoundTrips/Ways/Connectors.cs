@@ -1,0 +1,212 @@
+using System.Net;
+using System.Text;
+using Avro.File;
+using Avro.Generic;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Connect.Api;
+using Milena.Connectors.Files;
+using Milena.Connectors.S3;
+using Milena.Data.Integration.Tests.RoundTrips.Judges;
+using Milena.Support;
+using Milena.Support.Nodes;
+using Parquet.Serialization;
+
+namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
+
+/// <summary>Files with a schema in <c>value.schema</c>, one for each row, on their way to Avro.</summary>
+internal sealed class SourceFiles(TestNode node, string ending) : Converters(node)
+{
+    private bool IsCsv => ending == "csv";
+
+    public override string Name => $"{ending} files";
+
+    public override bool Reads(Cell cell) => false;
+
+    public override bool Writes(Cell cell) => cell.Format == Format.Avro && cell.Shape.Kind is not (Kind.Enum or Kind.Union)
+        && (!IsCsv || cell.Shape is { Inner: null, Kind: not Kind.Bytes });
+
+    public override bool Lacks(Cell cell, Shape leaf, object value) =>
+        Spelling.IsFar(leaf, value) || (IsCsv && value is float or double && Spelling.InJson(leaf, value) is string);
+
+    public override object Taken(Cell cell, Shape leaf, object value) => Spelling.InText(leaf, value);
+
+    public override async Task<object?[]> WriteAsync(Cell cell, IReadOnlyList<Sent> rows)
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(Node.Folder, $"{cell.Topic}-{ending}")).FullName;
+        await using SourceConnector connector = IsCsv ? new SpoolDirCsvSourceConnector() : new SpoolDirJsonSourceConnector();
+        var context = new PluginContext();
+        await using var task = connector.CreateTask();
+        await task.StartAsync(context, connector.Config.Parse(new Dictionary<string, string?>
+        {
+            ["input.path"] = folder,
+            ["topic"] = cell.Topic,
+            ["empty.poll.wait.ms"] = "1",
+            ["value.schema"] = Trees.Json(Written(SchemaOf(cell.Row))),
+            ["csv.first.row.as.header"] = "true",
+            ["csv.separator.char"] = ",",
+            ["csv.file.charset"] = "UTF-8",
+        }), default);
+        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        var results = new List<object?>();
+        foreach (var row in rows)
+        {
+            var (name, draft) = ($"{results.Count}.{ending}", Path.Combine(folder, "draft.tmp"));
+            File.WriteAllBytes(draft, Encoding.UTF8.GetBytes(IsCsv ? $"V,Z\n{PlainTexts.LineOf(row.Row)}\n" : Trees.Json(row.Row)));
+            File.SetLastWriteTimeUtc(draft, DateTime.UtcNow.AddHours(-1));
+            File.Move(draft, Path.Combine(folder, name));
+            var records = new List<SourceRecord>();
+            while (File.Exists(Path.Combine(folder, name)))
+            {
+                var next = await task.PollAsync(patience.Token);
+                records.AddRange(next.Where(record => !record.IsOffsetAlone));
+                await task.ArrivedAsync(next, patience.Token);
+            }
+
+            results.Add(
+                records is [var only] ? await Guarded(() => BytesOfAsync(cell, new(only.ValueSchema, only.Value))) : new Refusal(context.Last));
+        }
+
+        return [.. results];
+    }
+
+    private static Dictionary<string, object?> Written(Schema schema) => new()
+    {
+        ["type"] = $"{schema.Type}",
+        ["name"] = schema.Name,
+        ["isOptional"] = schema.IsOptional,
+        ["parameters"] = schema.Parameters.ToDictionary(one => one.Key, one => (object?)one.Value),
+        ["keySchema"] = schema.KeySchema is null ? null : Written(schema.KeySchema),
+        ["valueSchema"] = schema.ValueSchema is null ? null : Written(schema.ValueSchema),
+        ["fieldSchemas"] = schema.Fields.ToDictionary(field => field.Name, field => (object?)Written(field.Schema)),
+    };
+}
+
+/// <summary>Avro records on their way into objects, which other libraries read. The store is a listener that takes one PUT.</summary>
+internal sealed class S3Objects(TestNode node, string format) : Converters(node)
+{
+    public override string Name => $"S3 in {format}";
+
+    public override bool ReadsLooseJson => false;
+
+    public override bool Writes(Cell cell) => false;
+
+    // Parquet.Net gives only flat rows as plain values.
+    public override bool Reads(Cell cell) =>
+        cell.Format == Format.Avro
+            && (format != "Parquet" || cell.Shape is { Kind: < Kind.Union, Precision: <= 28 } or { Kind: Kind.Optional, Inner.Inner: null });
+
+    public override object Shown(Cell cell, Shape leaf, object value) => (format, leaf.Kind) switch
+    {
+        ("Avro", _) => Spelling.InAvro(leaf, value),
+        ("Json", _) => Spelling.InJson(leaf, value),
+        (_, Kind.Decimal) => (decimal)(BigDecimal)value,
+        (_, Kind.Date) => ((DateOnly)Spelling.InDotNet(leaf, value)).ToDateTime(default, DateTimeKind.Utc),
+        (_, Kind.Time) => value,
+        _ => Spelling.InDotNet(leaf, value),
+    };
+
+    public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records)
+    {
+        // The converters' way has read the records of all other writers.
+        var results = await Task.WhenAll(records.Select(record => record.Key.StartsWith(nameof(ApacheAvro), StringComparison.Ordinal)
+            ? Guarded(async () => await ValueOfAsync(cell, record.Bytes))
+            : Task.FromResult<object?>(new Unjudged())));
+        if (format == "Parquet" && cell.Shape.IsTime)
+        {
+            // Parquet.Net reads only the times of .NET.
+            results = Array.ConvertAll(results, one => one is SchemaAndValue { Value: Struct row } && row["V"] is int or long ? new Unjudged() : one);
+        }
+
+        var taken = results.Index().Where(one => one.Item is SchemaAndValue).Select(one => (one.Index, Data: (SchemaAndValue)one.Item!)).ToList();
+        var url = $"http://127.0.0.1:{FreePorts.One()}/";
+        using var store = new HttpListener { Prefixes = { url } };
+        store.Start();
+        var upload = ReceiveAsync(store);
+        await using var connector = new S3SinkConnector();
+        await using var task = connector.CreateTask();
+        await task.StartAsync(new PluginContext(), connector.Config.Parse(new Dictionary<string, string?>
+        {
+            ["store.url"] = url,
+            ["s3.bucket.name"] = "values",
+            ["s3.region"] = "us-east-1",
+            ["aws.access.key.id"] = "test",
+            ["aws.secret.access.key"] = "test",
+            ["flush.size"] = $"{taken.Count}",
+            ["format.class"] = $"io.confluent.connect.s3.format.{format.ToLowerInvariant()}.{format}Format",
+            ["json.decimal.format"] = "NUMERIC",
+        }), default);
+        await task.PutAsync(
+            taken.ConvertAll(one =>
+                new SinkRecord(new(cell.Topic, 0, one.Index), null, null, one.Data.Schema, one.Data.Value, DateTimeOffset.UnixEpoch)),
+            default);
+        var rows = await RowsOfAsync(await upload.WaitAsync(InProcessCluster.Patience));
+        Assert.Equal(taken.Count, rows.Count);
+        taken.Zip(rows).ToList().ForEach(one => results[one.First.Index] = one.Second);
+        return results;
+    }
+
+    private static async Task<byte[]> ReceiveAsync(HttpListener store)
+    {
+        var context = await store.GetContextAsync();
+        for (; context.Request.HttpMethod != "PUT"; context = await store.GetContextAsync())
+        {
+            context.Response.Close("<ListMultipartUploadsResult/>"u8.ToArray(), willBlock: false);
+        }
+
+        using var body = new MemoryStream();
+        await context.Request.InputStream.CopyToAsync(body);
+        context.Response.Close();
+        var bytes = body.ToArray();
+        // Amazon's client may send the object as one signed chunk behind a line with its length.
+        return int.TryParse(context.Request.Headers["x-amz-decoded-content-length"], out var length)
+            ? bytes.AsSpan(Array.IndexOf(bytes, (byte)'\n') + 1, length).ToArray()
+            : bytes;
+    }
+
+    private async Task<List<object?>> RowsOfAsync(byte[] bytes)
+    {
+        using var file = new MemoryStream(bytes);
+        switch (format)
+        {
+            case "Json":
+                return [.. Encoding.UTF8.GetString(bytes).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(Trees.Parse)];
+            case "Avro":
+                // A name of the same length keeps the header whole, and hides the logical types from the library.
+                using (var plain = new MemoryStream(Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(bytes).Replace("logicalType", "unusedField"))))
+                using (var reader = DataFileReader<GenericRecord>.OpenReader(plain))
+                {
+                    return [.. reader.NextEntries.Select(ApacheAvro.TreeOf)];
+                }
+
+            default:
+                return [.. (await ParquetSerializer.DeserializeUntypedAsync(file)).Data
+                    .Select(row => row.ToDictionary(one => one.Key, one => (object?)one.Value))];
+        }
+    }
+}
+
+/// <summary>What a worker is to a task.</summary>
+internal sealed class PluginContext : ISourceTaskContext, ISinkTaskContext
+{
+    public string ConnectorName => "values";
+
+    public ILogger Logger => NullLogger.Instance;
+
+    /// <summary>The newest sentence in the task's status.</summary>
+    public string Last { get; private set; } = "";
+
+    public void Tell(string subject, string? sentence) => Last = sentence ?? Last;
+
+    public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
+        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => default;
+
+    public void Seek(SinkPartition partition, long offset) => Assert.Fail("The sink keeps no offsets.");
+
+    public void RequestCommit()
+    {
+        // Nothing is committed: the test reads the objects.
+    }
+
+    public ValueTask RejectAsync(SinkRecord record, Exception cause, CancellationToken cancellation) => throw cause;
+}

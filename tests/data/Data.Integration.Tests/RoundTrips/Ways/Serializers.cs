@@ -1,0 +1,125 @@
+using System.Buffers;
+using System.Collections;
+using Milena.Client;
+using Milena.Connect.Api;
+using Milena.Schemas.Serdes;
+
+namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
+
+public sealed record Pair<T>(T V, int Z);
+
+public enum Colour
+{
+    [AvroName("NONE")]
+    None,
+    [AvroName("RED")]
+    Red,
+    [AvroName("dark_green")]
+    DarkGreen,
+}
+
+/// <summary>The serializers of the .NET client, for plain types.</summary>
+internal sealed class Serializers(TestNode node) : Way(node)
+{
+    // JSON has the notation of System.Text.Json, in which times are texts and enums are numbers.
+    public override bool Writes(Cell cell) => cell.Format switch
+    {
+        Format.Avro => cell.Shape.Kind != Kind.Union,
+        Format.JsonSchema => cell.Shape is { Kind: not (Kind.Enum or Kind.Union), Leaf.IsTime: false },
+        _ => cell.Format == Format.Plain,
+    };
+
+    // A type that is made at run time cannot say that the texts or records in its lists may be null.
+    public override bool Reads(Cell cell) => Writes(cell) && !cell.Shape.Levels.Any(one =>
+        one is { Kind: Kind.Array or Kind.Map, Inner.Kind: Kind.Optional } && cell.Format == Format.Avro && !TypeOf(one.Inner).IsValueType);
+
+    // SQL writes a map as a list of entries, as ksqlDB does. System.Text.Json rounds a long number for an application that asks for a decimal.
+    public override bool Passes(Cell cell, Way writer, Shape leaf, object value) =>
+        (writer is SqlWay && cell.Shape.Levels.Any(one => one.Kind == Kind.Map)) || (Spelling.IsLong(value));
+
+    public override bool Lacks(Cell cell, Shape leaf, object value) => Spelling.IsFar(leaf, value) || Spelling.IsLong(value);
+
+    public override object Shown(Cell cell, Shape leaf, object value) => value switch
+    {
+        BigDecimal number => Spelling.IsLong(value) ? throw new OverflowException() : (decimal)number,
+        string symbol when leaf.Kind == Kind.Enum => (Colour)Array.IndexOf(Shape.Symbols, symbol),
+        _ => Spelling.InDotNet(leaf, value),
+    };
+
+    protected override bool IsRefusal(Exception e) =>
+        e is FormatException or ArgumentException or OverflowException or System.Text.Json.JsonException;
+
+    protected override Task<object?> WriteAsync(Cell cell, Sent row) => CallAsync(nameof(WriteTypedAsync), cell, ObjectOf(cell.Row, row.Row));
+
+    protected override async Task<object?> ReadAsync(Cell cell, byte[] bytes) => TreeOf(await CallAsync(nameof(ReadTypedAsync), cell, bytes));
+
+    public async Task<object?> WriteTypedAsync<T>(Cell cell, T value)
+    {
+        var (serde, part, bytes) = (SerdeOf<T>(cell), new RecordPart(cell.Topic, isKey: false), new ArrayBufferWriter<byte>());
+        if (serde is IRecordSerde<T> ofRecord)
+        {
+            await ofRecord.PrepareToWriteAsync(value, part);
+            ofRecord.Write(value, bytes, ref part);
+        }
+        else
+        {
+            serde.Write(value, bytes);
+        }
+
+        return bytes.WrittenSpan.ToArray();
+    }
+
+    public async Task<object?> ReadTypedAsync<T>(Cell cell, byte[] bytes) =>
+        await SerdeOf<T>(cell).ReadAsync(bytes, new RecordPart(cell.Topic, isKey: false));
+
+    private static Type TypeOf(Shape shape) => shape.Kind switch
+    {
+        Kind.Optional => TypeOf(shape.Inner!) is var inner && inner.IsValueType ? typeof(Nullable<>).MakeGenericType(inner) : inner,
+        Kind.Array => typeof(List<>).MakeGenericType(TypeOf(shape.Inner!)),
+        Kind.Map => typeof(Dictionary<,>).MakeGenericType(typeof(string), TypeOf(shape.Inner!)),
+        Kind.Struct => typeof(Pair<>).MakeGenericType(TypeOf(shape.Inner!)),
+        Kind.Decimal => typeof(decimal),
+        Kind.Enum => typeof(Colour),
+        _ => Spelling.InDotNet(shape, Samples.Of(shape, 0).First()!).GetType(),
+    };
+
+    private static object? ObjectOf(Shape shape, object? tree)
+    {
+        switch (shape.Kind, tree)
+        {
+            case (Kind.Optional, _):
+                return ObjectOf(shape.Inner!, tree);
+            case (Kind.Struct, not null):
+                return Activator.CreateInstance(TypeOf(shape), ObjectOf(shape.Inner!, tree.At("V")), tree.At("Z"));
+            case (_, List<object?> items):
+                var list = (IList)Activator.CreateInstance(TypeOf(shape))!;
+                items.ForEach(item => list.Add(ObjectOf(shape.Inner!, item)));
+                return list;
+            case (_, Dictionary<string, object?> entries):
+                var map = (IDictionary)Activator.CreateInstance(TypeOf(shape))!;
+                entries.ToList().ForEach(entry => map.Add(entry.Key, ObjectOf(shape.Inner!, entry.Value)));
+                return map;
+            default:
+                return tree;
+        }
+    }
+
+    private static object? TreeOf(object? value) => value switch
+    {
+        IDictionary map => map.Keys.Cast<string>().ToDictionary(key => key, key => TreeOf(map[key])),
+        IList items and not byte[] => items.Cast<object?>().Select(TreeOf).ToList(),
+        not null when value.GetType().IsGenericType =>
+            value.GetType().GetProperties().ToDictionary(one => one.Name, one => TreeOf(one.GetValue(value))),
+        _ => value,
+    };
+
+    private Task<object?> CallAsync(string method, Cell cell, object? argument) =>
+        (Task<object?>)typeof(Serializers).GetMethod(method)!.MakeGenericMethod(TypeOf(cell.Row)).Invoke(this, [cell, argument])!;
+
+    private ISerde<T> SerdeOf<T>(Cell cell) => cell.Format switch
+    {
+        Format.Avro => Node.Registry.Avro<T>(new() { Schema = cell.Definition }),
+        Format.JsonSchema => Node.Registry.Json<T>(new() { Schema = cell.Definition }),
+        _ => Client.Serdes.For<T>(),
+    };
+}

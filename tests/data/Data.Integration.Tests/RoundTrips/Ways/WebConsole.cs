@@ -1,0 +1,48 @@
+using System.Text.RegularExpressions;
+using Milena.Operations.Records;
+
+namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
+
+/// <summary>What the console's pages call to show records, and to write them in the same form.</summary>
+internal partial class WebConsole(TestNode node) : Way(node)
+{
+    // It writes whole numbers with 64 bits.
+    public override bool Writes(Cell cell) => Reads(cell) && cell.Row.Kind != Kind.Int32;
+
+    public override bool Reads(Cell cell) => cell.Format != Format.Delimited;
+
+    /// <summary>Amounts are shown as numbers, and the times of Avro as texts unless they are far away.</summary>
+    public override object Shown(Cell cell, Shape leaf, object value) =>
+        cell.Format != Format.Avro && leaf.Kind != Kind.Decimal ? Spelling.InJsonOf(cell, leaf, value)
+        : leaf.IsTime && !Spelling.IsFar(leaf, value)
+            ? LastZeros().Replace((string)Spelling.InText(leaf, value), "") + (leaf.Kind == Kind.Timestamp ? "Z" : "")
+            : Spelling.InJson(leaf, value);
+
+    public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records) =>
+    [
+        .. await Task.WhenAll((await Node.ShowAsync(cell, FormatOf(cell))).Select(record => Guarded(() => Task.FromResult(
+            record.Value!.Problem is { } problem ? new Refusal(problem) : TreeOf(cell, record.Value.Text))))),
+    ];
+
+    protected static PartFormat FormatOf(Cell cell) => cell.Row.Kind switch
+    {
+        Kind.Int32 or Kind.Int64 => PartFormat.Integer,
+        Kind.Double => PartFormat.Decimal,
+        Kind.Text => PartFormat.Text,
+        Kind.Bytes => PartFormat.Base64,
+        _ => Enum.Parse<PartFormat>($"{cell.Format}"),
+    };
+
+    protected static string TextOf(Sent row) => row.Row as string ?? Trees.Json(row.Row);
+
+    protected static object? TreeOf(Cell cell, string text) =>
+        cell.Row.Kind is Kind.Text or Kind.Bytes || text is "NaN" or "Infinity" or "-Infinity" ? text : Trees.Parse(text);
+
+    protected override bool IsRefusal(Exception e) => e is FormatException;
+
+    protected override async Task<object?> WriteAsync(Cell cell, Sent row) =>
+        RecordWriter.Encode(TextOf(row), FormatOf(cell), await Node.SchemaAsync(cell), isShown: true);
+
+    [GeneratedRegex(@"\.000$|(?<=\.\d+?)0+$")]
+    private static partial Regex LastZeros();
+}

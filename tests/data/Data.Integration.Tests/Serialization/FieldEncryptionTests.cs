@@ -1,0 +1,451 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Data.Integration.Tests.RegistryApi;
+using Milena.Schemas;
+using Milena.Schemas.Rules;
+using Milena.Schemas.Serdes;
+using Milena.Testing;
+
+namespace Milena.Data.Integration.Tests.Serialization;
+
+/// <summary>Rules that encrypt, with the key registry of a real registry.</summary>
+public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
+{
+    private const string Secret = "mysecret";
+    private const string Deks = "/dek-registry/v1/keks/people/deks";
+    private const string PersonSchema = """
+        {"type":"record","name":"Person","fields":[{"name":"Id","type":"long"},{"name":"Mail","type":["null","string"],"confluent:tags":["PII"]}]}
+        """;
+
+    private static readonly SchemaSerdeOptions Latest = new() { UseLatestVersion = true };
+    private static readonly Person Alice = new(1, "alice@example.org");
+
+    private readonly Clock _clock = new();
+    private RegistryInTest _server = null!;
+    private SchemaRegistryClient _registry = null!;
+
+    public async Task InitializeAsync()
+    {
+        _server = await RegistryInTest.StartAsync(milena.Broker);
+        _registry = Connect(Secret);
+    }
+
+    public async Task DisposeAsync()
+    {
+        _registry.Dispose();
+        await _server.DisposeAsync();
+    }
+
+    [Theory]
+    [InlineData("AES256_GCM")]
+    [InlineData("AES128_GCM")]
+    [InlineData("AES256_SIV")]
+    public async Task Tagged_fields_are_encrypted_in_each_format(string algorithm)
+    {
+        var rule = Rule(parameter: ("encrypt.dek.algorithm", algorithm));
+        await RegisterAsync("avro", PersonSchema, rule);
+        await RegisterAsync("json", """{"properties":{"Mail":{"type":["null","string"],"confluent:tags":["PII"]}}}""", rule, "JSON");
+        await RegisterAsync(
+            "protobuf",
+            """
+            syntax = "proto3"; package shop; import "confluent/meta.proto";
+            message Receipt { string text = 1 [(confluent.field_meta).tags = "PII"]; }
+            """,
+            rule, "PROTOBUF");
+        using var other = Connect(Secret);
+
+        await CheckAsync("avro", Alice, registry => registry.Avro<Person>(Latest));
+        await CheckAsync("avro", new Person(2, null), registry => registry.Avro<Person>(Latest));
+        await CheckAsync("json", Alice, registry => registry.Json<Person>(Latest));
+        await CheckAsync("protobuf", new Receipt { Text = Alice.Mail }, registry => registry.Protobuf<Receipt>(Latest));
+        var serde = _registry.Avro<Person>(Latest);
+        var (first, second) = (await serde.WriteAsync(Alice, "avro"), await serde.WriteAsync(Alice, "avro"));
+        Assert.Equal(algorithm == "AES256_SIV", first.SequenceEqual(second));
+
+        async Task CheckAsync<T>(string topic, T value, Func<SchemaRegistryClient, ISerde<T>> serdeOf)
+        {
+            var bytes = await serdeOf(_registry).WriteAsync(value, topic);
+            AssertHidden(bytes);
+            Assert.Equal(value, await serdeOf(other).ReadAsync(bytes, topic));
+        }
+    }
+
+    /// <summary>The stored keys and the data are what Confluent's .NET serializer wrote for <see cref="Alice"/>.</summary>
+    [Theory]
+    [InlineData(
+        "ENCRYPT", "AES256_GCM", "0",
+        "Jwe1oklNX5ou4/T2fYp22XGbX9rDXFPxv9Vddd+Zuh88rek49dZDt5ir6ARNdgzmaOkubunjdphTfQTPdc4=",
+        "AgJ4Z3ljMkpEVFpoeXBxY296SEVIN1ByUVFvdm9CRmpaOTY0VTJZU0JLdUdaNXV2ZitwM2pQN0c5MG44MTFU")]
+    [InlineData(
+        "ENCRYPT", "AES128_GCM", "1",
+        "Pkk/qjXh3f1FEel1CDMizbr1WRo6jAHdCs7GOVD3VO5sitY3rTMy7Alw+sQ15A==",
+        "AgKIAUFBQUFBQUc0Z3FnUExlTy9kZVl3NkNHdFlZOWh5QXNES0srcGdmYVNidWJVa0F4WlpOZC8vUHYydlQwTTQrWE5ZNzA9")]
+    [InlineData(
+        "ENCRYPT", "AES256_SIV", "0",
+        "Aq9f6GuZYCgjleZy6AnBsIBkXfyue/FRhnbcT8VOXwd/Pk89RUeZAVdl8m411r90yznBM6/GDVSImTVcMGM72jxLqV9GXU1R7+QRfmy25DRtsADHdK7hs8TJm6z8UA==",
+        "AgJYczlBcWh3Nm1xTU16Yy8yeHU3OU91Snk2NzNibk1ZK3RTK1RoMFFKV0dBZlI=")]
+    [InlineData(
+        "ENCRYPT_PAYLOAD", "AES256_GCM", "0",
+        "9Hsz2GsgRzxMTua/GKNgGeQyACTDprxDsG/iDPar/H+kMaJrFTo1A+IyqXihyEct/XkvTVZNeLb7Ps89ZgI=",
+        "RX5tPwvzrrppE3EyhHdpAq8Usz59mm/vq3EiulQwrey1Voj5MDptb2dUT/FpnMPP")]
+    public async Task Records_of_Confluents_serializer_are_read(string type, string algorithm, string expiryDays, string key, string data)
+    {
+        var rule = Rule(type, parameter: ("encrypt.dek.algorithm", algorithm));
+        rule["params"]!["encrypt.dek.expiry.days"] = expiryDays;
+        await RegisterAsync("users", PersonSchema, rule, list: type == "ENCRYPT" ? "domainRules" : "encodingRules");
+        await _server.PostAsync("/dek-registry/v1/keks", new JsonObject { ["name"] = "people", ["kmsType"] = "local-kms", ["kmsKeyId"] = "mykey" });
+        await _server.PostAsync($"{Deks}/users-value", new JsonObject { ["algorithm"] = algorithm, ["encryptedKeyMaterial"] = key });
+
+        Assert.Equal(Alice, await _registry.Avro<Person>().ReadAsync([0, 0, 0, 0, 1, .. Convert.FromBase64String(data)]));
+    }
+
+    [Fact]
+    public async Task A_whole_record_is_encrypted_on_its_way_through_a_topic()
+    {
+        await RegisterAsync("sealed", PersonSchema, Rule("ENCRYPT_PAYLOAD"), list: "encodingRules");
+        var client = milena.Broker.Client;
+        await client.SendAsync("sealed", 1, Alice, _registry.Avro<Person>(Latest));
+
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        using var other = Connect(Secret);
+        await using var consumer = client.CreateConsumer<int, Person>(["sealed"], group: null, values: other.Avro<Person>());
+        Assert.Equal(Alice, (await consumer.NextAsync(patience.Token)).Value);
+        AssertHidden(await _registry.Avro<Person>(Latest).WriteAsync(Alice, "sealed"));
+    }
+
+    [Fact]
+    public async Task A_person_whose_key_is_deleted_is_forgotten_by_running_readers_and_others_are_not()
+    {
+        await RegisterAsync("users", PersonSchema, Rule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Id")));
+        var (serde, bob) = (_registry.Avro<Person>(Latest), new Person(2, "bob@example.org"));
+        var (ofAlice, ofBob) = (await serde.WriteAsync(Alice), await serde.WriteAsync(bob));
+        Assert.Equal(Alice, await serde.ReadAsync(ofAlice));
+
+        Assert.Equal(204, (await _server.DeleteAsync($"{Deks}/users-value@1")).Status);
+        _clock.Now += TimeSpan.FromMinutes(1);
+        Assert.Equal(Alice, await serde.ReadAsync(ofAlice));
+        await AssertRefusedAsync("is deleted", () => serde.WriteAsync(Alice));
+
+        Assert.Equal(204, (await _server.DeleteAsync($"{Deks}/users-value@1?permanent=true")).Status);
+        _clock.Now += TimeSpan.FromMinutes(1);
+        await AssertRefusedAsync("no data key of 'users-value@1'", () => serde.ReadAsync(ofAlice));
+        Assert.Equal(bob, await serde.ReadAsync(ofBob));
+
+        // A person who comes back gets a new key, which opens none of the old records.
+        Assert.Equal(Alice, await serde.ReadAsync(await serde.WriteAsync(Alice)));
+        await AssertRefusedAsync("cannot be decrypted", () => serde.ReadAsync(ofAlice));
+    }
+
+    [Fact]
+    public async Task An_expired_key_gets_a_new_version_and_old_records_stay_readable()
+    {
+        await RegisterAsync("users", PersonSchema, Rule(parameter: ("encrypt.dek.expiry.days", "1")));
+        var serde = _registry.Avro<Person>(Latest);
+        var old = await serde.WriteAsync(Alice);
+        _clock.Now += TimeSpan.FromDays(2);
+        var young = await serde.WriteAsync(Alice);
+
+        Assert.Equal([1, 2], (await _server.GetAsync($"{Deks}/users-value/versions")).Numbers);
+        Assert.Equal((Alice, Alice), (await serde.ReadAsync(old), await serde.ReadAsync(young)));
+    }
+
+    [Fact]
+    public async Task Without_the_key_a_record_is_never_written_and_is_read_only_as_its_rule_allows()
+    {
+        await RegisterAsync("users", PersonSchema, Rule(onFailure: "NONE"));
+        await RegisterAsync("strict", PersonSchema, Rule());
+        var bytes = await _registry.Avro<Person>(Latest).WriteAsync(Alice);
+        var strict = await _registry.Avro<Person>(Latest).WriteAsync(Alice, "strict");
+        foreach (var secret in new[] { null, "wrong" })
+        {
+            using var stranger = Connect(secret);
+            var serde = stranger.Avro<Person>(Latest);
+            await AssertRefusedAsync("Rule failed: hide", () => serde.WriteAsync(Alice));
+            await AssertRefusedAsync("Rule failed: hide", () => serde.ReadAsync(strict, "strict"));
+            Assert.NotEqual(Alice.Mail, (await serde.ReadAsync(bytes)).Mail);
+        }
+
+        // So the REST proxy, SQL, Connect and the command line run rules. The name of a failed rule comes from a header.
+        var rules = DataRules.Of(await _registry.GetVersionAsync("users-value"), RuleMode.Write)!;
+        Assert.Contains("no encryption keys", Assert.Throws<RuleException>(() => rules.Run(new byte[] { 2, 2, 2, 97 }, passed: "hide")).Message);
+        await Assert.ThrowsAsync<InvalidSchemaException>(() => _registry.Avro<Person>(Latest with { RunRules = false }).WriteAsync(Alice));
+    }
+
+    [Theory]
+    [InlineData("""{"properties":{"Id":{"type":"integer","confluent:tags":["PII"]}}}""")]
+    [InlineData("""{"properties":{"Mail":{"confluent:tags":["PII"]}}}""")]
+    [InlineData("""{"properties":{"mail":{"type":"string","confluent:tags":["PII"]}}}""")]
+    [InlineData("""{"properties":{"Mail":{"oneOf":[{"type":"null"},{"type":"string","confluent:tags":["PII"]}]}}}""")]
+    [InlineData("""{"properties":{"Id":{}},"additionalProperties":{"type":"string","confluent:tags":["PII"]}}""")]
+    public async Task A_tagged_value_that_cannot_be_encrypted_is_refused(string schema)
+    {
+        await RegisterAsync("users", schema, Rule(), "JSON");
+        await AssertRefusedAsync("cannot be encrypted", () => _registry.Json<Person>(Latest).WriteAsync(Alice));
+    }
+
+    /// <summary>TAGGED stands for a string with the tag, and MAIL for an object that has one as its property.</summary>
+    [Theory]
+    [InlineData("""{"anyOf":[{"properties":{"Id":{"type":"integer"}}},MAIL]}""")]
+    [InlineData("""{"oneOf":[{"additionalProperties":false},{"properties":{"Id":{"const":2},"Mail":TAGGED}}]}""")]
+    [InlineData("""{"dependentSchemas":{"Id":MAIL}}""")]
+    [InlineData("""{"dependencies":{"Id":MAIL,"Mail":["Id"]}}""")]
+    [InlineData("""{"if":MAIL,"then":true}""")]
+    [InlineData("""{"properties":{"Id":{}},"unevaluatedProperties":TAGGED}""")]
+    [InlineData("""{"$dynamicRef":"#/$defs/it","$defs":{"it":MAIL}}""")]
+    [InlineData("""{"items":[{}],"additionalItems":MAIL}""", """[1,{"Mail":"a@example.org"}]""")]
+    [InlineData("""{"type":"array","unevaluatedItems":MAIL}""", """[{"Mail":"a@example.org"}]""")]
+    [InlineData("""{"type":"array","contains":MAIL}""", """[{"Mail":"a@example.org"}]""")]
+    [InlineData("""{"properties":{"Mail":{"oneOf":[{"$ref":"#/$defs/it","confluent:tags":["PII"]}]}},"$defs":{"it":{"type":"string"}}}""")]
+    [InlineData("""{"items":{"$ref":"#/$defs/it","confluent:tags":["PII"]},"$defs":{"it":{"type":"string"}}}""", """["a@example.org"]""")]
+    [InlineData("""{"items":TAGGED}""", """["a@example.org"]""")]
+    [InlineData("TAGGED", "\"a@example.org\"")]
+    public async Task A_tag_anywhere_in_a_json_schema_keeps_its_value_from_being_written_in_clear(
+        string schema, string data = """{"Id":1,"Mail":"a@example.org"}""")
+    {
+        await RegisterAsync("users", WithTags(schema), Rule(), "JSON");
+        await AssertRefusedAsync("cannot be encrypted", () => _registry.Json<JsonElement>(Latest).WriteAsync(JsonElement.Parse(data)));
+    }
+
+    [Theory]
+    [InlineData("""{"anyOf":[MAIL,{"properties":{"Id":{},"Mail":TAGGED}}]}""")]
+    [InlineData("""{"oneOf":[{"properties":{"Id":{"const":2},"Mail":{}}},{"properties":{"Id":{"const":1},"Mail":TAGGED}}]}""")]
+    [InlineData("""{"oneOf":[{"properties":{"Id":{"const":1}}},{"properties":{"Id":{"const":2,"confluent:tags":["PII"]}}}],"allOf":[MAIL]}""")]
+    [InlineData("""{"properties":{"Mail":TAGGED},"dependentSchemas":{"Id":MAIL}}""")]
+    public async Task A_value_that_several_parts_of_a_json_schema_describe_is_encrypted(string schema)
+    {
+        await RegisterAsync("users", WithTags(schema), Rule(), "JSON");
+        var serde = _registry.Json<Person>(Latest);
+        var bytes = await serde.WriteAsync(Alice);
+        AssertHidden(bytes);
+        Assert.Equal(Alice, await serde.ReadAsync(bytes));
+    }
+
+    [Fact]
+    public async Task A_record_is_refused_if_its_ciphertext_would_lead_readers_to_another_alternative()
+    {
+        const string schema = """
+            {"oneOf":[{"properties":{"Id":{"const":2}}},
+                      {"properties":{"Id":{"const":1},"Mail":{"type":"string","pattern":"@","confluent:tags":["PII"]}}}]}
+            """;
+        await RegisterAsync("users", schema, Rule(), "JSON");
+        await AssertRefusedAsync("Readers would not decrypt", () => _registry.Json<Person>(Latest).WriteAsync(Alice));
+    }
+
+    [Fact]
+    public async Task A_tagged_value_is_found_at_any_depth()
+    {
+        const int levels = 130;
+        const string schema = """{"type":["null","object"],"properties":{"Mail":TAGGED,"Next":{"allOf":[{"anyOf":[{"$ref":"#"}]}]}}}""";
+        await RegisterAsync("users", WithTags(schema), Rule(), "JSON");
+        var rules = DataRules.Of(await _registry.GetVersionAsync("users-value"), RuleMode.Write)!;
+        var data = string.Concat(Enumerable.Repeat("""{"Next":""", levels)) + """{"Mail":"a"}""" + new string('}', levels);
+        Assert.Contains("no encryption keys", Assert.Throws<RuleException>(() => rules.Run(Encoding.UTF8.GetBytes(data))).Message);
+    }
+
+    [Fact]
+    public async Task A_producer_cannot_lose_a_tag_that_stands_in_a_referenced_schema()
+    {
+        await _server.RegisterAsync("person", PersonSchema);
+        var first = RegistryInTest.Body("""{"type":"record","name":"Visit","fields":[{"name":"Guest","type":"Person"}]}""");
+        first["references"] = JsonNode.Parse("""[{"name":"Person","subject":"person","version":1}]""");
+        first["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(Rule()) };
+        await _server.PostAsync("/subjects/users-value/versions", first);
+
+        AssertHidden(await _registry.Avro<Visit>(Latest).WriteAsync(new(Alice)));
+        Assert.Equal(42210, (await Assert.ThrowsAsync<RegistryException>(() => _registry.Avro<Visit>().WriteAsync(new(Alice)))).ErrorCode);
+    }
+
+    [Fact]
+    public async Task A_producer_cannot_look_up_a_version_that_has_the_rule_and_not_yet_the_tag()
+    {
+        var untagged = PersonSchema.Replace(""","confluent:tags":["PII"]""", "", StringComparison.Ordinal);
+        await RegisterAsync("users", untagged, Rule());
+        await RegisterAsync("users", PersonSchema, Rule());
+
+        var serde = _registry.Avro<Person>(new() { AutoRegister = false, Schema = new(SchemaFormat.Avro, untagged) });
+        Assert.Contains("in clear", (await Assert.ThrowsAsync<InvalidSchemaException>(() => serde.WriteAsync(Alice))).Message);
+    }
+
+    [Fact]
+    public async Task An_owner_that_another_rule_encrypts_is_refused_and_gets_no_keys()
+    {
+        var (first, second) = (Rule(), Rule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Mail")));
+        (second["name"], second["tags"]) = ("forget", new JsonArray("OWN"));
+        var body = RegistryInTest.Body(RegistryInTest.Record("Note", "Text:string", "Mail:string"));
+        body["metadata"] = JsonNode.Parse("""{"tags":{"**Mail":["PII"],"**Text":["OWN"]}}""");
+        body["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(first, second) };
+        await _server.PostAsync("/subjects/users-value/versions", body);
+
+        var writing = _registry.Avro<Note>(Latest).WriteAsync(new("hello", "a@example.org"));
+        while (!writing.IsCompleted)
+        {
+            Assert.DoesNotContain("@", (await _server.GetAsync(Deks)).Text, StringComparison.Ordinal);
+        }
+
+        await AssertRefusedAsync("names the owner", () => writing);
+    }
+
+    [Fact]
+    public async Task Writers_that_race_for_keys_at_two_registries_use_the_same_ones()
+    {
+        var body = RegistryInTest.Body(RegistryInTest.Record("Note", "Text:string", "Mail:string"));
+        body["metadata"] = JsonNode.Parse("""{"tags":{"**Text":["PII"]}}""");
+        body["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(Rule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Mail"))) };
+        await _server.PostAsync("/subjects/users-value/versions", body);
+        await using var next = await RegistryInTest.StartAsync(milena.Broker, _server.Topic);
+        using var other = new SchemaRegistryClient(next.Url, new() { KeyServices = [new LocalKeyService(Secret)] });
+        Note[] notes = [new("1", "a/b"), new("2", "a%2Fb"), new("3", "a b+c?"), new("4", ":.x:ä@"), new("5", "a/../b")];
+
+        var written = await Task.WhenAll(
+            from note in notes from client in new[] { _registry, other } select client.Avro<Note>(Latest).WriteAsync(note));
+
+        using var reader = Connect(Secret);
+        Assert.Equal(notes.SelectMany(note => new[] { note, note }), await Task.WhenAll(written.Select(one => reader.Avro<Note>().ReadAsync(one))));
+    }
+
+    [Fact]
+    public async Task A_field_of_protobuf_that_the_encrypting_version_lacks_is_not_dropped()
+    {
+        const string schema = """
+            syntax = "proto3"; package shop; import "confluent/meta.proto";
+            message Purchase { string customer = 1 [(confluent.field_meta) = { tags: ["PII"] }]; }
+            """;
+        await RegisterAsync("users", schema, Rule(), "PROTOBUF");
+        var serde = _registry.Protobuf<Purchase>(Latest);
+        AssertHidden(await serde.WriteAsync(new() { Customer = Alice.Mail }));
+        var purchase = new Purchase { Customer = Alice.Mail, Total = new() { Cents = 5 } };
+        Assert.Contains("field 4 of 'shop.Purchase'", (await Assert.ThrowsAsync<FormatException>(() => serde.WriteAsync(purchase))).Message);
+    }
+
+    [Fact]
+    public async Task A_producer_with_the_schema_of_its_type_cannot_get_around_the_rule()
+    {
+        // The first version is the type's own, and has no rule.
+        var clear = await _registry.Avro<Person>().WriteAsync(Alice);
+        var follower = _registry.Avro<Person>(Latest);
+        await follower.WriteAsync(Alice);
+        await RegisterAsync("users", PersonSchema, Rule());
+
+        using var restarted = Connect(Secret);
+        Assert.Equal(42210, (await Assert.ThrowsAsync<RegistryException>(() => restarted.Avro<Person>().WriteAsync(Alice))).ErrorCode);
+        await Assert.ThrowsAsync<InvalidSchemaException>(() => restarted.Avro<Person>(new() { AutoRegister = false }).WriteAsync(Alice));
+        // A new version would inherit the rule, but not the tag.
+        var untagged = await Assert.ThrowsAsync<RegistryException>(() => restarted.Avro<RatedPerson>().WriteAsync(new(1, "a")));
+        Assert.Contains("no field with the tag 'PII'", untagged.Message);
+        Assert.Equal(Alice, await restarted.Avro<Person>(Latest).ReadAsync(clear));
+
+        _clock.Now += TimeSpan.FromMinutes(1);
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        byte[] bytes;
+        while ((bytes = await follower.WriteAsync(Alice)).SequenceEqual(clear))
+        {
+            await Task.Delay(10, patience.Token);
+        }
+
+        AssertHidden(bytes);
+    }
+
+    [Fact]
+    public async Task A_new_version_must_keep_the_field_that_the_metadata_tags()
+    {
+        const string path = "/subjects/users-value/versions";
+        await _server.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
+        var first = RegistryInTest.Body(RegistryInTest.Record("User", "Mail:string"));
+        first["metadata"] = JsonNode.Parse("""{"tags":{"**.Mail":["PII"]}}""");
+        first["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(Rule()) };
+        await _server.PostAsync(path, first);
+
+        (await _server.PostAsync(path, RegistryInTest.Body(RegistryInTest.Record("User", "MAIL:string")))).AssertError(42210);
+        await _server.RegisterAsync("users-value", RegistryInTest.Record("User", "Mail:string", "Age:int"));
+    }
+
+    [Fact]
+    public async Task Keys_outlive_their_registry_and_are_deleted_in_two_steps()
+    {
+        await RegisterAsync("users", PersonSchema, Rule());
+        var bytes = await _registry.Avro<Person>(Latest).WriteAsync(Alice);
+        await using var next = await RegistryInTest.StartAsync(milena.Broker, _server.Topic);
+        using var reader = new SchemaRegistryClient(next.Url, new() { KeyServices = [new LocalKeyService(Secret)] });
+        Assert.Equal(Alice, await reader.Avro<Person>().ReadAsync(bytes));
+
+        const string kek = "/dek-registry/v1/keks/people";
+        (await next.PostAsync(Deks, new JsonObject { ["subject"] = "users-value", ["encryptedKeyMaterial"] = "AAAA" })).AssertError(40971);
+        (await next.PostAsync(Deks, new JsonObject { ["subject"] = "other", ["encryptedKeyMaterial"] = "?" })).AssertError(42271);
+        (await next.DeleteAsync(kek)).AssertError(42272);
+        (await next.DeleteAsync($"{Deks}/users-value?permanent=true")).AssertError(40471);
+        await next.DeleteAsync($"{Deks}/users-value");
+        Assert.Empty((await _server.GetAsync(Deks)).Texts);
+        await next.DeleteAsync(kek);
+        (await next.PostAsync($"{Deks}/users-value/undelete", new JsonObject())).AssertError(40472);
+        await next.PostAsync($"{kek}/undelete", new JsonObject());
+        await next.PostAsync($"{Deks}/users-value/undelete", new JsonObject());
+        Assert.Equal(["users-value"], (await _server.GetAsync(Deks)).Texts);
+    }
+
+    [Fact]
+    public void Aes_siv_gives_the_vector_of_rfc_5297()
+    {
+        var key = Convert.FromHexString("fffefdfcfbfaf9f8f7f6f5f4f3f2f1f0f0f1f2f3f4f5f6f7f8f9fafbfcfdfeff");
+        var associated = Convert.FromHexString("101112131415161718191a1b1c1d1e1f2021222324252627");
+        var data = AesSiv.Encrypt(key, associated, Convert.FromHexString("112233445566778899aabbccddee"));
+        Assert.Equal("85632d07c6e8f37f950acd320a2ecc9340c02b9690c4dc04daef7f6afe5c", Convert.ToHexStringLower(data));
+        data[^1] ^= 1;
+        Assert.ThrowsAny<System.Security.Cryptography.CryptographicException>(() => AesSiv.Decrypt(key, associated, data));
+    }
+
+    private static string WithTags(string schema) => schema
+        .Replace("MAIL", """{"properties":{"Mail":TAGGED}}""", StringComparison.Ordinal)
+        .Replace("TAGGED", """{"type":"string","confluent:tags":["PII"]}""", StringComparison.Ordinal);
+
+    private static void AssertHidden(byte[] bytes) =>
+        Assert.DoesNotContain("example.org", Encoding.Latin1.GetString(bytes), StringComparison.Ordinal);
+
+    private static async Task AssertRefusedAsync(string reason, Func<Task> call) =>
+        Assert.Contains(reason, (await Assert.ThrowsAsync<RuleException>(call)).Message, StringComparison.Ordinal);
+
+    private static JsonObject Rule(string type = "ENCRYPT", string onFailure = "ERROR", (string Name, string Value)? parameter = null)
+    {
+        var parameters = new JsonObject { ["encrypt.kek.name"] = "people", ["encrypt.kms.type"] = "local-kms", ["encrypt.kms.key.id"] = "mykey" };
+        if (parameter is var (name, value))
+        {
+            parameters[name] = value;
+        }
+
+        return new() { ["name"] = "hide", ["type"] = type, ["tags"] = new JsonArray("PII"), ["params"] = parameters, ["onFailure"] = onFailure };
+    }
+
+    private SchemaRegistryClient Connect(string? secret) =>
+        new(_server.Url, new() { KeyServices = secret is null ? [] : [new LocalKeyService(secret)], Time = _clock });
+
+    private async Task RegisterAsync(string topic, string schema, JsonObject rule, string type = "AVRO", string list = "domainRules")
+    {
+        var answer = await _server.PostAsync(
+            $"/subjects/{topic}-value/versions",
+            new JsonObject { ["schema"] = schema, ["schemaType"] = type, ["ruleSet"] = new JsonObject { [list] = new JsonArray(rule.DeepClone()) } });
+        Assert.True(answer.Status == 200, answer.Text);
+    }
+
+    [AvroName("Person")]
+    public sealed record Person(long Id, string? Mail);
+
+    [AvroName("Visit")]
+    public sealed record Visit(Person Guest);
+
+    public sealed record Note(string Text, string Mail);
+
+    [AvroName("Person")]
+    public sealed record RatedPerson(long Id, string? Mail, int Stars = 3);
+
+    private sealed class Clock : TimeProvider
+    {
+        public TimeSpan Now { get; set; }
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Now.Ticks;
+
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Now;
+    }
+}

@@ -1,0 +1,105 @@
+using System.Collections;
+using System.Collections.Concurrent;
+using Milena.Client;
+using Milena.Schemas;
+using Milena.Schemas.Serdes;
+
+namespace Milena.Data.Integration.Tests.Serialization;
+
+/// <summary>An application has one serializer for a type, which all of its producers and consumers share.</summary>
+public sealed class SerializerConcurrencyTests
+{
+    [Fact]
+    public async Task Data_is_read_with_its_own_schema_also_when_other_data_is_read_meanwhile()
+    {
+        using var handler = new Handler(
+            (request, _) =>
+                Task.FromResult(
+                    Answer(
+                        Schema(
+                            request.RequestUri!.AbsolutePath.EndsWith("/1", StringComparison.Ordinal) ? ["First", "Second"] : ["Second", "First"]))));
+        using var registry = new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
+        var serde = (IRecordSerde<Pair>)registry.Avro<Pair>();
+        byte[] one = [0, 0, 0, 0, 1, 2, 4], other = [0, 0, 0, 0, 2, 2, 4];
+        Assert.Equal(new Pair(2, 1), await serde.ReadAsync(other));
+        Assert.Equal(new Pair(1, 2), await serde.ReadAsync(one));
+        var between = new Meanwhile(() => Assert.Equal(new Pair(2, 1), serde.Read(other, new RecordPart("pairs", isKey: false))));
+        Assert.Equal(new Pair(1, 2), serde.Read(one, new RecordPart("pairs", isKey: false, between)));
+        Assert.True(between.IsOver);
+    }
+
+    [Fact]
+    public async Task A_schema_is_registered_once_for_all_records_that_wait_for_it()
+    {
+        var (asked, gate) = (new ConcurrentQueue<string>(), new TaskCompletionSource());
+        using var handler = new Handler(async (request, cancellation) =>
+        {
+            asked.Enqueue($"{request.Method} {request.RequestUri!.AbsolutePath}");
+            await gate.Task.WaitAsync(cancellation);
+            return Answer(Schema("First", "Second"));
+        });
+        using var registry = new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
+        var serde = registry.Avro<Pair>();
+        using var impatience = new CancellationTokenSource();
+        var cancelled = ((IRecordSerde<Pair>)serde).PrepareToWriteAsync(new(1, 2), new RecordPart("pairs", isKey: false), impatience.Token).AsTask();
+        var waiting = Enumerable.Range(0, 20).Select(_ => serde.WriteAsync(new(1, 2), "pairs")).ToList();
+        await impatience.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
+        gate.SetResult();
+        Assert.All(await Task.WhenAll(waiting), bytes => Assert.Equal([0, 0, 0, 0, 7, 2, 4], bytes));
+        Assert.Equal(["POST /subjects/pairs-value/versions"], asked);
+    }
+
+    [Fact]
+    public async Task After_a_registry_has_failed_the_next_record_asks_it_again()
+    {
+        var isDown = true;
+        using var handler = new Handler(
+            (_, _) => isDown ? throw new HttpRequestException("Connection refused") : Task.FromResult(Answer(Schema("First", "Second"))));
+        using var registry = new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler, Retries = 0 });
+        var serde = registry.Avro<Pair>();
+        await Assert.ThrowsAsync<RegistryException>(() => serde.WriteAsync(new(1, 2)));
+        isDown = false;
+        Assert.Equal([0, 0, 0, 0, 7, 2, 4], await serde.WriteAsync(new(1, 2)));
+    }
+
+    public sealed record Pair(long First, long Second);
+
+    private static string Schema(params string[] fields) =>
+        $$"""{"type":"record","name":"Pair","fields":[{{string.Join(',', fields.Select(name => $$"""{"name":"{{name}}","type":"long"}"""))}}]}""";
+
+    private static HttpResponseMessage Answer(string schema) =>
+        new() { Content = new StringContent(new System.Text.Json.Nodes.JsonObject { ["id"] = 7, ["schema"] = schema }.ToJsonString()) };
+
+    /// <summary>No headers. When a reader first looks for one, something else happens, as another thread could do it.</summary>
+    private sealed class Meanwhile(Action act) : IReadOnlyList<KeyValuePair<string, byte[]?>>
+    {
+        public bool IsOver { get; private set; }
+
+        public int Count
+        {
+            get
+            {
+                if (!IsOver)
+                {
+                    IsOver = true;
+                    act();
+                }
+
+                return 0;
+            }
+        }
+
+        public KeyValuePair<string, byte[]?> this[int index] => throw new ArgumentOutOfRangeException(nameof(index));
+
+        public IEnumerator<KeyValuePair<string, byte[]?>> GetEnumerator() => Enumerable.Empty<KeyValuePair<string, byte[]?>>().GetEnumerator();
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+    }
+
+    private sealed class Handler(Func<HttpRequestMessage, CancellationToken, Task<HttpResponseMessage>> answer) : HttpMessageHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            answer(request, cancellationToken);
+    }
+}

@@ -1,0 +1,54 @@
+using System.Buffers;
+using Milena.Schemas;
+using Milena.Schemas.Serdes;
+
+namespace Milena.Data.Integration.Tests.Serialization;
+
+/// <summary>A schema that others have made may have unions in which several branches could hold a value.</summary>
+public sealed class UnionBranchTests
+{
+    [Theory]
+    [InlineData("""["null","double","long"]""", (1L << 53) + 1)]
+    [InlineData("""["float","long"]""", (1L << 24) + 1)]
+    [InlineData("""["int","long"]""", long.MaxValue)]
+    [InlineData("""["null","double","int"]""", 16_777_217)]
+    public void A_whole_number_goes_where_it_stays_as_it_is(string union, long value) =>
+        Assert.Equal(new Measure(value), Through(new Measure(value), Record("Value", union)));
+
+    [Fact]
+    public void A_record_goes_to_the_branch_with_its_name()
+    {
+        const string pets = """
+            ["null",{"type":"record","name":"pets.Cat","fields":[{"name":"Name","type":"string"}]},
+            {"type":"record","name":"pets.Dog","fields":[{"name":"Name","type":"string"},{"name":"Breed","type":["null","string"],"default":null}]}]
+            """;
+        var owner = new Owner(new Dog("Rex", "Collie"));
+        Assert.Equal(owner, Through(owner, Record("Pet", pets)));
+    }
+
+    [Fact]
+    public void A_text_is_a_string_rather_than_a_symbol()
+    {
+        var address = new Street("Main Road");
+        Assert.Equal(address, Through(address, Record("Name", """["null",{"type":"enum","name":"Known","symbols":["A","B"]},"string"]""")));
+    }
+
+    public sealed record Measure(long Value);
+
+    public sealed record Street(string Name);
+
+    public sealed record Owner(Dog Pet);
+
+    [AvroName("pets.Dog")]
+    public sealed record Dog(string Name, string? Breed);
+
+    private static string Record(string field, string type) => $$"""{"type":"record","name":"R","fields":[{"name":"{{field}}","type":{{type}}}]}""";
+
+    private static T Through<T>(T value, string schema)
+    {
+        var type = ParsedSchema.Parse(SchemaFormat.Avro, schema);
+        var data = new ArrayBufferWriter<byte>();
+        new PlainAvro<T>(null).CreateWriter(type)(value, data);
+        return new PlainAvro<T>(null).CreateReader(type)(data.WrittenSpan);
+    }
+}

@@ -1,0 +1,163 @@
+using System.Globalization;
+using System.Text.Json;
+using Avro;
+using Avro.Generic;
+using Avro.IO;
+using Milena.Schemas;
+
+namespace Milena.Data.Tests;
+
+/// <summary>The promise of a compatibility check, with Apache.Avro as the judge: what it allows, a reader can read.</summary>
+[Trait("Set", "Full")]
+public sealed class AvroEvolutionTests
+{
+    public static TheoryData<int> Seeds() => new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void What_the_check_allows_can_be_read(int seed)
+    {
+        var random = new Random(seed);
+        int allowed = 0, refused = 0;
+        for (var i = 0; i < 200; i++)
+        {
+            var schemas = new RandomAvro(random);
+            var older = schemas.Record(depth: 4);
+            string oldText = older.ToJsonString(), newText = schemas.Evolve(older).ToJsonString();
+            // Either reads the other's data, as the two kinds of compatibility promise.
+            var isReaderOlder = random.Next(2) == 0;
+            (oldText, newText) = isReaderOlder ? (newText, oldText) : (oldText, newText);
+            ParsedSchema writer, reader;
+            try
+            {
+                writer = ParsedSchema.Parse(SchemaFormat.Avro, oldText);
+                reader = ParsedSchema.Parse(SchemaFormat.Avro, newText);
+            }
+            catch (InvalidSchemaException)
+            {
+                // A change removed the definition of a type that another place uses.
+                continue;
+            }
+
+            if (reader.FindProblemsReading(writer).Count > 0)
+            {
+                refused++;
+                continue;
+            }
+
+            allowed++;
+            try
+            {
+                WriteAndRead(writer, reader, isReaderOlder, random);
+            }
+            catch (EndlessException)
+            {
+                // A change removed the branch that ended a recursion, so that the schema has no data.
+            }
+            catch (Exception exception)
+            {
+                Assert.Fail($"{exception}\nwriter: {oldText}\nreader: {newText}");
+            }
+        }
+
+        Assert.True(allowed > 20 && refused > 20, $"{allowed} changes were allowed and {refused} refused.");
+    }
+
+    private static void WriteAndRead(ParsedSchema ownWriter, ParsedSchema ownReader, bool isReaderOlder, Random random)
+    {
+        Schema writer = Schema.Parse(ownWriter.CanonicalText), reader = Schema.Parse(ownReader.CanonicalText);
+        var resolved = ownReader.CreateJsonReader(ownWriter);
+        for (var i = 0; i < 5; i++)
+        {
+            var data = new MemoryStream();
+            new GenericDatumWriter<object>(writer).Write(Datum(writer, random, 0)!, new BinaryEncoder(data));
+            data.Position = 0;
+            var judged = Judge(writer, reader, data);
+            Assert.True(judged != null || isReaderOlder, "The judge does not read the data.");
+
+            // This room's codec reads and writes the same bytes.
+            Assert.True(ownWriter.IsData(data.ToArray()));
+            Assert.Equal(data.ToArray(), ownWriter.Write(ownWriter.Read(data.ToArray())));
+            var resolvedData = ownReader.Write(resolved.ReadText(data.ToArray()));
+            Assert.Equal(ValueOf(ownReader.Read(judged ?? resolvedData)), ValueOf(ownReader.Read(resolvedData)));
+        }
+    }
+
+    /// <returns>What was read, as data of the reader; null where the judge does not know how.</returns>
+    private static byte[]? Judge(Schema writer, Schema reader, MemoryStream data)
+    {
+        object read;
+        try
+        {
+            read = new GenericReader<object>(writer, reader).Read(null!, new BinaryDecoder(data));
+        }
+        catch (AvroException exception) when (exception.Message.StartsWith("Schema mismatch", StringComparison.Ordinal))
+        {
+            // Apache.Avro does not read a union as its only branch, which the specification permits.
+            return null;
+        }
+
+        Assert.Equal(data.Length, data.Position);
+        // The reader does not check the types of what it returns; writing does.
+        var again = new MemoryStream();
+        new GenericDatumWriter<object>(reader).Write(read, new BinaryEncoder(again));
+        return again.ToArray();
+    }
+
+    /// <summary>
+    /// Without the names of number types: of a union the judge takes the first branch that can hold a number, and this room, as the library for Java,
+    /// the one of its type.
+    /// </summary>
+    private static string ValueOf(string json) => ValueOf(JsonDocument.Parse(json, new JsonDocumentOptions { MaxDepth = 1_000 }).RootElement);
+
+    private static string ValueOf(JsonElement json) => json.ValueKind switch
+    {
+        JsonValueKind.Number => json.GetSingle().ToString("R", CultureInfo.InvariantCulture),
+        JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(ValueOf))}]",
+        JsonValueKind.Object when json.EnumerateObject().ToList() is [{ Name: "int" or "long" or "float" or "double" } only] => ValueOf(only.Value),
+        JsonValueKind.Object => $"{{{string.Join(',', json.EnumerateObject().Select(member => $"{member.Name}:{ValueOf(member.Value)}"))}}}",
+        _ => json.GetRawText(),
+    };
+
+    private static object? Datum(Schema schema, Random random, int depth)
+    {
+        if (depth > 200)
+        {
+            throw new EndlessException();
+        }
+
+        switch (schema)
+        {
+            case RecordSchema record:
+                var value = new GenericRecord(record);
+                record.Fields.ForEach(field => value.Add(field.Name, Datum(field.Schema, random, depth + 1)));
+                return value;
+            case EnumSchema symbols:
+                return new GenericEnum(symbols, symbols.Symbols[random.Next(symbols.Count)]);
+            case FixedSchema bytes:
+                return new GenericFixed(bytes, new byte[bytes.Size]);
+            case ArraySchema array:
+                return Enumerable.Range(0, random.Next(3)).Select(_ => Datum(array.ItemSchema, random, depth + 1)).ToArray();
+            case MapSchema map:
+                return Enumerable.Range(0, random.Next(3)).ToDictionary(i => $"k{i}", _ => Datum(map.ValueSchema, random, depth + 1));
+            case UnionSchema union:
+                // A branch without parts ends a recursion.
+                var end = Math.Max(0, union.Schemas.ToList().FindIndex(branch => branch.Tag < Schema.Type.Record));
+                return Datum(union[depth > 12 ? end : random.Next(union.Count)], random, depth + 1);
+            default:
+                return schema.Tag switch
+                {
+                    Schema.Type.Null => null,
+                    Schema.Type.Boolean => random.Next(2) == 0,
+                    Schema.Type.Int => random.Next(),
+                    Schema.Type.Long => random.NextInt64(),
+                    Schema.Type.Float => random.NextSingle(),
+                    Schema.Type.Double => random.NextDouble(),
+                    Schema.Type.String => "text",
+                    _ => new byte[] { 1, 2 },
+                };
+        }
+    }
+
+    private sealed class EndlessException : Exception;
+}

@@ -1,0 +1,35 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Json;
+using Milena.Schemas;
+
+namespace Milena.Data.Tests;
+
+/// <summary>Short forms of what the tests of data do all the time.</summary>
+internal static class Conversions
+{
+    public static byte[] Write(this ParsedSchema schema, string json, params int[] messageIndexes)
+    {
+        using var document = JsonDocument.Parse(json, new JsonDocumentOptions { MaxDepth = 2_000 });
+        var data = new ArrayBufferWriter<byte>();
+        schema.CreateJsonCodec(messageIndexes).Write(document.RootElement, data);
+        return data.WrittenSpan.ToArray();
+    }
+
+    public static string Read(this ParsedSchema schema, ReadOnlySpan<byte> data, params int[] messageIndexes) =>
+        schema.CreateJsonCodec(messageIndexes).ReadText(data);
+
+    public static string ReadText(this IJsonReader reader, ReadOnlySpan<byte> data)
+    {
+        var text = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(text))
+        {
+            reader.Read(data, json);
+        }
+
+        return Encoding.UTF8.GetString(text.WrittenSpan);
+    }
+
+    /// <summary>The same JSON with the same white space and escapes.</summary>
+    public static string Normalized(string json) => JsonSerializer.Serialize(JsonDocument.Parse(json).RootElement);
+}

@@ -1,0 +1,45 @@
+using System.Text.Json;
+using Milena.Schemas;
+
+namespace Milena.Data.Tests;
+
+/// <summary>
+/// The promise of a compatibility check, with JsonSchema.Net as the judge: what is valid by the old schema is valid by the new one.
+/// </summary>
+[Trait("Set", "Full")]
+public sealed class JsonSchemaEvolutionTests
+{
+    public static TheoryData<int> Seeds() => new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void What_the_check_allows_stays_valid(int seed)
+    {
+        var random = new Random(seed);
+        var schemas = new RandomJsonSchema(random);
+        int allowed = 0, refused = 0;
+        for (var i = 0; i < 300; i++)
+        {
+            var older = schemas.Schema(depth: 3);
+            var newer = schemas.Evolve(older);
+            var reader = ParsedSchema.Parse(SchemaFormat.Json, newer.ToJsonString());
+            if (reader.FindProblemsReading(ParsedSchema.Parse(SchemaFormat.Json, older.ToJsonString())).Count > 0)
+            {
+                refused++;
+                continue;
+            }
+
+            allowed++;
+            var (before, after) = (OtherJudge.Of(older.ToJsonString()), OtherJudge.Of(newer.ToJsonString()));
+            for (var j = 0; j < 10; j++)
+            {
+                var data = JsonSerializer.SerializeToElement(schemas.Data(older));
+                Assert.True(before.Evaluate(data).IsValid, $"The test made invalid data: {data}\n{older.ToJsonString()}");
+                Assert.True(reader.IsData(JsonSerializer.SerializeToUtf8Bytes(data)));
+                Assert.True(after.Evaluate(data).IsValid, $"{data}\nold: {older.ToJsonString()}\nnew: {newer.ToJsonString()}");
+            }
+        }
+
+        Assert.True(allowed > 20 && refused > 20, $"{allowed} changes were allowed and {refused} refused.");
+    }
+}

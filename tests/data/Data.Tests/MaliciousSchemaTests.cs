@@ -1,0 +1,69 @@
+using System.Diagnostics;
+using System.Globalization;
+using Milena.Schemas;
+
+namespace Milena.Data.Tests;
+
+/// <summary>
+/// Schemas whose parts multiply. Without bounds each would take minutes or all memory; the limit is far above what a busy machine needs.
+/// </summary>
+[Trait("Set", "Full")]
+public sealed class MaliciousSchemaTests
+{
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+
+    public static TheoryData<string, SchemaFormat, string> Schemas() => new()
+    {
+        {
+            "a default of many items for a union of many records", SchemaFormat.Avro,
+            """{"type":"record","name":"R","fields":[{"name":"f","default":[""" + Many(100_000, "{}")
+            + """],"type":{"type":"array","items":[""" + Many(10_000, """{"type":"record","name":"R~","fields":[{"name":"x","type":"int"}]}""")
+            + "]}}]}"
+        },
+        {
+            "defaults that double at each level", SchemaFormat.Avro,
+            """[{"type":"record","name":"R0","fields":[]},"""
+            + Many(60, """{"type":"record","name":"R^","fields":[{"name":"a","type":"R~","default":{}},{"name":"b","type":"R~","default":{}}]}""")
+            + "]"
+        },
+        {
+            "definitions that all combine all others", SchemaFormat.Json,
+            """{"allOf":[{"$ref":"#/$defs/d0"}],"$defs":{"""
+                + Many(60, "\"d~\":{\"title\":\"~\",\"oneOf\":[" + Many(60, """{"$ref":"#/$defs/d~"}""") + "]}") + "}}"
+        },
+        {
+            "many properties under many patterns", SchemaFormat.Json,
+            """{"type":"object","properties":{""" + Many(50_000, "\"p~\":{}") + """},"patternProperties":{""" + Many(20_000, "\"(a*)*b~\":{}") + "}}"
+        },
+        { "a chain of references", SchemaFormat.Json, """{"$defs":{""" + Many(30_000, "\"d~\":{\"$ref\":\"#/$defs/d^\"}") + ""","d30000":{}}}""" },
+        {
+            "many fields beside many reserved numbers", SchemaFormat.Protobuf,
+            "message M { " + Many(60_000, "optional int32 a~ = ^;", " ") + " reserved " + Many(60_000, "1~") + "; }"
+        },
+        { "many oneofs", SchemaFormat.Protobuf, "message M { " + Many(50_000, "oneof o~ { int32 a~ = ^; }", " ") + " }" },
+        { "deep messages", SchemaFormat.Protobuf, Many(100_000, "message M {", " ") },
+    };
+
+    /// <param name="item">In which ~ is the number of the item, and ^ that of the next one.</param>
+    private static string Many(int count, string item, string separator = ",") => string.Join(separator, Enumerable.Range(0, count).Select(i => item
+        .Replace("~", i.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal)
+        .Replace("^", (i + 1).ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal)));
+
+    [Theory]
+    [MemberData(nameof(Schemas))]
+    public void The_work_for_a_schema_is_bounded(string name, SchemaFormat format, string text)
+    {
+        var watch = Stopwatch.StartNew();
+        try
+        {
+            var schema = ParsedSchema.Parse(format, text);
+            schema.FindProblemsReading(ParsedSchema.Parse(format, schema.NormalizedText));
+        }
+        catch (InvalidSchemaException exception)
+        {
+            Assert.NotEmpty(exception.Message);
+        }
+
+        Assert.True(watch.Elapsed < Limit, $"{name} took {watch.Elapsed}.");
+    }
+}

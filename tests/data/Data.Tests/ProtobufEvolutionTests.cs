@@ -1,0 +1,55 @@
+using Milena.Schemas;
+
+namespace Milena.Data.Tests;
+
+/// <summary>The promise of a compatibility check: data of one schema is read with the other, and what was read is data again.</summary>
+[Trait("Set", "Full")]
+public sealed class ProtobufEvolutionTests
+{
+    public static TheoryData<int> Seeds() => new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void What_the_check_allows_can_be_read(int seed)
+    {
+        var random = new Random(seed);
+        var schemas = new RandomProtobuf(random);
+        int allowed = 0, refused = 0;
+        for (var i = 0; i < 300; i++)
+        {
+            var from = schemas.Make();
+            var to = schemas.Evolve(from);
+            // The older schema reads the newer one's data, or the other way round.
+            (from, to) = random.Next(2) == 0 ? (from, to) : (to, from);
+            ParsedSchema writer = ParsedSchema.Parse(SchemaFormat.Protobuf, from.ToString()),
+            reader = ParsedSchema.Parse(SchemaFormat.Protobuf, to.ToString());
+            if (reader.FindProblemsReading(writer).Count > 0)
+            {
+                refused++;
+                continue;
+            }
+
+            allowed++;
+            var resolved = reader.CreateJsonReader(writer);
+            for (var j = 0; j < 5; j++)
+            {
+                var json = schemas.Data(from, from.M).ToJsonString();
+                try
+                {
+                    var data = writer.Write(json);
+                    Assert.True(writer.IsData(data) && reader.IsData(data));
+                    var read = writer.Read(data);
+                    Assert.Equal(read, writer.Read(writer.Write(read)));
+                    read = resolved.ReadText(data);
+                    Assert.Equal(read, reader.Read(reader.Write(read)));
+                }
+                catch (Exception exception)
+                {
+                    Assert.Fail($"{exception}\n{json}\nwriter: {from}\nreader: {to}");
+                }
+            }
+        }
+
+        Assert.True(allowed > 20 && refused > 20, $"{allowed} changes were allowed and {refused} refused.");
+    }
+}

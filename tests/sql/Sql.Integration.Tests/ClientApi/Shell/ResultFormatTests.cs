@@ -1,0 +1,97 @@
+using Milena.Cli;
+using Milena.Cli.Sql;
+using Milena.Client;
+using Milena.Client.Sql;
+
+namespace Milena.Sql.Integration.Tests.ClientApi.Shell;
+
+public sealed class ResultFormatTests : ShellTest
+{
+    [Fact]
+    public async Task Rows_stand_in_a_table()
+    {
+        await TypeAsync("SELECT * FROM widgets;");
+        Assert.Equal(
+            """
+             ID   | WEIGHT_G | COLOUR
+            ------+----------+------------------------------
+             a    |      120 | RED
+             日本 |        5 | \u001b[2J\n"x", \u202e\u0085
+             c    |     null | null
+            3 rows
+
+            """.ReplaceLineEndings("\n"),
+            Output);
+    }
+
+    [Fact]
+    public async Task A_table_is_no_wider_than_the_terminal_and_loses_nothing()
+    {
+        await TypeAsync("SELECT * FROM widgets;", width: 32);
+        var lines = Output.Split('\n');
+        Assert.All(lines, line => Assert.True(line.Length <= 32, line));
+        Assert.Equal(
+            """\u001b[2J\n"x", \u202e\u0085""",
+            string.Concat(
+                lines.SkipWhile(line => !line.Contains('日', StringComparison.Ordinal))
+                    .TakeWhile(line => !line.StartsWith(" c", StringComparison.Ordinal)).Select(line => line.Split("| ")[2])));
+        await TypeAsync("set cli WRAP OFF\nSELECT * FROM widgets;", width: 32);
+        Assert.Equal(6, Output.Trim().Split('\n').Length);
+    }
+
+    [Theory]
+    [InlineData("SELECT * FROM widgets;")]
+    [InlineData("output JSON\nSELECT * FROM widgets;")]
+    [InlineData("output CSV\nSELECT * FROM widgets;")]
+    [InlineData("PRINT 'widgets';")]
+    [InlineData("DEFINE x = '\u001b[2J'; SHOW VARIABLES;")]
+    public async Task No_control_character_of_a_value_reaches_the_terminal(string statements)
+    {
+        await TypeAsync(statements);
+        var output = Output;
+        Assert.Contains("\\u001b[", output, StringComparison.OrdinalIgnoreCase);
+        Assert.DoesNotContain(output, character => (char.IsControl(character) && character != '\n') || character == '\u202e');
+    }
+
+    [Fact]
+    public void A_query_that_goes_on_shows_its_columns_before_the_first_row()
+    {
+        using var output = new StringWriter();
+        using var screen = new Screen(new Terminal(output, output), () => 30);
+        new RowPrinter(screen, OutputFormat.Table, new TableSettings(), [new SqlColumn("ID", "STRING"), new SqlColumn("N", "BIGINT")], goesOn: true)
+            .Pause();
+        Assert.Equal(" ID            |            N\n---------------+--------------\n", output.ToString().ReplaceLineEndings("\n"));
+    }
+
+    [Fact]
+    public async Task Programs_get_lines_of_JSON_or_CSV()
+    {
+        Assert.Equal(0, await RunAsync("--output", "json", "-e", "SELECT * FROM widgets"));
+        Assert.Equal("""{"ID":"a","WEIGHT_G":120,"COLOUR":"RED"}""", Output.Split('\n')[0]);
+        Assert.Equal(0, await RunAsync("--output", "csv", "-e", "SELECT * FROM widgets"));
+        Assert.StartsWith("ID,WEIGHT_G,COLOUR\na,120,RED\n日本,5,\"", Output, StringComparison.Ordinal);
+        Assert.Equal(0, await RunAsync("--output", "csv", "-e", "LIST STREAMS"));
+        Assert.Equal("Stream,Topic,Key format,Value format,Windowed\nWIDGETS,widgets,KAFKA,JSON,false\nmy widgets,w,KAFKA,AVRO,false\n", Output);
+    }
+
+    [Fact]
+    public void No_value_in_CSV_becomes_a_formula_and_numbers_stay_numbers() =>
+        Assert.Equal("'=1+1,\"'@SUM(1,2)\",-5,-1.5E+20,a=1,", RowPrinter.CsvOf(["=1+1", "@SUM(1,2)", "-5", "-1.5E+20", "a=1", ""]));
+
+    [Fact]
+    public async Task Answers_to_other_statements_are_tables_and_sentences()
+    {
+        await TypeAsync("CREATE STREAM widgets; DESCRIBE widgets;");
+        Assert.Equal(
+            """
+            Stream created
+            STREAM WIDGETS
+             Column   | Type   | Key
+            ----------+--------+-----
+             ID       | STRING | KEY
+             WEIGHT_G | BIGINT |
+            """.ReplaceLineEndings("\n"),
+            Output.TrimEnd());
+        Assert.Equal("Warning: The topic is empty\n", Errors);
+    }
+}

@@ -1,0 +1,87 @@
+using Milena.Cli;
+using Milena.Cli.Sql;
+using Milena.Cli.Sql.Migrations;
+using Milena.Client.Sql;
+using Milena.Node.Commands;
+using Milena.Support;
+
+namespace Milena.Sql.Integration.Tests.ClientApi;
+
+/// <summary>The whole way, to a node that runs as a program.</summary>
+[Trait("Set", "Full")]
+public sealed class SqlClientOnNodeTests : IDisposable
+{
+    private readonly NodeProcess _node = new();
+    private readonly string _server = $"127.0.0.1:{FreePorts.One()}";
+
+    public SqlClientOnNodeTests() => _node.Start("--sql-listen", _server);
+
+    public void Dispose() => _node.Dispose();
+
+    [Fact]
+    public async Task Rows_go_into_a_stream_and_come_out_of_it()
+    {
+        using var sql = new SqlClient(_server);
+        await sql.ExecuteAsync(
+            "CREATE STREAM sales (item STRING KEY, weight_g BIGINT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='JSON', PARTITIONS=1)");
+        await sql.InsertAsync("sales", new Sale("apples", 250));
+        Assert.Equal(new Sale("apples", 250), await sql.QueryAsync<Sale>($"SELECT * FROM sales WHERE weight_g > {100}").SingleAsync());
+        Assert.Equal([new SqlColumn("ITEM", "STRING", IsKey: true), new SqlColumn("WEIGHT_G", "BIGINT")], (await sql.DescribeAsync("sales")).Columns);
+
+        var seen = new List<Sale>();
+        await foreach (var sale in sql.With("auto.offset.reset", "earliest").QueryAsync<Sale>("SELECT * FROM sales EMIT CHANGES"))
+        {
+            seen.Add(sale);
+            if (seen.Count == 3)
+            {
+                break;
+            }
+
+            if (seen.Count == 1)
+            {
+                Assert.Equal(2, await sql.InsertAllAsync("sales", [new Sale("pears", 90), new Sale("it's; --", 1)]));
+            }
+        }
+
+        Assert.Equal([new Sale("apples", 250), new Sale("pears", 90), new Sale("it's; --", 1)], seen);
+        Assert.Equal(1, await sql.QueryAsync<long>($"SELECT weight_g FROM sales WHERE item = {"it's; --"}").SingleAsync());
+        Assert.Contains(
+            await sql.PrintAsync("PRINT 'sales' FROM BEGINNING LIMIT 1").ToListAsync(), line => line.Contains("apples", StringComparison.Ordinal));
+        var error = await Assert.ThrowsAsync<SqlClientException>(async () => await sql.QueryAsync("SELECT * FROM nothing").CountAsync());
+        Assert.Equal(40001, error.ErrorCode);
+    }
+
+    [Fact]
+    public async Task Migrations_and_the_command_line_work()
+    {
+        var folder = Directory.CreateTempSubdirectory("milena-migrations-");
+        try
+        {
+            using var output = new StringWriter();
+            var terminal = new Terminal(output, output);
+            string[] config = ["--config-file", Path.Combine(folder.FullName, "ksql-migrations.properties")];
+            var migrations = new SqlMigrationsCommand();
+            Assert.Equal(ExitCodes.Success, await migrations.RunAsync(["new-project", folder.FullName, _server], terminal));
+            Assert.Equal(ExitCodes.Success, await migrations.RunAsync([.. config, "create", "widgets"], terminal));
+            await File.WriteAllTextAsync(
+                Path.Combine(folder.FullName, "migrations", "V000001__widgets.sql"),
+                "CREATE STREAM widgets (id INT KEY, colour STRING) WITH (KAFKA_TOPIC='${topic}', VALUE_FORMAT='JSON', PARTITIONS=1); INSERT INTO widgets VALUES (7, 'RED');");
+            Assert.True(await migrations.RunAsync([.. config, "apply", "--define", "topic=w"], terminal) == ExitCodes.Success, output.ToString());
+            Assert.True(await migrations.RunAsync([.. config, "apply"], terminal) == ExitCodes.Success, output.ToString());
+            Assert.Contains("There is nothing to do.", output.ToString(), StringComparison.Ordinal);
+
+            output.GetStringBuilder().Clear();
+            Assert.Equal(
+                ExitCodes.Success,
+                await new SqlCommand().RunAsync([_server, "--output", "csv", "-e", "SELECT * FROM widgets; LIST STREAMS;"], terminal));
+            Assert.Contains("ID,COLOUR\n7,RED\n", output.ToString().ReplaceLineEndings("\n"), StringComparison.Ordinal);
+            Assert.Contains("WIDGETS,w,KAFKA,JSON,false", output.ToString(), StringComparison.Ordinal);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
+    private sealed record Sale(string Item, long WeightG);
+}

@@ -1,0 +1,83 @@
+using System.Text.Json.Nodes;
+using Milena.Sql.Execution;
+using Milena.Sql.Parsing;
+using Milena.Sql.Server.Commands;
+using Milena.Sql.Testing;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>Statements are worked out on one node, and carried out on all of them after those that others have written first.</summary>
+public sealed class ConcurrentStatementTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private const string Orders = "CREATE STREAM orders (id INT KEY, item STRING, place STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);";
+
+    [Fact]
+    public async Task Of_two_that_create_one_name_one_succeeds_and_both_clients_hear_the_truth()
+    {
+        await using var one = await SqlInTest.StartAsync(milena.Broker, "same-name_");
+        await using var other = await SqlInTest.StartAsync(milena.Broker, "same-name_");
+        for (var round = 0; round < 10; round++)
+        {
+            var statement = $"CREATE STREAM s{round} (id INT KEY) WITH (KAFKA_TOPIC='same-name', VALUE_FORMAT='JSON', PARTITIONS=1);";
+            var answers = await Task.WhenAll(new[] { one, other }.Select(sql => sql.PostAsync("/ksql", new JsonObject { ["ksql"] = statement })));
+            Assert.Equal([200, 400], answers.Select(answer => answer.Status).Order());
+        }
+    }
+
+    [Fact]
+    public void A_column_that_one_adds_is_not_taken_away_by_another()
+    {
+        using var host = new TestHost();
+        var engine = EngineWith(host, Orders);
+        var changes = new[]
+        {
+            "ALTER STREAM orders ADD COLUMN price INT;", "ALTER STREAM orders ADD COLUMN weight INT;"
+        }.Select(text => Prepare(engine, text)).ToList();
+        Apply(engine, changes[0]);
+        Assert.Contains("PRICE", Assert.Throws<SqlException>(() => Apply(engine, changes[1])).Message, StringComparison.Ordinal);
+        Assert.Equal("`ID` INTEGER KEY, `ITEM` STRING, `PLACE` STRING, `PRICE` INTEGER", engine.Find("ORDERS").Schema);
+    }
+
+    [Fact]
+    public void A_query_never_goes_on_with_what_another_has_counted()
+    {
+        using var host = new TestHost();
+        var engine = EngineWith(host, Orders);
+        var changes = new[] { "COUNT(*)", "SUM(id)" }.Select(
+            value =>
+                Prepare(engine, $"CREATE OR REPLACE TABLE totals AS SELECT item, CAST({value} AS BIGINT) AS total FROM orders GROUP BY item;"))
+                    .ToList();
+        Apply(engine, changes[0]);
+        Assert.Contains("aggregate functions", Assert.Throws<SqlException>(() => Apply(engine, changes[1])).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Values_stay_in_their_columns_where_the_source_was_made_anew()
+    {
+        using var host = new TestHost();
+        var engine = EngineWith(host, Orders);
+        var copy = Prepare(engine, "CREATE STREAM copy AS SELECT * FROM orders;");
+        engine.Execute(engine.Parse("DROP STREAM orders;")[0]);
+        engine.Execute(engine.Parse(Orders.Replace("item STRING, place STRING", "place STRING, item STRING", StringComparison.Ordinal))[0]);
+        Assert.Contains(
+            "ORDERS was changed by another statement", Assert.Throws<SqlException>(() => Apply(engine, copy)).Message, StringComparison.Ordinal);
+        Assert.Empty(engine.Queries);
+    }
+
+    private static Engine EngineWith(TestHost host, string statement)
+    {
+        var engine = new Engine(host, new Dictionary<string, string>());
+        engine.Execute(engine.Parse(statement)[0]);
+        return engine;
+    }
+
+    private static (Statement Statement, byte[] Plan) Prepare(Engine engine, string text)
+    {
+        var statement = engine.Parse(text)[0];
+        return (statement, SavedPlan.Write(engine.Prepare(statement, engine.Settings)!));
+    }
+
+    private static void Apply(Engine engine, (Statement Statement, byte[] Plan) saved) =>
+        engine.Apply(SavedPlan.Read(saved.Plan, saved.Statement), 7, saved.Statement.Text);
+}

@@ -1,0 +1,85 @@
+using System.Text.Json.Nodes;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>Statements that ask for something or control queries, over HTTP and on a real broker.</summary>
+public sealed class ControlStatementTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    [Fact]
+    public async Task Streams_are_described_with_the_progress_of_their_queries()
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, nameof(Streams_are_described_with_the_progress_of_their_queries));
+        await sql.RunAsync("""
+            SET 'auto.offset.reset' = 'earliest';
+            DEFINE topicName = 'parts-1';
+            CREATE STREAM parts (id INT KEY, colour STRING) WITH (KAFKA_TOPIC='${topicName}', VALUE_FORMAT='JSON', PARTITIONS=2);
+            CREATE STREAM red WITH (KAFKA_TOPIC='parts-red-1') AS SELECT * FROM parts WHERE colour = 'RED';
+            INSERT INTO parts VALUES (1, 'RED');
+            """);
+        await sql.AssertRowsAsync("SELECT id FROM red;", "[1]");
+
+        var answers = await sql.RunAsync("SHOW STREAMS; DESCRIBE red EXTENDED; SHOW QUERIES; SHOW TOPICS EXTENDED;");
+        Assert.Equal(["streams", "sourceDescription", "queries", "kafka_topics_extended"], answers.Select(answer => (string?)answer!["@type"]));
+        Assert.Equal(["PARTS", "RED"], answers[0]!["streams"]!.AsArray().Select(stream => (string?)stream!["name"]));
+        Assert.Equal(2, (int?)answers[1]!["sourceDescription"]!["partitions"]);
+        var query = answers[2]!["queries"]![0]!;
+        Assert.Equal(1, (int?)query["statusCount"]!["RUNNING"]);
+        var group = answers[1]!["sourceDescription"]!["queryOffsetSummaries"]![0]!;
+        Assert.EndsWith($"query_{query["id"]}", (string?)group["groupId"], StringComparison.Ordinal);
+        Assert.Contains(answers[3]!["topics"]!.AsArray(), topic => (string?)topic!["name"] == "parts-1" && (int?)topic["consumerGroupCount"] == 1);
+    }
+
+    [Fact]
+    public async Task A_query_rests_and_goes_on_where_it_was()
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, nameof(A_query_rests_and_goes_on_where_it_was));
+        await sql.RunAsync("""
+            CREATE STREAM a (n INT) WITH (KAFKA_TOPIC='rest-1', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM b WITH (KAFKA_TOPIC='rest-2') AS SELECT * FROM a;
+            INSERT INTO a VALUES (1);
+            """);
+        await sql.AssertRowsAsync("SELECT * FROM b;", "[1]");
+        await sql.RunAsync("PAUSE ALL; INSERT INTO a VALUES (2);");
+        var paused = (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!;
+        Assert.Equal(1, (int?)paused["statusCount"]!["PAUSED"]);
+        await sql.RunAsync($"RESUME {paused["id"]}; ALTER STREAM a ADD COLUMN colour STRING; INSERT INTO a VALUES (3, 'RED');");
+        await sql.AssertRowsAsync("SELECT * FROM b;", "[1]", "[2]", "[3]");
+        await sql.AssertRowsAsync("SELECT * FROM a WHERE colour = 'RED';", """[3,"RED"]""");
+    }
+
+    [Fact]
+    public async Task A_topic_is_printed()
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, nameof(A_topic_is_printed));
+        await sql.RunAsync("CREATE STREAM a (k STRING KEY, n INT) WITH (KAFKA_TOPIC='Printed', VALUE_FORMAT='JSON', PARTITIONS=1); INSERT INTO a VALUES ('tea', 1); INSERT INTO a VALUES ('milk', 2);");
+        var printed = await sql.PostAsync("/query", new JsonObject { ["ksql"] = "PRINT Printed FROM BEGINNING LIMIT 2;" });
+        Assert.Equal("text/plain", printed.MediaType);
+        var lines = printed.Text.TrimEnd().Split('\n');
+        Assert.Equal("Value format: JSON or KAFKA_STRING", lines[1]);
+        Assert.EndsWith("""key: milk, value: {"N":2}, partition: 0""", lines[3], StringComparison.Ordinal);
+
+        var last = await sql.PostAsync(
+            "/query-stream",
+            new JsonObject
+            {
+                ["sql"] = "PRINT '${topic}' FROM BEGINNING INTERVAL 2 LIMIT 1;",
+                ["sessionVariables"] = new JsonObject { ["topic"] = "Printed" }
+            });
+        Assert.Contains("key: tea, ", last.Text, StringComparison.Ordinal);
+
+        var unknown = await sql.PostAsync("/query", new JsonObject { ["ksql"] = "PRINT printed;" });
+        Assert.Equal(400, unknown.Status);
+        Assert.EndsWith("Did you mean:\n\tprint Printed;", (string?)unknown.Json["message"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_slip_in_the_last_statement_leaves_the_others_undone()
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, nameof(A_slip_in_the_last_statement_leaves_the_others_undone));
+        var error = await sql.RefuseAsync(
+            "CREATE STREAM a (n INT) WITH (KAFKA_TOPIC='slip', VALUE_FORMAT='JSON', PARTITIONS=1); SHOW FRIENDS;", 40001);
+        Assert.Equal("SHOW FRIENDS;", (string?)error["statementText"]);
+        Assert.Empty((await sql.RunAsync("SHOW STREAMS;"))[0]!["streams"]!.AsArray());
+    }
+}

@@ -1,0 +1,48 @@
+using System.Net;
+using System.Net.WebSockets;
+using System.Text;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>
+/// Pages of other sites run in the same browser, and could send statements to a node on the reader's own machine, or read its topics.
+/// </summary>
+public sealed class CrossOriginTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private const string OtherSite = "http://shop.example";
+
+    [Fact]
+    public async Task They_read_no_topic_through_a_socket()
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, nameof(They_read_no_topic_through_a_socket));
+        using var socket = new ClientWebSocket();
+        socket.Options.CollectHttpResponseDetails = true;
+        socket.Options.SetRequestHeader("Origin", OtherSite);
+        var request = Uri.EscapeDataString("""{"ksql":"PRINT orders FROM BEGINNING;"}""");
+        await Assert.ThrowsAsync<WebSocketException>(
+            () => socket.ConnectAsync(new Uri($"ws://{sql.Address.Authority}/ws/query?request={request}"), CancellationToken.None));
+        Assert.Equal(HttpStatusCode.Forbidden, socket.HttpStatusCode);
+    }
+
+    [Theory]
+    [InlineData(null, HttpStatusCode.OK)]
+    [InlineData(OtherSite, HttpStatusCode.Forbidden)]
+    [InlineData("null", HttpStatusCode.Forbidden)]
+    public async Task They_run_no_statements(string? origin, HttpStatusCode status)
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, nameof(They_run_no_statements));
+        // Browsers send a body of this type to any site, and ask for no leave before.
+        using var request = new HttpRequestMessage(HttpMethod.Post, "/ksql")
+        {
+            Content = new StringContent("""{"ksql":"SHOW STREAMS;"}""", Encoding.UTF8, "text/plain")
+        };
+        if (origin is not null)
+        {
+            request.Headers.Add("Origin", origin);
+        }
+
+        using var answer = await sql.Http.SendAsync(request);
+        Assert.Equal(status, answer.StatusCode);
+    }
+}

@@ -1,0 +1,85 @@
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Client;
+using Milena.Schemas;
+using Milena.Sql.Execution;
+using Milena.Sql.Server.Running;
+using Milena.Streams;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>What statements and troubles of the cluster must not take away.</summary>
+public sealed class DataProtectionTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    [Fact]
+    public void A_record_waits_for_a_registry_that_does_not_answer()
+    {
+        var options = QueryOptions.Of(new SqlSettings(), NullLoggerFactory.Instance);
+        ErrorResponse ResponseTo(Exception error) =>
+            options.OnUnreadable(
+                new FailedRecord(new ConsumedRecord<byte[], byte[]>("widgets", 0, 0, DateTimeOffset.UnixEpoch, null, [0, 0, 0, 0, 1], []), error));
+
+        Assert.Equal(ErrorResponse.Fail, ResponseTo(new RegistryException(50001, "The registry's topic cannot be used")));
+        Assert.Equal(ErrorResponse.Fail, ResponseTo(new RegistryException(50002, "The operation timed out")));
+        // No other attempt would read these.
+        Assert.Equal(ErrorResponse.Continue, ResponseTo(new RegistryException(40403, "Schema 1 not found")));
+        Assert.Equal(ErrorResponse.Continue, ResponseTo(new FormatException("no JSON")));
+    }
+
+    [Fact]
+    public void No_statement_takes_a_node_down_by_its_settings()
+    {
+        Assert.Equal(100, QueryOptions.Of(new SqlSettings(KeyValuePair.Create("num.stream.threads", "1000000")), NullLoggerFactory.Instance).Threads);
+        var server = new SqlSettings(KeyValuePair.Create("ksql.properties.overrides.denylist", "ksql.service.id,ksql.streams.num.stream.threads"));
+        QueryOptions.CheckGiven(new Dictionary<string, string> { ["auto.offset.reset"] = "earliest" }, server);
+        Assert.Throws<SqlException>(() => QueryOptions.CheckGiven(new Dictionary<string, string> { ["num.stream.threads"] = "2" }, server));
+    }
+
+    [Fact]
+    public async Task A_topic_stays_while_another_stream_has_it()
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "shared_");
+        await sql.RunAsync("""
+            CREATE STREAM a (n INT) WITH (KAFKA_TOPIC='shared_topic', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM b (n INT) WITH (KAFKA_TOPIC='shared_topic', VALUE_FORMAT='JSON');
+            INSERT INTO b VALUES (1);
+            """);
+        var error = await sql.RefuseAsync("DROP STREAM a DELETE TOPIC;", 40001);
+        Assert.Contains("shared_topic cannot be deleted while it also holds B", (string?)error["message"], StringComparison.Ordinal);
+        Assert.Equal(["[1]"], await sql.AskAsync("SELECT * FROM b;"));
+        await sql.RunAsync("DROP STREAM a; DROP STREAM b DELETE TOPIC;");
+    }
+
+    /// <remarks>What a join keeps was written before the source had the column.</remarks>
+    [Fact]
+    public async Task A_join_is_not_replaced_behind_rows_with_other_columns_and_goes_on()
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "evolved_");
+        await sql.RunAsync("""
+            CREATE TABLE people (id INT PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC='evolved_people', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM orders (id INT KEY, item STRING) WITH (KAFKA_TOPIC='evolved_orders', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM returns (id INT KEY, reason STRING) WITH (KAFKA_TOPIC='evolved_orders', VALUE_FORMAT='JSON');
+            INSERT INTO people VALUES (1, 'Ann');
+            CREATE STREAM named WITH (KAFKA_TOPIC='evolved_named') AS SELECT orders.id AS id, item, name FROM orders JOIN people ON orders.id = people.id;
+            ALTER TABLE people ADD COLUMN town STRING;
+            """);
+        await sql.RefuseAsync("CREATE OR REPLACE STREAM named WITH (KAFKA_TOPIC='evolved_named') AS SELECT orders.id AS id, item, name, town FROM orders JOIN people ON orders.id = people.id;", 40001);
+        // Both would be read with the columns of one of them.
+        await sql.RefuseAsync(
+            "CREATE STREAM both AS SELECT orders.id AS id, item, reason FROM orders JOIN returns WITHIN 1 HOUR ON orders.id = returns.id;", 40001);
+        await sql.RunAsync("INSERT INTO orders VALUES (1, 'tea');");
+        await sql.AssertRowsAsync("SELECT item, name FROM named;", """["tea","Ann"]""");
+    }
+
+    /// <remarks>ksqlDB writes the replicas that a topic had into its statements.</remarks>
+    [Fact]
+    public async Task A_server_is_ready_where_a_topic_of_ksqldb_cannot_be_created()
+    {
+        const string Statement = "CREATE STREAM WIDE (ID INTEGER KEY) WITH (KAFKA_TOPIC='wide', VALUE_FORMAT='JSON', PARTITIONS=1, REPLICAS=3);";
+        await milena.Broker.Client.SendAsync(
+            "_confluent-ksql-wide__command_topic", "key", new JsonObject { ["statement"] = Statement }.ToJsonString());
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "wide_");
+        await sql.RunAsync("SHOW STREAMS;");
+    }
+}

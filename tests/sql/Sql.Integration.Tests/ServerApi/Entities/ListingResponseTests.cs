@@ -1,0 +1,139 @@
+using Microsoft.Extensions.Time.Testing;
+using Milena.Http;
+using Milena.Schemas;
+using Milena.Sql.Server.Entities;
+
+namespace Milena.Sql.Integration.Tests.ServerApi.Entities;
+
+public sealed class ListingResponseTests
+{
+    private readonly Asking _asking = new();
+
+    [Fact]
+    public async Task List_topics_without_those_of_programs()
+    {
+        foreach (var topic in new[] { "b", "a", "__consumer_offsets", "_confluent-ksql-tests_command_topic", "_schemas" })
+        {
+            _asking.Memory.Partitions[topic] = 2;
+        }
+
+        _asking.Memory.Readers["a"] = (4, 1);
+        Assert.Equal("""{"@type":"kafka_topics","statementText":"SHOW TOPICS;","topics":[{"name":"a","replicaInfo":[1,1]},{"name":"b","replicaInfo":[1,1]}]}""", await _asking.JsonAsync("SHOW TOPICS"));
+        Assert.Equal(
+            """{"@type":"kafka_topics_extended","statementText":"SHOW TOPICS EXTENDED;","topics":[{"name":"a","replicaInfo":[1,1],"consumerCount":4,"consumerGroupCount":1},{"name":"b","replicaInfo":[1,1],"consumerCount":0,"consumerGroupCount":0}]}""",
+            await _asking.JsonAsync("SHOW TOPICS EXTENDED"));
+        Assert.Equal(5, (await _asking.AskAsync<TopicList>("SHOW ALL TOPICS")).Topics.Count);
+    }
+
+    [Fact]
+    public async Task List_types_of_users()
+    {
+        _asking.Run("CREATE TYPE place AS STRUCT<x INT>;");
+        Assert.Equal(
+            """{"@type":"type_list","statementText":"SHOW TYPES;","types":{"PLACE":{"type":"STRUCT","fields":[{"name":"X","schema":{"type":"INTEGER","fields":null,"memberSchema":null}}],"memberSchema":null}}}""",
+            await _asking.JsonAsync("SHOW TYPES"));
+    }
+
+    [Fact]
+    public async Task List_and_describe_functions()
+    {
+        var functions = (await _asking.AskAsync<FunctionList>("SHOW FUNCTIONS")).Functions;
+        Assert.Contains(new FunctionEntity("COALESCE", "SCALAR", "CONDITIONAL"), functions);
+        Assert.Contains(new FunctionEntity("SUM", "AGGREGATE", "AGGREGATE"), functions);
+        Assert.Contains(new FunctionEntity("EXPLODE", "TABLE", "TABLE"), functions);
+        Assert.All(functions, function => Assert.NotEmpty(function.Category));
+        Assert.Equal(
+            """{"@type":"describe_function","statementText":"DESCRIBE FUNCTION len;","name":"LEN","description":"The number of characters of a text, or of bytes.","author":"","version":"","path":"internal","functions":["""
+            + """{"arguments":[{"name":"text","type":"STRING","description":"","isVariadic":false}],"returnType":"INTEGER","description":"","argumentTypes":["STRING"]},"""
+            + """{"arguments":[{"name":"bytes","type":"BYTES","description":"","isVariadic":false}],"returnType":"INTEGER","description":"","argumentTypes":["BYTES"]}],"type":"SCALAR"}""",
+            await _asking.JsonAsync("DESCRIBE FUNCTION len"));
+        Assert.Equal(
+            "There is no function named 'NOPE'. SHOW FUNCTIONS lists them.",
+            (await Assert.ThrowsAsync<SqlException>(() => _asking.EntityAsync("DESCRIBE FUNCTION nope"))).Message);
+    }
+
+    [Fact]
+    public async Task List_settings_and_hide_secrets()
+    {
+        Assert.Null(await _asking.EntityAsync("SET 'auto.offset.reset' = 'earliest'"));
+        var list = await _asking.AskAsync<PropertyList>("SHOW PROPERTIES");
+        var values = list.Properties.ToDictionary(property => property.Name);
+        Assert.Equal(new PropertyEntity("auto.offset.reset", "KSQL", "earliest", Editable: true, "QUERY"), values["auto.offset.reset"]);
+        Assert.Equal(new PropertyEntity("ksql.service.id", "KSQL", "tests_", Editable: false, "SERVER"), values["ksql.service.id"]);
+        Assert.Equal("[hidden]", values["ksql.schema.registry.basic.auth.user.info"].Value);
+        Assert.Equal(["auto.offset.reset"], list.OverwrittenProperties);
+        Assert.Contains("commit.interval.ms", list.DefaultProperties);
+        Assert.DoesNotContain("auto.offset.reset", list.DefaultProperties);
+
+        Assert.Null(await _asking.EntityAsync("UNSET 'auto.offset.reset'"));
+        Assert.Empty((await _asking.AskAsync<PropertyList>("SHOW PROPERTIES")).OverwrittenProperties);
+    }
+
+    [Fact]
+    public async Task Keep_the_variables_of_a_session()
+    {
+        Assert.Null(await _asking.EntityAsync("DEFINE topicName = 'orders'"));
+        Assert.Null(await _asking.EntityAsync("DEFINE other = '${topicName}2'"));
+        Assert.Equal("""{"@type":"variables","statementText":"SHOW VARIABLES;","variables":[{"name":"topicName","value":"orders"},{"name":"other","value":"orders2"}]}""", await _asking.JsonAsync("SHOW VARIABLES"));
+        Assert.Null(await _asking.EntityAsync("UNDEFINE topicName"));
+        Assert.Equal("""{"@type":"warning_entity","statementText":"UNDEFINE topicName;","message":"There is no variable 'topicName', so UNDEFINE did nothing."}""", await _asking.JsonAsync("UNDEFINE topicName"));
+    }
+
+    [Fact]
+    public async Task Assert_what_topics_are_like()
+    {
+        _asking.Memory.Partitions["Orders"] = 3;
+        Assert.Equal(
+            """{"@type":"assert_topic","statementText":"ASSERT TOPIC Orders WITH (partitions=3, replicas=1);","topicName":"Orders","exists":true}""",
+            await _asking.JsonAsync("ASSERT TOPIC Orders WITH (partitions=3, replicas=1)"));
+        Assert.False((await _asking.AskAsync<AssertedTopic>("ASSERT NOT EXISTS TOPIC other")).Exists);
+        await FailsAsync("ASSERT TOPIC other TIMEOUT 0 SECONDS", "Topic other does not exist");
+        await FailsAsync("ASSERT NOT EXISTS TOPIC Orders TIMEOUT 0 SECONDS", "Topic Orders exists");
+        await FailsAsync(
+            "ASSERT TOPIC Orders WITH (partitions=4, colour='red') TIMEOUT 0 SECONDS",
+            "The topic Orders has partitions = 3, and the assertion says 4.\nASSERT TOPIC checks PARTITIONS and REPLICAS, and not COLOUR.");
+    }
+
+    [Fact]
+    public async Task Assert_which_schemas_there_are()
+    {
+        var registry = new MemoryRegistry();
+        foreach (var type in new[] { "string", "long" })
+        {
+            await registry.RegisterAsync("a-value", new SchemaDefinition(SchemaFormat.Avro, $"\"{type}\""));
+        }
+
+        var asking = new Asking(schemas: registry);
+        Assert.Equal(
+            """{"@type":"assert_schema","statementText":"ASSERT SCHEMA SUBJECT 'a-value' ID 1;","subject":"a-value","id":1,"exists":true}""",
+            await asking.JsonAsync("ASSERT SCHEMA SUBJECT 'a-value' ID 1"));
+        Assert.False((await asking.AskAsync<AssertedSchema>("ASSERT NOT EXISTS SCHEMA ID 3")).Exists);
+        var error = await Assert.ThrowsAsync<RefusedException>(() => asking.EntityAsync("ASSERT SCHEMA SUBJECT 'a-value' ID 3 TIMEOUT 0 SECONDS"));
+        Assert.Equal("Schema with subject name a-value id 3 does not exist", error.Message);
+    }
+
+    [Fact]
+    public async Task Wait_until_an_assertion_holds()
+    {
+        var time = new FakeTimeProvider();
+        var asking = new Asking(time: time);
+        var answer = asking.EntityAsync("ASSERT TOPIC late TIMEOUT 3600 SECONDS");
+        time.Advance(TimeSpan.FromSeconds(1));
+        Assert.False(answer.IsCompleted);
+        asking.Memory.Partitions["late"] = 1;
+        for (var until = DateTime.UtcNow.AddMinutes(2); !answer.IsCompleted && DateTime.UtcNow < until; await Task.Delay(5))
+        {
+            // Its next look may not be planned yet.
+            time.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.True(answer.IsCompleted);
+        Assert.IsType<AssertedTopic>(await answer);
+    }
+
+    private async Task FailsAsync(string statement, string message)
+    {
+        var error = await Assert.ThrowsAsync<RefusedException>(() => _asking.EntityAsync(statement));
+        Assert.Equal((41700, message), (error.ErrorCode, error.Message));
+    }
+}

@@ -1,0 +1,185 @@
+using System.Text.Json.Nodes;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+[Trait("Set", "Full")]
+public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    [Fact]
+    public async Task Each_knows_which_others_take_part_in_a_query()
+    {
+        await using var one = await SqlInTest.StartAsync(milena.Broker, "several_");
+        await one.RunAsync("""
+            CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='several_parts', VALUE_FORMAT='JSON', PARTITIONS=2);
+            CREATE STREAM red WITH (KAFKA_TOPIC='several_red') AS SELECT * FROM parts WHERE colour = 'RED';
+            """);
+        await using (var other = await SqlInTest.StartAsync(milena.Broker, "several_"))
+        {
+            foreach (var sql in new[] { one, other })
+            {
+                await AssertCountAsync(sql, "RUNNING", 2);
+            }
+
+            // Both have a part as soon as the group has shared the topic out.
+            var (nodes, partitions) = (new JsonObject(), new List<string>());
+            for (var until = DateTime.UtcNow.AddMinutes(3); partitions.Count < 2 && DateTime.UtcNow < until; await Task.Delay(50))
+            {
+                nodes = (await one.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject();
+                partitions =
+                [
+                    .. nodes.SelectMany(node => node.Value!["activeStandbyPerQuery"]!.AsObject())
+                        .Select(query => query.Value!["activePartitions"]![0]!.ToJsonString()).Order(StringComparer.Ordinal)
+                ];
+            }
+
+            Assert.Equal(
+                new[] { one, other }.Select(sql => sql.Address.Authority).Order(StringComparer.Ordinal),
+                nodes.Select(node => node.Key).Order(StringComparer.Ordinal));
+            Assert.Equal(["""{"topic":"several_parts","partition":0}""", """{"topic":"several_parts","partition":1}"""], partitions);
+            await one.RunAsync("PAUSE ALL;");
+            // The other one hears of it later. Then both have left the query's group, and still know of each other.
+            await AssertCountAsync(other, "PAUSED", 2);
+            await AssertCountAsync(one, "PAUSED", 2);
+            await one.RunAsync("RESUME ALL;");
+        }
+
+        await AssertCountAsync(one, "RUNNING", 1);
+    }
+
+    [Fact]
+    public async Task Each_tells_the_tasks_of_a_query_and_how_many_records_all_have_read_and_written()
+    {
+        await using var one = await SqlInTest.StartAsync(milena.Broker, "counting_");
+        await using var other = await SqlInTest.StartAsync(milena.Broker, "counting_");
+        var created = await one.RunAsync("""
+            CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='counting_parts', VALUE_FORMAT='DELIMITED', PARTITIONS=2);
+            SET 'commit.interval.ms' = '50';
+            CREATE STREAM red WITH (KAFKA_TOPIC='counting_red') AS SELECT * FROM parts WHERE colour = 'RED';
+            """);
+        await SqlInTest.UntilAsync(
+            async () => (await one.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject()
+                .Count(node => node.Value!["activeStandbyPerQuery"]!.AsObject().Count == 1) == 2,
+            "both nodes have a partition");
+        foreach (var (value, partition) in new[] { ("RED", 0), ("BLUE", 1), ("too,many", 1), ("RED", 1) })
+        {
+            await one.Client.SendAsync<string, string>("counting_parts", null, value, partition: partition);
+        }
+
+        const string Tasks = """[{"taskId":"0_0","topicOffsets":[{"topicPartitionEntity":{"topic":"counting_parts","partition":0},"endOffset":1,"""
+            + """ "committedOffset":1}],"timeCurrentIdlingStarted":null},{"taskId":"0_1","topicOffsets":[{"topicPartitionEntity":"""
+            + """{"topic":"counting_parts","partition":1},"endOffset":3,"committedOffset":3}],"timeCurrentIdlingStarted":null}]""";
+        var query = (string?)created[^1]!["commandStatus"]!["queryId"];
+        await SqlInTest.UntilAsync(
+            async () => JsonNode.DeepEquals(
+                (await other.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["tasksMetadata"], JsonNode.Parse(Tasks)),
+            "both tasks have committed");
+        JsonNode parts = null!, red = null!;
+        await SqlInTest.UntilAsync(
+            async () =>
+            {
+                var answers = await one.RunAsync("DESCRIBE parts EXTENDED; DESCRIBE red EXTENDED;");
+                (parts, red) = (answers[0]!["sourceDescription"]!, answers[1]!["sourceDescription"]!);
+                return Counts(parts, "consumer-total-messages") is [1, 3] && Counts(red, "total-messages") is [1, 1];
+            },
+            "both nodes tell their counts");
+        Assert.Contains(
+            "consumer-total-bytes: 18 consumer-total-messages: 4 last-message: 2", (string?)parts["statistics"], StringComparison.Ordinal);
+        Assert.StartsWith("consumer-failed-messages: 1 ", (string?)parts["errorStats"], StringComparison.Ordinal);
+        Assert.Empty(red["clusterErrorStats"]!.AsArray());
+
+        static double[] Counts(JsonNode source, string name) =>
+            [.. source["clusterStatistics"]!.AsArray().Where(one => (string?)one!["name"] == name).Select(one => (double)one!["value"]!).Order()];
+    }
+
+    [Fact]
+    public async Task Each_tells_why_a_query_has_failed_on_another()
+    {
+        await using var one = await SqlInTest.StartAsync(milena.Broker, "telling_");
+        await using var other = await SqlInTest.StartAsync(milena.Broker, "telling_");
+        await one.RunAsync("""
+            CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='telling_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
+            SET 'ksql.fail.on.deserialization.error' = 'true';
+            CREATE STREAM copies WITH (KAFKA_TOPIC='telling_copies') AS SELECT * FROM numbers;
+            """);
+        await AssertCountAsync(one, "RUNNING", 2);
+        await one.Client.SendAsync("telling_numbers", "key", "no JSON");
+        // The other one goes on with it, and fails too.
+        await AssertCountAsync(one, "ERROR", 2);
+        var query = (string?)(await one.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["id"];
+        List<string?> errors = [];
+        for (var until = DateTime.UtcNow.AddMinutes(3); errors.Count < 2 && DateTime.UtcNow < until; await Task.Delay(50))
+        {
+            errors =
+            [
+                .. (await one.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["queryErrors"]!.AsArray()
+                    .Select(error => (string?)error!["errorMessage"])
+            ];
+        }
+
+        Assert.Contains(
+            errors,
+            error =>
+                error!.StartsWith($"{other.Address.Authority}: ", StringComparison.Ordinal) && error.Contains("offset 0", StringComparison.Ordinal));
+        Assert.Equal(2, errors.Count);
+    }
+
+    [Fact]
+    public async Task Each_hears_how_far_the_state_of_others_is()
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "lagging_");
+        await using var other = await SqlInTest.StartAsync(milena.Broker, "lagging_");
+        await sql.RunAsync("""
+            CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='lagging_numbers', VALUE_FORMAT='JSON', PARTITIONS=2);
+            CREATE TABLE sums WITH (KAFKA_TOPIC='lagging_sums') AS SELECT n, COUNT(*) AS c FROM numbers GROUP BY n;
+            """);
+        await AssertCountAsync(sql, "RUNNING", 2);
+        // The nodes hear of each other at their own times.
+        for (var until = DateTime.UtcNow.AddMinutes(3); (await NodesAsync()).Count < 2 && DateTime.UtcNow < until;)
+        {
+            await Task.Delay(50);
+        }
+
+        async Task<JsonObject> NodesAsync() => (await sql.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject();
+        JsonObject ReportOf(string host) => new()
+        {
+            ["ksqlHost"] = host,
+            ["hostStoreLags"] = JsonNode.Parse("""{"stateStoreLags":{"Q#S":{"lagByPartition":{"0":{"currentOffsetPosition":2,"endOffsetPosition":5,"offsetLag":3}}}},"updateTimeMs":1}"""),
+        };
+        Assert.True((bool)(await sql.PostAsync("/lag", ReportOf("elsewhere:1"))).Json["isOk"]!);
+        Assert.True(
+            (bool)(await sql.PostAsync("/heartbeat", new JsonObject { ["hostInfo"] = other.Address.Authority, ["timestamp"] = 1 })).Json["isOk"]!);
+        Assert.Equal(400, (await sql.PostAsync("/heartbeat", new JsonObject())).Status);
+        Assert.Equal(400, (await sql.PostAsync("/lag", new JsonObject { ["ksqlHost"] = "a:1" })).Status);
+        var nodes = new JsonObject();
+        for (var until = DateTime.UtcNow.AddMinutes(3); (LagOf(nodes) is null || nodes.Any(node => !IsAlive(node.Value))) && DateTime.UtcNow < until;)
+        {
+            // Until no report of its own has come between, and it has answered soon enough.
+            Assert.True((bool)(await sql.PostAsync("/lag", ReportOf(other.Address.Authority))).Json["isOk"]!);
+            nodes = await NodesAsync();
+        }
+
+        Assert.Equal(2, nodes.Count);
+        Assert.All(nodes, node => Assert.True(IsAlive(node.Value)));
+        Assert.Equal(3, LagOf(nodes));
+
+        bool IsAlive(JsonNode? node) => (bool)node!["hostAlive"]!;
+        int? LagOf(JsonObject all) =>
+            (int?)all[other.Address.Authority]?["hostStoreLags"]?["stateStoreLags"]?["Q#S"]?["lagByPartition"]?["0"]?["offsetLag"];
+    }
+
+    private static async Task AssertCountAsync(SqlInTest sql, string status, int count)
+    {
+        JsonNode? found = null;
+        for (var until = DateTime.UtcNow.AddMinutes(3); DateTime.UtcNow < until; await Task.Delay(50))
+        {
+            found = (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["statusCount"];
+            if ((int?)found![status] == count)
+            {
+                return;
+            }
+        }
+
+        Assert.Fail($"{count} nodes should be {status}, and it is {found}");
+    }
+}

@@ -1,0 +1,219 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Schemas;
+using Milena.Sql.Server;
+using Milena.Sql.Tests.Extensions;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>A node that lacks memory, a registry or a function, or that is slow, neither leaves anything out nor does anything twice.</summary>
+[Trait("Set", "Full")]
+public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private static readonly SqlOptions Eager = SqlInTest.Patient with { FirstRetryPause = TimeSpan.FromMilliseconds(50) };
+
+    /// <remarks>What is loaded stays so until the end of the tests, and Windows deletes no such file.</remarks>
+    private static readonly Lazy<SqlOptions> WithFunctions = new(() =>
+    {
+        var folder = Path.Combine(AppContext.BaseDirectory, "functions-of-one-node");
+        FunctionBuild.Compile(folder, "Trouble.Functions", """
+            using Milena.Sql.Api;
+            public static class Functions
+            {
+                [SqlFunction("TWICE", "Two of it.")] public static int Twice(int number) => number * 2;
+                [SqlFunction("GREEDY", "Lacks memory.")] public static int Greedy(int number) => throw new System.OutOfMemoryException();
+            }
+            """);
+        return Eager with { ExtensionFolder = folder };
+    });
+
+    [Fact]
+    public async Task A_record_that_finds_no_memory_fails_its_query_and_is_read_later()
+    {
+        var failures = 0;
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "memory_", Eager, onLookUp: () =>
+        {
+            if (Interlocked.Exchange(ref failures, 0) > 0)
+            {
+                throw new InsufficientMemoryException();
+            }
+        });
+        await sql.RunAsync("""
+            CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='memory_numbers', VALUE_FORMAT='AVRO', PARTITIONS=1);
+            CREATE STREAM copies WITH (KAFKA_TOPIC='memory_copies', VALUE_FORMAT='JSON') AS SELECT * FROM numbers;
+            """);
+        Volatile.Write(ref failures, 1);
+        await sql.RunAsync("INSERT INTO numbers VALUES (1); INSERT INTO numbers VALUES (2);");
+        Assert.Equal(["[1]", "[2]"], await sql.AskUntilAsync("SELECT * FROM copies;", "[2]"));
+        Assert.Equal(0, failures);
+
+        Volatile.Write(ref failures, 1);
+        var answer = await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT * FROM numbers;" });
+        Assert.Equal((500, 50000), (answer.Status, (int?)answer.Json["error_code"]));
+    }
+
+    [Fact]
+    public async Task A_function_that_finds_no_memory_makes_no_null()
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "greedy_", WithFunctions.Value);
+        await sql.RunAsync("""
+            CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='greedy_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
+            INSERT INTO numbers VALUES (1);
+            """);
+        Assert.Equal(500, (await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT GREEDY(n) FROM numbers;" })).Status);
+    }
+
+    [Theory]
+    [InlineData("registry")]
+    [InlineData("memory")]
+    public async Task A_statement_is_carried_out_when_the_trouble_has_passed(string trouble)
+    {
+        var failures = 1;
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, $"{trouble}-replay_", onLookUp: () =>
+        {
+            if (Interlocked.Exchange(ref failures, 0) > 0)
+            {
+                throw trouble == "memory" ? new InsufficientMemoryException() : new RegistryException(50001, "The registry's topic cannot be used");
+            }
+        });
+        const string Schema = """{"type":"record","name":"Row","fields":[{"name":"n","type":"int"}]}""";
+        await sql.Schemas.RegisterAsync($"{trouble}-value", new SchemaDefinition(SchemaFormat.Avro, Schema));
+        await sql.RunAsync("SHOW STREAMS;");
+        // Without a plan, as ksqlDB writes it.
+        var command = new JsonObject { ["statement"] = $"CREATE STREAM numbers WITH (KAFKA_TOPIC='{trouble}', VALUE_FORMAT='AVRO', PARTITIONS=1);" };
+        await sql.Client.SendAsync($"_confluent-ksql-{trouble}-replay__command_topic", "key", command.ToJsonString());
+        await sql.RunAsync("CREATE TYPE later AS INT; DESCRIBE numbers;");
+        Assert.Equal(0, failures);
+    }
+
+    [Fact]
+    public async Task A_schema_that_no_node_can_read_holds_no_later_statement_up()
+    {
+        var lookUps = 0;
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "unreadable_", onLookUp: () =>
+        {
+            // A second try would succeed, where the node would wait for ever on a real registry.
+            if (Interlocked.Increment(ref lookUps) == 1)
+            {
+                throw new RegistryException(42201, "The schema cannot be read.");
+            }
+        });
+        await sql.RunAsync("SHOW STREAMS;");
+        var command = new JsonObject { ["statement"] = "CREATE STREAM numbers WITH (KAFKA_TOPIC='unreadable', VALUE_FORMAT='AVRO', PARTITIONS=1);" };
+        await sql.Client.SendAsync("_confluent-ksql-unreadable__command_topic", "key", command.ToJsonString());
+        await sql.RunAsync("CREATE TYPE later AS INT;");
+        Assert.Equal(1, lookUps);
+    }
+
+    [Fact]
+    public async Task A_node_without_a_function_knows_the_query_and_leaves_its_work_to_others()
+    {
+        await using var able = await SqlInTest.StartAsync(milena.Broker, "function_", WithFunctions.Value);
+        await able.RunAsync("""
+            CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='function_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM doubled WITH (KAFKA_TOPIC='function_doubled') AS SELECT TWICE(n) AS n FROM numbers;
+            INSERT INTO numbers VALUES (2);
+            """);
+        await using var unable = await SqlInTest.StartAsync(milena.Broker, "function_");
+        await unable.AssertRowsAsync("SELECT * FROM doubled;", "[4]");
+        await SqlInTest.UntilAsync(
+            async () => (await unable.RunAsync("EXPLAIN CSAS_DOUBLED_1;"))[0]!["queryDescription"]!["queryErrors"]!.ToJsonString().Contains("TWICE"),
+            "the query has failed for lack of TWICE");
+    }
+
+    [Fact]
+    public async Task A_node_does_not_go_past_a_statement_of_a_later_version()
+    {
+        using var logs = new KeptLogs();
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "later_", logs: logs);
+        await sql.RunAsync("SHOW STREAMS;");
+        const string Topic = "_confluent-ksql-later__command_topic";
+        var plan = KeyValuePair.Create<string, byte[]?>("milena.plan", Encoding.UTF8.GetBytes("""{"change":"of-tomorrow"}"""));
+        await sql.Client.SendAsync(Topic, "first", """{"statement":"CREATE TYPE one AS INT;"}""", [plan]);
+        await sql.Client.SendAsync(Topic, "second", """{"statement":"CREATE TYPE two AS INT;"}""");
+        async Task<JsonObject> TypesAsync() => (await sql.RunAsync("SHOW TYPES;"))[0]!["types"]!.AsObject();
+        await SqlInTest.UntilAsync(
+            async () => logs.Messages.Count(line => line.Contains("Update this node")) > 1 || (await TypesAsync()).Count > 0,
+            "the node has tried twice");
+        Assert.Empty(await TypesAsync());
+    }
+
+    [Fact]
+    public async Task A_slow_node_does_not_move_a_query_back_to_where_it_began()
+    {
+        var (arrived, released) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
+        // The node hears late what the group has committed, if it asks before it is a member.
+        var carrier = new WatchedCarrier
+        {
+            Answered = (key, _) =>
+                key is ApiKey.OffsetFetch or ApiKey.JoinGroup && arrived.TrySetResult() && key == ApiKey.OffsetFetch
+                    ? released.Task
+                    : Task.CompletedTask,
+        };
+        await using var slow = await SqlInTest.StartAsync(milena.Broker, "slow_", carrier: carrier);
+        await slow.RunAsync("""
+            CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='slow_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
+            INSERT INTO numbers VALUES (0);
+            CREATE STREAM copies WITH (KAFKA_TOPIC='slow_copies') AS SELECT * FROM numbers;
+            INSERT INTO numbers VALUES (1);
+            """);
+        await arrived.Task;
+        await using (var quick = await SqlInTest.StartAsync(milena.Broker, "slow_"))
+        {
+            await quick.AskUntilAsync("SELECT * FROM copies;", "[1]");
+        }
+
+        released.SetResult();
+        await slow.RunAsync("INSERT INTO numbers VALUES (2);");
+        Assert.Equal(["[1]", "[2]"], await slow.AskUntilAsync("SELECT * FROM copies;", "[2]"));
+    }
+
+    [Fact]
+    public async Task A_node_that_comes_back_waits_neither_for_its_old_member_nor_for_its_open_transaction()
+    {
+        const string Group = "_confluent-ksql-back_query_CTAS_COUNTS_1";
+        var options = SqlInTest.Patient with { NodeName = "node-1" };
+        var isOpen = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        // As with a node that is killed, the cluster hears neither of the transaction's end nor of the member's.
+        var carrier = new WatchedCarrier
+        {
+            Asking = (key, _) =>
+            {
+                if (key == ApiKey.EndTxn || (key == ApiKey.LeaveGroup && isOpen.Task.IsCompleted))
+                {
+                    isOpen.TrySetResult();
+                    throw new ClientException(ErrorCode.UnknownServerError, "The node is gone.");
+                }
+            },
+        };
+        await using (var before = await SqlInTest.StartAsync(milena.Broker, "back_", options, carrier))
+        {
+            await before.RunAsync("""
+                CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='back_parts', VALUE_FORMAT='JSON', PARTITIONS=1);
+                SET 'processing.guarantee' = 'exactly_once_v2';
+                SET 'transaction.timeout.ms' = '600000';
+                CREATE TABLE counts WITH (KAFKA_TOPIC='back_counts') AS SELECT colour, COUNT(*) AS n FROM parts GROUP BY colour;
+                INSERT INTO parts VALUES ('RED');
+                """);
+            await isOpen.Task;
+        }
+
+        async Task<List<string>> MembersAsync() =>
+            [.. (await milena.Broker.Client.Admin.DescribeGroupAsync(Group)).Members.Select(member => member.Id)];
+        var old = Assert.Single(await MembersAsync());
+        await using (var after = await SqlInTest.StartAsync(milena.Broker, "back_", options))
+        {
+            await SqlInTest.UntilAsync(async () => (await MembersAsync()).Exists(member => member != old), "the node is a member again");
+            Assert.DoesNotContain(old, await MembersAsync());
+            await after.AssertRowsAsync("SELECT * FROM counts;", """["RED",1]""");
+        }
+
+        // Other nodes need not wait for a node that stops in order.
+        Assert.Empty(await MembersAsync());
+    }
+}

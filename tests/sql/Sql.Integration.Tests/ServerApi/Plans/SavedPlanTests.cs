@@ -1,0 +1,195 @@
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Milena.Sql.Execution;
+using Milena.Sql.Parsing;
+using Milena.Sql.Server.Commands;
+using Milena.Sql.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
+
+/// <summary>Plans of statements as versions of Milena have saved them. They are in the topics of users, and have to run for ever.</summary>
+/// <remarks>
+/// A file is never changed. When plans change, a new file is added, whose name has the next number. The second test writes it, for the statements of
+/// the newest one, where the variable <c>MILENA_NEW_PLANS</c> names it.
+/// </remarks>
+public sealed class SavedPlanTests
+{
+    private const string Newest = "4.jsonl";
+
+    private static readonly Guid OrdersTopic = new("0e2fd1f5-3c0f-4e0a-9d57-1a4a3ad3c8f1");
+
+    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    public static TheoryData<string> Files =>
+        [.. Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "ServerApi", "Plans"), "*.jsonl").Select(path => Path.GetFileName(path)!)];
+
+    [Theory]
+    [MemberData(nameof(Files))]
+    public void Plans_of_every_version_run(string file)
+    {
+        using var host = HostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        var number = 0;
+        foreach (var line in LinesOf(file))
+        {
+            var statement = Assert.Single(engine.Parse((string)line["statement"]!));
+            engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(line["plan"]!.ToJsonString()), statement), number++, statement.Text);
+        }
+
+        Assert.Equal(
+            [
+                "BIG: `ID` INTEGER KEY, `AMOUNT` DECIMAL(6, 2), `PLACE` STRUCT<`CITY` STRING, `ZIP` INTEGER>",
+                "BY_CITY: `CITY` STRING KEY, `N` BIGINT",
+                "COPY: `ID` INTEGER KEY, `AMOUNT` DECIMAL(6, 2), `PLACE` STRUCT<`CITY` STRING, `ZIP` INTEGER>",
+                "ORDERS: `ID` INTEGER KEY, `AMOUNT` DECIMAL(6, 2), `PLACE` STRUCT<`CITY` STRING, `ZIP` INTEGER>, `NOTE` STRING",
+                "PLACES: `CITY` STRING KEY, `COUNTRY` STRING",
+            ],
+            engine.Sources.Select(source => $"{source.Name}: {source.Schema}").Order(StringComparer.Ordinal));
+        Assert.Equal(["CSAS_BIG_4", "CTAS_BY_CITY_5", "INSERTQUERY_7"], engine.Queries.Select(query => query.Id));
+
+        host.Write("orders", [0, 0, 0, 7], Encoding.UTF8.GetBytes("""{"AMOUNT":12.50,"PLACE":{"CITY":"Bonn","ZIP":53111}}"""), 1000);
+        Assert.Equal(["""BIG {"AMOUNT":12.50,"PLACE":{"CITY":"Bonn","ZIP":53111}}""", """BY_CITY {"N":1}""", """copies {"AMOUNT":12.50,"PLACE":{"CITY":"Bonn","ZIP":53111}}"""],
+            host.Records.Skip(1).Select(record => $"{record.Topic} {Encoding.UTF8.GetString(record.Value!)}").Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void New_plans_are_as_in_the_newest_file()
+    {
+        using var host = HostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        var number = 0;
+        var saved = LinesOf(Newest).ToList();
+        var written = new List<string>();
+        foreach (var line in saved)
+        {
+            var statement = Assert.Single(engine.Parse((string)line["statement"]!));
+            var change = engine.Prepare(statement, engine.Settings)!;
+            change = change is AddQuery query
+                ? query with { Id = query.IdAt(number), Begins = new Dictionary<string, BeginOfTopic> { ["orders"] = new([0], OrdersTopic) } }
+                : change;
+            written.Add(
+                new JsonObject { ["statement"] = statement.Text + ";", ["plan"] = JsonNode.Parse(SavedPlan.Write(change)) }.ToJsonString(Readable));
+            engine.Apply(change, number++, statement.Text);
+        }
+
+        if (Environment.GetEnvironmentVariable("MILENA_NEW_PLANS") is { Length: > 0 } path)
+        {
+            File.WriteAllLines(path, written);
+        }
+
+        Assert.Equal(saved.Select(line => line.ToJsonString(Readable)), written);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_join_goes_on_the_way_it_began(bool isNew)
+    {
+        using var host = HostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        engine.Execute(
+            engine.Parse("CREATE STREAM orders (id INT KEY, n INT) WITH (KAFKA_TOPIC='orders', KEY_FORMAT='JSON', VALUE_FORMAT='JSON');").Single());
+        engine.Execute(
+            engine.Parse("CREATE TABLE people (id INT PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC='people', VALUE_FORMAT='JSON', PARTITIONS=1);")
+                .Single());
+        var statement = engine.Parse(
+            "CREATE OR REPLACE STREAM named AS SELECT orders.id AS id, name FROM orders JOIN people ON orders.id = people.id;").Single();
+        var saved = JsonNode.Parse(SavedPlan.Write(engine.Prepare(statement, engine.Settings)!))!.AsObject();
+        // Plans of the first version do not have it.
+        Assert.Equal(!isNew, !isNew && saved.Remove("movesStreams"));
+        engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), statement), 1, statement.Text);
+        engine.Execute(statement);
+        Assert.Equal(isNew, !engine.Queries.Single().Topology.Describe().Contains("SourceKeyed", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_query_that_an_earlier_version_skipped_for_a_missing_function_leaves_its_name_free()
+    {
+        using var host = HostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        engine.Execute(engine.Parse("CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');").Single());
+        var later = engine.Parse("CREATE STREAM doubled AS SELECT n * 2 AS n FROM orders;").Single();
+        var saved = JsonNode.Parse(SavedPlan.Write(engine.Prepare(later, engine.Settings)!))!.AsObject();
+        Assert.True(saved.Remove("bindsAll"));
+        var skipped = engine.Parse("CREATE STREAM doubled AS SELECT TWICE(n) AS n FROM orders;").Single();
+        Assert.Throws<SqlException>(() => engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), skipped), 1, skipped.Text));
+        engine.Execute(later);
+    }
+
+    [Theory]
+    [InlineData("-2147483648", "INTEGER", "-2147483648", "query-with-exact-literals")]
+    [InlineData("0.12345678901234567890123456789012", "DECIMAL(33, 32)", "0.12345678901234567890123456789012", "query-with-exact-literals")]
+    [InlineData("n / 3.00000000000000000000", "DECIMAL(52, 22)", "33333333.3333333333333333333333", "query")]
+    public void A_new_query_has_exact_numbers_and_earlier_nodes_wait_at_its_literals(string value, string type, string result, string kind)
+    {
+        var (plan, schema, record) = Run(value, value, isEarlier: false);
+        Assert.Equal((kind, $"`N` INTEGER KEY, `V` {type}", $"{{\"V\":{result}}}"), ((string?)plan["change"], schema, record));
+    }
+
+    [Theory]
+    [InlineData("-2147483648", "-(2147483648)", "BIGINT", "-2147483648")]
+    [InlineData("0.12345678901234567890123456789012", "0.1234567890123456789012345679", "DECIMAL(29, 28)", "0.1234567890123456789012345679")]
+    [InlineData("n / 3.00000000000000000000", "n / 3.00000000000000000000", "DECIMAL(52, 22)", "33333333.333333333333333333333")]
+    public void A_query_of_an_earlier_version_keeps_its_numbers(string value, string readEarlierAs, string type, string result)
+    {
+        var (_, schema, record) = Run(value, readEarlierAs, isEarlier: true);
+        Assert.Equal(($"`N` INTEGER KEY, `V` {type}", $"{{\"V\":{result}}}"), (schema, record));
+    }
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("CAST(a AS STRING)")]
+    public void A_query_of_an_earlier_version_keeps_the_bytes_of_its_keys(string group)
+    {
+        var last = RunEarlier($"SELECT {group} AS k, COUNT(*) AS v FROM orders GROUP BY {group}", "123456789012.5");
+        Assert.Equal("123456789012.50000000000000000", Encoding.UTF8.GetString(last.Key!).Trim('"'));
+    }
+
+    /// <summary>Runs a query on long decimals with a plan of an earlier version, and returns its last result.</summary>
+    private static (byte[]? Key, byte[]? Value) RunEarlier(string query, params string[] amounts)
+    {
+        using var host = HostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        engine.Execute(engine.Parse("CREATE STREAM orders (n INT, a DECIMAL(38, 18)) WITH (KAFKA_TOPIC='orders', FORMAT='JSON');").Single());
+        var statement = engine.Parse($"CREATE TABLE t AS {query};").Single();
+        var plan = JsonNode.Parse(SavedPlan.Write(engine.Prepare(statement, engine.Settings)!))!.AsObject();
+        Assert.True(plan.Remove("exactNumbers"));
+        engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(plan.ToJsonString()), statement), 1, statement.Text);
+        foreach (var amount in amounts)
+        {
+            host.Write("orders", null, Encoding.UTF8.GetBytes($$"""{"N":1,"A":{{amount}}}"""), 1000);
+        }
+
+        return (host.Records[^1].Key, host.Records[^1].Value);
+    }
+
+    /// <summary>Runs a query that has a value in its state, with the plan that was made for another value.</summary>
+    private static (JsonObject Plan, string Schema, string Record) Run(string value, string planned, bool isEarlier)
+    {
+        using var host = HostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        engine.Execute(engine.Parse("CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');").Single());
+        Statement Query(string one) => engine.Parse($"CREATE TABLE t AS SELECT n, MAX({one}) AS v FROM orders GROUP BY n;").Single();
+        var plan = JsonNode.Parse(SavedPlan.Write(engine.Prepare(Query(planned), engine.Settings)!))!.AsObject();
+        Assert.True(!isEarlier || plan.Remove("exactNumbers"));
+        var change = (AddQuery)SavedPlan.Read(Encoding.UTF8.GetBytes(plan.ToJsonString()), Query(value));
+        engine.Apply(change, 1, Query(value).Text);
+        host.Write("orders", null, """{"N":100000000}"""u8.ToArray(), 1000);
+        // The types that the query calculates with decide how its state is stored.
+        var planner = new Planner(name => engine.Catalog.Sources[name], engine.Settings.Functions);
+        Assert.Equal(change.Sink.Values, planner.Plan(change.Query, null).Values);
+        return (plan, change.Sink.Schema, Encoding.UTF8.GetString(host.Records[^1].Value!));
+    }
+
+    private static TestHost HostWithTopics()
+    {
+        var host = new TestHost();
+        host.CreateTopic("orders", 1);
+        return host;
+    }
+
+    private static IEnumerable<JsonNode> LinesOf(string file) =>
+        File.ReadLines(Path.Combine(AppContext.BaseDirectory, "ServerApi", "Plans", file)).Select(line => JsonNode.Parse(line)!);
+}

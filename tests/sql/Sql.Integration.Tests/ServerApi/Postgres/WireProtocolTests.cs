@@ -1,0 +1,121 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Milena.Sql.Server.Postgres;
+using Milena.Sql.Server.Running;
+
+namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
+
+/// <summary>What drivers do seldom or never: portals in portions, wrong messages, and leaving without a word.</summary>
+[Trait("Set", "Full")]
+[Collection(PostgresInTest.Collection)]
+public sealed class WireProtocolTests(PostgresInTest server)
+{
+    [Fact]
+    public async Task A_portal_is_suspended_at_its_row_limit_and_an_error_skips_all_until_Sync()
+    {
+        using var client = await ConnectAsync();
+        client.Out.Begin('P').Text("").Text("SELECT id FROM orders").Int16(0).End();
+        client.Out.Begin('B').Text("").Text("").Int16(0).Int16(0).Int16(0).End();
+        client.Out.Begin('E').Text("").Int32(2).End();
+        client.Out.Begin('E').Text("").Int32(2).End();
+        client.Out.Begin('E').Text("none").Int32(0).End();
+        client.Out.Begin('P').Text("").Text("SELECT 1").Int16(0).End();
+        client.Out.Send('S');
+        Assert.Equal("1 2 D D s D C 34000 Z", await client.AnswersAsync());
+    }
+
+    [Fact]
+    public async Task Wrong_messages_are_refused_and_one_that_is_too_long_ends_the_connection()
+    {
+        using var client = await ConnectAsync();
+        client.Out.Begin('Q').Byte(0xFF).Byte(0).End();
+        Assert.Equal("22021 Z", await client.AnswersAsync());
+        client.Out.Begin('B').Text("").End();
+        client.Out.Send('S');
+        Assert.Equal("08P01 Z", await client.AnswersAsync());
+        client.Out.Begin('P').Text("").Text("SELECT $1::int").Int16(0).End();
+        client.Out.Begin('B').Text("").Text("").Int16(1).Int16(1).Int16(1).Int32(1).Byte(7).Int16(0).End();
+        client.Out.Send('S');
+        Assert.Equal("1 22P03 Z", await client.AnswersAsync());
+        client.Out.Begin('P').Text("").Text("SELECT id AS `$1` FROM orders EMIT CHANGES").Int16(0).End();
+        client.Out.Send('S');
+        Assert.Equal("42601 Z", await client.AnswersAsync());
+        await client.Stream.WriteAsync(new byte[] { (byte)'Q', 1, 0, 0, 5 });
+        Assert.Equal("08P01 end", await client.AnswersAsync());
+    }
+
+    [Fact]
+    public async Task A_push_query_ends_when_its_client_leaves()
+    {
+        using (var client = await ConnectAsync())
+        {
+            client.Out.Begin('Q').Text("SELECT id FROM orders EMIT CHANGES").End();
+            await client.Out.FlushAsync();
+            await SqlInTest.UntilAsync(async () => await CountAsync() == 1, "the query runs");
+        }
+
+        await SqlInTest.UntilAsync(async () => await CountAsync() == 0, "the query has ended");
+
+        async Task<int> CountAsync() => (await server.Sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray().Count;
+    }
+
+    [Fact]
+    public async Task Sessions_share_one_limit_for_what_they_keep_and_give_it_back_when_they_end()
+    {
+        var (memory, statement) = (new SessionMemory(maxBytes: 100), new Prepared(new PgStatement.Empty(), [], null, Length: 60));
+        ClientSession Open() => new(null!, new UserRights(null), 1, "alice", new Dictionary<string, string>(), memory);
+        await using var second = Open();
+        await using (var first = Open())
+        {
+            first.Add("a", statement);
+            Assert.Equal("53200", Assert.Throws<SqlException>(() => second.Add("a", statement)).State);
+        }
+
+        second.Add("a", statement);
+        second.Deallocate("a");
+        second.Add("b", statement);
+    }
+
+    private async Task<RawClient> ConnectAsync()
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(IPAddress.Loopback, server.Port);
+        var client = new RawClient(new NetworkStream(socket, ownsSocket: true));
+        // Version 3.2, which the server answers with 3.0.
+        await client.Stream.WriteAsync("\0\0\0\u0010\0\u0003\0\u0002user\0a\0\0"u8.ToArray());
+        Assert.Matches("^v R K (S )+Z$", await client.AnswersAsync());
+        return client;
+    }
+
+    private sealed class RawClient(Stream stream) : IDisposable
+    {
+        public Stream Stream => stream;
+
+        public Output Out { get; } = new(stream, CancellationToken.None);
+
+        /// <summary>The types of the messages up to ReadyForQuery, with the SQLSTATE for an error.</summary>
+        public async Task<string> AnswersAsync()
+        {
+            await Out.FlushAsync();
+            using var patience = new CancellationTokenSource(PostgresInTest.Patience);
+            var answers = new List<string>();
+            try
+            {
+                while (answers is not [.., "Z"])
+                {
+                    var message = await Message.ReadAsync(stream, int.MaxValue, patience.Token);
+                    answers.Add(message.Type == 'E' ? Encoding.UTF8.GetString(message.Rest().Span).Split('\0')[2][1..] : message.Type.ToString());
+                }
+            }
+            catch (EndOfStreamException)
+            {
+                answers.Add("end");
+            }
+
+            return string.Join(' ', answers);
+        }
+
+        public void Dispose() => stream.Dispose();
+    }
+}

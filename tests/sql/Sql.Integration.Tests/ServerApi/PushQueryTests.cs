@@ -1,0 +1,194 @@
+using System.Net;
+using System.Net.WebSockets;
+using System.Text;
+using System.Text.Json.Nodes;
+using Milena.Sql.Server;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>Queries with EMIT CHANGES, which go on for their reader alone.</summary>
+[Trait("Set", "Full")]
+public sealed class PushQueryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public async Task Rows_come_in_an_array_as_they_are_written_and_end_with_the_limit()
+    {
+        await using var sql = await StartAsync("array");
+        using var reader = await OpenAsync(
+            sql, "/query", new JsonObject { ["ksql"] = "SELECT name, amount * 2 AS twice FROM sales EMIT CHANGES LIMIT 2;" });
+        Assert.Equal("[{\"header\":{\"queryId\":", (await NextAsync(reader))[..22]);
+        await sql.RunAsync("INSERT INTO sales VALUES (1, 'tea', 5);");
+        Assert.Equal("""{"row":{"columns":["tea",10]}},""", await NextAsync(reader));
+        await sql.RunAsync("INSERT INTO sales VALUES (2, 'milk', 7);");
+        Assert.Equal("""{"row":{"columns":["milk",14]}},""", await NextAsync(reader));
+        Assert.Equal("""{"finalMessage":"Limit Reached"}]""", await NextAsync(reader));
+        Assert.Null(await reader.ReadLineAsync().WaitAsync(Patience));
+    }
+
+    [Fact]
+    public async Task Groups_are_counted_from_the_beginning_where_the_settings_say_so()
+    {
+        await using var sql = await StartAsync("groups");
+        await sql.RunAsync(
+            "INSERT INTO sales VALUES (1, 'tea', 5); INSERT INTO sales VALUES (2, 'milk', 7); INSERT INTO sales VALUES (3, 'tea', 1);");
+        var properties = new JsonObject { ["auto.offset.reset"] = "earliest" };
+        using var reader = await OpenAsync(
+            sql,
+            "/query-stream",
+            new JsonObject { ["sql"] = "SELECT COUNT(*) AS n FROM sales GROUP BY name EMIT CHANGES LIMIT 3;", ["properties"] = properties });
+        var header = JsonNode.Parse(await NextAsync(reader))!;
+        Assert.Equal("""["N"] ["BIGINT"]""", $"{header["columnNames"]!.ToJsonString()} {header["columnTypes"]!.ToJsonString()}");
+        Assert.Equal(["[1]", "[1]", "[2]"], [await NextAsync(reader), await NextAsync(reader), await NextAsync(reader)]);
+    }
+
+    [Fact]
+    public async Task A_query_is_closed_by_its_id()
+    {
+        await using var sql = await StartAsync("close");
+        using var reader = await OpenAsync(sql, "/query-stream", new JsonObject { ["sql"] = "SELECT * FROM sales EMIT CHANGES;" });
+        var id = (string?)JsonNode.Parse(await NextAsync(reader))!["queryId"];
+        Assert.Equal(200, (await sql.PostAsync("/close-query", new JsonObject { ["queryId"] = id })).Status);
+        Assert.Null(await reader.ReadLineAsync().WaitAsync(Patience));
+        Assert.Equal(40000, (int?)(await sql.PostAsync("/close-query", new JsonObject { ["queryId"] = id })).Json["error_code"]);
+    }
+
+    [Fact]
+    public async Task Tables_tell_which_entries_are_gone()
+    {
+        await using var sql = await StartAsync("gone");
+        await sql.RunAsync("CREATE TABLE names (id INT PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC='names', VALUE_FORMAT='JSON', PARTITIONS=1);");
+        using var reader = await OpenAsync(sql, "/query", new JsonObject { ["ksql"] = "SELECT name, id FROM names EMIT CHANGES LIMIT 2;" });
+        await NextAsync(reader);
+        await sql.RunAsync("INSERT INTO names VALUES (1, 'tea');");
+        Assert.Equal("""{"row":{"columns":["tea",1]}},""", await NextAsync(reader));
+        await sql.Client.SendAsync<int, string>("names", 1, null);
+        Assert.Equal("""{"row":{"columns":[null,1],"tombstone":true}},""", await NextAsync(reader));
+    }
+
+    [Fact]
+    public async Task A_node_refuses_more_readers_than_it_may_have()
+    {
+        await using var sql = await StartAsync("many", new SqlOptions { ResponseTimeout = Patience, MaxReaders = 1 });
+        using var reader = await OpenAsync(sql, "/query", new JsonObject { ["ksql"] = "SELECT * FROM sales EMIT CHANGES;" });
+        await NextAsync(reader);
+        var refused = await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT * FROM sales EMIT CHANGES;" });
+        Assert.Equal((400, 40003), (refused.Status, (int?)refused.Json["error_code"]));
+        Assert.Empty(await sql.AskAsync("SELECT * FROM sales;"));
+    }
+
+    [Fact]
+    public async Task Clients_may_begin_with_the_second_version_of_http()
+    {
+        await using var sql = await StartAsync("http2");
+        using var client = new HttpClient
+        {
+            BaseAddress = sql.Address,
+            DefaultRequestVersion = HttpVersion.Version20,
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact
+        };
+        using var answer = await client.GetAsync(new Uri("/info", UriKind.Relative));
+        Assert.Equal((HttpStatusCode.OK, HttpVersion.Version20), (answer.StatusCode, answer.Version));
+        Assert.Equal("RUNNING", (string?)JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["KsqlServerInfo"]!["serverStatus"]);
+    }
+
+    [Fact]
+    public async Task Rows_come_as_messages_of_a_socket()
+    {
+        await using var sql = await StartAsync("socket");
+        using var socket = new ClientWebSocket();
+        var request = Uri.EscapeDataString("""{"ksql":"SELECT name FROM sales EMIT CHANGES LIMIT 1;"}""");
+        await socket.ConnectAsync(new Uri($"ws://{sql.Address.Authority}/ws/query?request={request}"), CancellationToken.None);
+        Assert.StartsWith("""[{"name":"NAME","schema":{"type":"STRING",""", await MessageAsync(socket), StringComparison.Ordinal);
+        await sql.RunAsync("INSERT INTO sales VALUES (1, 'tea', 5);");
+        Assert.Equal("""{"row":{"columns":["tea"]}}""", await MessageAsync(socket));
+        Assert.Equal("", await MessageAsync(socket));
+        Assert.Equal((WebSocketCloseStatus.NormalClosure, "done"), (socket.CloseStatus, socket.CloseStatusDescription));
+    }
+
+    [Fact]
+    public async Task Inserted_rows_are_acknowledged_until_one_is_wrong()
+    {
+        await using var sql = await StartAsync("inserts");
+        var answer = await sql.SendAsync(HttpMethod.Post, "/inserts-stream", """
+            {"target":"sales"}
+            {"id":1,"name":"tea","amount":5}
+            {"ID":2,"NAME":"milk"}
+            {"id":"three"}
+            {"id":4}
+            """);
+        var lines = answer.Text.TrimEnd().Split('\n');
+        Assert.Equal(["""{"status":"ok","seq":0}""", """{"status":"ok","seq":1}"""], lines[..2]);
+        Assert.Equal(3, lines.Length);
+        Assert.StartsWith(
+            """{"status":"error","seq":2,"error_code":40000,"message":"Can't coerce the value \"three\" of column `ID` to INTEGER""",
+            lines[2],
+            StringComparison.Ordinal);
+        await sql.AssertRowsAsync("SELECT name, amount FROM sales WHERE id < 4;", """["tea",5]""", """["milk",null]""");
+    }
+
+    [Fact]
+    public async Task A_wrong_row_ends_the_answer_while_its_client_could_send_more()
+    {
+        await using var sql = await StartAsync("unended");
+        var hasEnded = new TaskCompletionSource();
+        using var client = new HttpClient { BaseAddress = sql.Address };
+        using var request = new HttpRequestMessage(HttpMethod.Post, "/inserts-stream")
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact
+        };
+        request.Content = new OpenContent("""{"target":"sales"}""" + "\n" + """{"id":"three"}""" + "\n", hasEnded.Task);
+        using var answer = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).WaitAsync(Patience);
+        Assert.StartsWith("""{"status":"error","seq":0""", await answer.Content.ReadAsStringAsync().WaitAsync(Patience), StringComparison.Ordinal);
+        hasEnded.SetResult();
+    }
+
+    private async Task<SqlInTest> StartAsync(string name, SqlOptions? options = null)
+    {
+        var sql = await SqlInTest.StartAsync(milena.Broker, $"readers-{name}_", options);
+        await sql.RunAsync(
+            $"CREATE STREAM sales (id INT KEY, name STRING, amount INT) WITH (KAFKA_TOPIC='sales-{name}', VALUE_FORMAT='JSON', PARTITIONS=1);");
+        return sql;
+    }
+
+    private static async Task<StreamReader> OpenAsync(SqlInTest sql, string path, JsonObject body)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, path)
+        {
+            Content = new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json")
+        };
+        var answer = await sql.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).WaitAsync(Patience);
+        Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
+        return new StreamReader(await answer.Content.ReadAsStreamAsync());
+    }
+
+    private static async Task<string> NextAsync(StreamReader reader) =>
+        await reader.ReadLineAsync().WaitAsync(Patience) ?? throw new EndOfStreamException("There is no further line.");
+
+    private static async Task<string> MessageAsync(ClientWebSocket socket)
+    {
+        var buffer = new byte[4096];
+        using var limit = new CancellationTokenSource(Patience);
+        return Encoding.UTF8.GetString(buffer, 0, (await socket.ReceiveAsync(buffer, limit.Token)).Count);
+    }
+
+    /// <summary>A body that has begun, and does not end yet.</summary>
+    private sealed class OpenContent(string begin, Task end) : HttpContent
+    {
+        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
+        {
+            await stream.WriteAsync(Encoding.UTF8.GetBytes(begin));
+            await stream.FlushAsync();
+            await end;
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = 0;
+            return false;
+        }
+    }
+}

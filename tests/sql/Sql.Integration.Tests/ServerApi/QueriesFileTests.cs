@@ -1,0 +1,70 @@
+using Milena.Schemas;
+using Milena.Sql.Server;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+public sealed class QueriesFileTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IDisposable
+{
+    private const string Statements = """
+        -- Settings and variables are for the statements behind them.
+        SET 'auto.offset.reset' = 'earliest';
+        DEFINE colour = 'RED';
+        CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='file_parts', VALUE_FORMAT='JSON', PARTITIONS=2);
+        CREATE TABLE counts WITH (KAFKA_TOPIC='file_counts') AS SELECT colour, COUNT(*) AS n FROM parts WHERE colour = '${colour}' GROUP BY colour;
+        """;
+
+    private readonly string _file = Path.GetTempFileName();
+
+    public void Dispose() => File.Delete(_file);
+
+    [Fact]
+    public async Task Queries_run_on_all_nodes_that_have_the_file_and_go_on_after_a_restart()
+    {
+        await File.WriteAllTextAsync(_file, Statements);
+        await using (var one = await StartAsync())
+        await using (var other = await StartAsync())
+        {
+            await one.RunAsync("INSERT INTO parts VALUES ('RED'); INSERT INTO parts VALUES ('BLUE');");
+            await other.AssertRowsAsync("SELECT * FROM counts;", """["RED",1]""");
+            Assert.Contains("takes no others", (string?)(await one.RefuseAsync("DROP TABLE counts;", 40001))["message"], StringComparison.Ordinal);
+            Assert.Equal(200, (await one.GetAsync("/healthcheck")).Status);
+        }
+
+        await using var next = await StartAsync();
+        await next.RunAsync("INSERT INTO parts VALUES ('RED');");
+        await next.AssertRowsAsync("SELECT * FROM counts;", """["RED",2]""");
+    }
+
+    [Fact]
+    public async Task A_wrong_statement_is_told_with_its_place()
+    {
+        await File.WriteAllTextAsync(_file, "SET 'auto.offset.reset' = 'earliest';\n\n-- Not allowed:\nDROP STREAM parts;");
+        await using var sql = await StartAsync();
+        var answer = await sql.GetAsync("/info");
+        Assert.Equal(400, answer.Status);
+        Assert.Contains($"{_file}, line 4: a file of statements takes CREATE", answer.Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "there is no such file",
+            Assert.Throws<FormatException>(() => SqlOptions.Of(new Dictionary<string, string> { ["ksql.queries.file"] = "/none.sql" })).Message,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_statement_waits_for_a_registry_that_does_not_answer()
+    {
+        await File.WriteAllTextAsync(_file, "CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='file_numbers', VALUE_FORMAT='AVRO', PARTITIONS=1);");
+        var failures = 1;
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "patient_", SqlInTest.Patient with { QueriesFile = _file }, onLookUp: () =>
+        {
+            if (Interlocked.Exchange(ref failures, 0) > 0)
+            {
+                throw new RegistryException(50001, "The registry's topic cannot be used");
+            }
+        });
+        await sql.RunAsync("DESCRIBE numbers;");
+        Assert.Equal(0, failures);
+    }
+
+    private Task<SqlInTest> StartAsync() => SqlInTest.StartAsync(milena.Broker, "file_", SqlInTest.Patient with { QueriesFile = _file });
+}

@@ -1,0 +1,161 @@
+using System.Text.Json;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Client;
+using Milena.Schemas;
+using Milena.Sql.Execution;
+using Milena.Sql.Server.Commands;
+using Milena.Sql.Server.Running;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>Queries and topics that are gone leave nothing in the cluster.</summary>
+[Trait("Set", "Full")]
+public sealed class QueryCleanupTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    [Fact]
+    public async Task A_query_that_has_ended_takes_its_group_and_topics_with_it()
+    {
+        const string Service = "ended_";
+        await using var sql = await StartAsync(Service);
+        await sql.RunAsync(Counting(Service) + $"CREATE STREAM red WITH (KAFKA_TOPIC='{Service}red') AS SELECT * FROM parts WHERE colour = 'RED';");
+        await sql.RunAsync("INSERT INTO parts VALUES ('RED');");
+        await sql.AssertRowsAsync("SELECT * FROM counts;", """["RED",1]""");
+        await sql.AssertRowsAsync("SELECT * FROM red;", """["RED"]""");
+        Assert.Equal(2, (await GroupsAsync(sql, Service)).Count);
+        var topics = await TopicsAsync(sql, Service);
+        Assert.Contains(topics, topic => topic.EndsWith("-repartition", StringComparison.Ordinal));
+        Assert.Contains(topics, topic => topic.EndsWith("-changelog", StringComparison.Ordinal));
+
+        await sql.RunAsync("TERMINATE ALL;");
+        await AssertGoneAsync(async () => [.. await GroupsAsync(sql, Service), .. await TopicsAsync(sql, Service)]);
+        // The results stay.
+        await sql.AssertRowsAsync("SELECT * FROM counts ORDER BY colour;", """["RED",1]""");
+    }
+
+    [Fact]
+    public async Task What_a_killed_node_has_not_deleted_goes_at_the_next_start()
+    {
+        const string Service = "killed_";
+        List<string> own;
+        await using (var sql = await StartAsync(Service))
+        {
+            await sql.RunAsync(
+                Counting(Service) + $"CREATE STREAM doomed (n INT) WITH (KAFKA_TOPIC='{Service}doomed', VALUE_FORMAT='AVRO', PARTITIONS=1);");
+            await sql.RunAsync("INSERT INTO parts VALUES ('RED');");
+            await sql.AssertRowsAsync("SELECT * FROM counts;", """["RED",1]""");
+            own = await TopicsAsync(sql, Service);
+            await sql.RunAsync("TERMINATE ALL;");
+            await AssertGoneAsync(() => TopicsAsync(sql, Service));
+
+            // A node writes its statement first, and then deletes: so a topic stays of one that was killed in between.
+            var topic = await sql.Client.Admin.DescribeTopicAsync($"{Service}doomed");
+            var plan = SavedPlan.Write(new RemoveSource("DOOMED", IsTable: false, DeletesTopic: true, (topic.Name, topic.Id)));
+            var command = Command.Of("DROP STREAM doomed DELETE TOPIC;", new Dictionary<string, string>(), new Dictionary<string, string>());
+            await sql.Client.SendAsync(
+                $"_confluent-ksql-{Service}_command_topic",
+                "stream/DOOMED/drop",
+                JsonSerializer.SerializeToUtf8Bytes(command, CommandJson.Default.Command),
+                [new(SavedPlan.Header, plan)],
+                partition: 0);
+            await AssertGoneAsync(
+                async () =>
+                [
+                    .. (await sql.RunAsync("SHOW STREAMS;"))[0]!["streams"]!.AsArray().Select(stream => (string)stream!["name"]!)
+                        .Where(name => name == "DOOMED")
+                ]);
+            Assert.Equal(topic.Id, (await sql.Client.Admin.DescribeTopicAsync(topic.Name)).Id);
+            Assert.NotNull(await sql.Schemas.GetVersionAsync($"{topic.Name}-value"));
+        }
+
+        await using var client = milena.Broker.CreateClient();
+        foreach (var topic in own)
+        {
+            await client.Admin.CreateTopicAsync(topic, 1);
+        }
+
+        await using var next = await StartAsync(Service);
+        await AssertGoneAsync(
+            async () =>
+            [
+                .. (await next.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
+                    .Where(name => name == $"{Service}doomed" || own.Contains(name))
+            ]);
+        await Assert.ThrowsAsync<RegistryException>(async () => await next.Schemas.GetVersionAsync($"{Service}doomed-value"));
+        await next.AssertRowsAsync("SELECT * FROM counts ORDER BY colour;", """["RED",1]""");
+    }
+
+    [Fact]
+    public async Task A_topic_goes_with_its_schemas()
+    {
+        await using var sql = await StartAsync("schemas_");
+        await sql.RunAsync("CREATE STREAM a (k INT KEY, n INT) WITH (KAFKA_TOPIC='with_schemas', FORMAT='AVRO', PARTITIONS=1);");
+        await sql.RunAsync("DROP STREAM a DELETE TOPIC;");
+        foreach (var part in new[] { "key", "value" })
+        {
+            await Assert.ThrowsAsync<RegistryException>(async () => await sql.Schemas.GetVersionAsync($"with_schemas-{part}"));
+        }
+    }
+
+    [Fact]
+    public async Task A_loop_is_told_of()
+    {
+        await using var sql = await StartAsync("loops_");
+        await sql.RunAsync("""
+            CREATE STREAM a (n INT) WITH (KAFKA_TOPIC='loops_a', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM b WITH (KAFKA_TOPIC='loops_b') AS SELECT * FROM a;
+            CREATE STREAM c WITH (KAFKA_TOPIC='loops_c') AS SELECT * FROM a;
+            """);
+        Assert.Contains("A -> B -> A", await WarningAsync("INSERT INTO a SELECT n + 1 AS n FROM b WHERE n < 3;"), StringComparison.Ordinal);
+        Assert.Equal("", await WarningAsync("INSERT INTO c SELECT * FROM b;"));
+
+        async Task<string> WarningAsync(string statement) =>
+            string.Concat((await sql.RunAsync(statement))[0]!["warnings"]!.AsArray().Select(warning => (string?)warning!["message"]));
+    }
+
+    [Fact]
+    public async Task A_topic_that_was_made_anew_meanwhile_stays()
+    {
+        await using var sql = await StartAsync("meanwhile_");
+        await using var leftovers = new Leftovers(sql.Client, sql.Schemas, NullLogger.Instance);
+        var dropped = await sql.Client.Admin.CreateTopicAsync("meanwhile", 1);
+        await sql.Client.Admin.DeleteTopicAsync("meanwhile");
+        var anew = await sql.Client.Admin.CreateTopicAsync("meanwhile", 1);
+        await leftovers.DeleteTopicAsync("meanwhile", dropped.Id);
+        Assert.Equal(anew.Id, (await sql.Client.Admin.DescribeTopicAsync("meanwhile")).Id);
+        await leftovers.DeleteTopicAsync("meanwhile", anew.Id);
+        await AssertGoneAsync(
+            async () => [.. (await sql.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name).Where(name => name == "meanwhile")]);
+    }
+
+    private static string Counting(string service) => $"""
+        SET 'auto.offset.reset' = 'earliest';
+        CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='{service}parts', VALUE_FORMAT='JSON', PARTITIONS=1);
+        CREATE TABLE counts WITH (KAFKA_TOPIC='{service}counts') AS SELECT colour, COUNT(*) AS n FROM parts GROUP BY colour;
+        """;
+
+    private static async Task<List<string>> GroupsAsync(SqlInTest sql, string service) =>
+        [
+            .. (await sql.Client.Admin.ListGroupsAsync()).Select(group => group.Id)
+                .Where(id => id.StartsWith($"_confluent-ksql-{service}query_", StringComparison.Ordinal))
+        ];
+
+    private static async Task<List<string>> TopicsAsync(SqlInTest sql, string service) =>
+        [
+            .. (await sql.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
+                .Where(name => name.StartsWith($"_confluent-ksql-{service}query_", StringComparison.Ordinal))
+        ];
+
+    private static async Task AssertGoneAsync(Func<Task<List<string>>> find)
+    {
+        var found = await find();
+        for (var until = DateTime.UtcNow.AddMinutes(3); found.Count > 0 && DateTime.UtcNow < until; found = await find())
+        {
+            await Task.Delay(50);
+        }
+
+        Assert.Empty(found);
+    }
+
+    private Task<SqlInTest> StartAsync(string service) => SqlInTest.StartAsync(milena.Broker, service);
+}

@@ -1,0 +1,44 @@
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>Records with equal keys have to meet, whatever partitions they lie in.</summary>
+[Trait("Set", "Full")]
+public sealed class RepartitionTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private const int Count = 20;
+
+    [Theory]
+    [InlineData("KAFKA", "KAFKA")]
+    [InlineData("JSON", "KAFKA")]
+    [InlineData("KAFKA", "JSON")]
+    [InlineData("AVRO", "DELIMITED")]
+    [InlineData("DELIMITED", "AVRO")]
+    public async Task Keys_in_different_formats_join(string left, string right)
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, $"join_{left}_{right}");
+        string Create(string kind, string name, string format) =>
+            $"CREATE {kind} {name} (id INT {(kind == "TABLE" ? "PRIMARY " : "")}KEY, v{name} INT) WITH (KAFKA_TOPIC='{name}_{left}_{right}', KEY_FORMAT='{format}', VALUE_FORMAT='JSON', PARTITIONS=4);";
+        await sql.RunAsync(Create("TABLE", "a", left) + Create("TABLE", "b", right) + Create("STREAM", "s", left));
+        // Each entry of b has a partner in a by its key, and another one by its value.
+        await sql.RunAsync(
+            string.Concat(
+                Enumerable.Range(0, Count).Select(i => $"INSERT INTO b VALUES ({i}, {i * 10});INSERT INTO a VALUES ({i}, {(i + 7) % Count});")));
+        // Half of the stream is there before its query begins.
+        string Insert(int from) => string.Concat(Enumerable.Range(from, Count / 2).Select(i => $"INSERT INTO s VALUES ({i}, {i});"));
+        await sql.RunAsync(Insert(0));
+        await sql.RunAsync(
+            $"""
+            SET 'auto.offset.reset' = 'earliest';
+            SET 'ksql.output.topic.name.prefix' = '{left}_{right}_';
+            CREATE TABLE by_key AS SELECT a.id AS id, va, vb FROM a JOIN b ON a.id = b.id;
+            CREATE TABLE by_value AS SELECT a.id AS id, va, vb FROM a JOIN b ON va = b.id;
+            {(right == "AVRO" ? "SET 'max.task.idle.ms' = '5000';" : "")}
+            CREATE STREAM seen AS SELECT s.id AS id, vs, vb FROM s JOIN b ON s.id = b.id;
+            """);
+        await sql.AssertRowsAsync("SELECT COUNT(*) AS n, SUM(vb) AS total FROM by_key;", $"[{Count},1900]");
+        await sql.AssertRowsAsync("SELECT COUNT(*) AS n, SUM(vb - va * 10) AS difference FROM by_value;", $"[{Count},0]");
+        await sql.RunAsync(Insert(Count / 2));
+        await sql.AssertRowsAsync("SELECT COUNT(*) AS n, SUM(vb) AS total FROM seen;", $"[{Count},1900]");
+    }
+}

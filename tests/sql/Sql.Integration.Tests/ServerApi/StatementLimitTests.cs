@@ -1,0 +1,94 @@
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+[Trait("Set", "Full")]
+public sealed class StatementLimitTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private const string Answers = "SHOW STREAMS EXTENDED; DESCRIBE deep; SHOW QUERIES EXTENDED; SHOW TYPES;";
+
+    [Theory]
+    [InlineData("ARRAY<", 57)]
+    [InlineData("STRUCT<a ", 19)]
+    public async Task The_deepest_type_fits_into_all_answers_and_a_deeper_one_is_refused(string level, int most)
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, $"deep{most}_");
+        await sql.RunAsync($"""
+            CREATE TYPE deepest AS {Nested(level, most)};
+            CREATE STREAM deep (a deepest) WITH (KAFKA_TOPIC='deep{most}', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM copies WITH (KAFKA_TOPIC='deep{most}_copies') AS SELECT * FROM deep;
+            """);
+        // The test reads JSON as clients do, 64 levels deep. Nothing is cut off.
+        Assert.All(await sql.RunAsync(Answers), answer => Assert.Contains("INTEGER\"", answer!.ToJsonString(), StringComparison.Ordinal));
+        foreach (var statement in new[]
+        {
+            "CREATE STREAM deeper (a ARRAY<deepest>) WITH (KAFKA_TOPIC='deeper', VALUE_FORMAT='JSON', PARTITIONS=1);",
+            "CREATE STREAM deeper WITH (KAFKA_TOPIC='deeper') AS SELECT ARRAY[a] AS a FROM deep;",
+            "ALTER STREAM deep ADD COLUMN b MAP<STRING, deepest>;",
+            "CREATE TYPE deeper AS ARRAY<deepest>;",
+        })
+        {
+            Assert.Contains("may have 57", (string?)(await sql.RefuseAsync(statement, 40001))["message"], StringComparison.Ordinal);
+        }
+
+        Assert.DoesNotContain(await sql.Client.Admin.ListTopicsAsync(), topic => topic.Name == "deeper");
+    }
+
+    [Theory]
+    [InlineData("ARRAY<", 58)]
+    [InlineData("STRUCT<a ", 90)]
+    public async Task A_deeper_type_that_was_accepted_earlier_breaks_no_answer(string level, int count)
+    {
+        var statement = $"CREATE STREAM deep (a {Nested(level, count)}) WITH (KAFKA_TOPIC='earlier{count}', VALUE_FORMAT='JSON', PARTITIONS=1);";
+        var command = new JsonObject { ["statement"] = statement };
+        await milena.Broker.Client.SendAsync($"_confluent-ksql-earlier{count}__command_topic", "key", command.ToJsonString());
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, $"earlier{count}_");
+        Assert.Equal("DEEP", (string?)(await sql.RunAsync(Answers))[0]!["sourceDescriptions"]![0]!["name"]);
+    }
+
+    [Fact]
+    public async Task The_rows_of_a_request_go_in_batches_and_are_written_before_the_next_statement()
+    {
+        const int Rows = 1000;
+        var requests = 0;
+        var carrier = new WatchedCarrier { Asking = (key, _) => Interlocked.Add(ref requests, key == ApiKey.Produce ? 1 : 0) };
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "batch_", carrier: carrier);
+        await sql.RunAsync($"""
+            CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='batch_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
+            {string.Concat(Enumerable.Range(0, Rows).Select(n => $"INSERT INTO numbers VALUES ({n});"))}
+            CREATE STREAM later WITH (KAFKA_TOPIC='batch_later') AS SELECT * FROM numbers;
+            """);
+        Assert.InRange(requests, 1, Rows / 2);
+        await sql.RefuseAsync($"INSERT INTO numbers VALUES ({Rows}); INSERT INTO numbers VALUES ('x'); INSERT INTO numbers VALUES (-1);", 40001);
+        Assert.Equal(Enumerable.Range(0, Rows + 1).Select(n => $"[{n}]"), await sql.AskAsync("SELECT * FROM numbers;"));
+        await sql.AssertRowsAsync("SELECT * FROM later;", $"[{Rows}]");
+    }
+
+    [Fact]
+    public async Task What_is_too_large_is_refused_with_the_name_of_its_limit()
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "large_");
+        await sql.Client.Admin.CreateTopicAsync("large_texts", 1, null, new Dictionary<string, string> { ["max.message.bytes"] = "2000" });
+        await sql.RunAsync("CREATE STREAM texts (t STRING) WITH (KAFKA_TOPIC='large_texts', VALUE_FORMAT='JSON');");
+        var large = new string('x', 1 << 20);
+        foreach (var (statement, limit) in new[]
+        {
+            ($"CREATE STREAM large_some AS SELECT * FROM texts WHERE t = '{large}';", "max.request.size"),
+            ($"INSERT INTO texts VALUES ('{large}');", "max.request.size"),
+            ($"INSERT INTO texts VALUES ('{large[..3000]}');", "max.message.bytes"),
+        })
+        {
+            var error = await sql.RefuseAsync($"INSERT INTO texts VALUES ('small'); {statement}", 41300);
+            Assert.Contains(limit, (string?)error["message"], StringComparison.Ordinal);
+        }
+
+        Assert.DoesNotContain(await sql.Client.Admin.ListTopicsAsync(), topic => topic.Name == "LARGE_SOME");
+    }
+
+    private static string Nested(string level, int count) =>
+        $"{string.Concat(Enumerable.Repeat(level, count))}INT{string.Concat(Enumerable.Repeat(" >", count))}";
+}

@@ -1,0 +1,112 @@
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Model;
+using Milena.Sql.Server;
+using Milena.Sql.Server.Mirroring;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>The source is a command topic in ksqlDB's form on the same broker, so both sides have the same records at the same offsets.</summary>
+public sealed class StatementMirrorTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private MilenaClient Client => milena.Broker.Client;
+
+    [Fact]
+    public async Task A_filter_continues_at_the_offsets_of_the_source_after_the_switch_and_a_count_stays_paused()
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "moved_");
+        var mirror = await OpenAsync(sql, "moved_", "old_");
+        foreach (var topic in new[] { "things", "BIG", "COUNTS" })
+        {
+            await Client.Admin.CreateTopicAsync(topic, partitions: 1);
+        }
+
+        await WriteAsync("old_", "type/SIZE/create", "CREATE TYPE size AS INT;");
+        await WriteAsync("old_", "stream/`THINGS`/create", "CREATE STREAM things (n size) WITH (KAFKA_TOPIC='things', VALUE_FORMAT='JSON');");
+        await WriteAsync("old_", "stream/`GONE`/create", "CREATE STREAM gone WITH (PARTITIONS=1) AS SELECT * FROM things;", "CSAS_GONE_1");
+        await WriteAsync("old_", "stream/GONE/drop", "DROP STREAM gone;");
+        await WriteAsync("old_", "stream/`BIG`/create", "CREATE STREAM big AS SELECT * FROM things WHERE n > 1;", "CSAS_BIG_17");
+        await WriteAsync("old_", "table/`COUNTS`/create", "CREATE TABLE counts AS SELECT n, COUNT(*) FROM things GROUP BY n;", "CTAS_COUNTS_19");
+        await WriteAsync("old_", "stream/`ODD`/create", "CREATE STREAM odd AS SELECT of_a_jar(n) FROM things;", "CSAS_ODD_21");
+        for (var n = 1; n <= 4; n++)
+        {
+            await Client.SendAsync<string, string>("things", null, $$"""{"N":{{n}}}""");
+        }
+
+        var read = new Dictionary<TopicPartition, long> { [new("things", 0)] = 2 };
+        (await Client.Admin.AlterGroupOffsetsAsync("_confluent-ksql-old_query_CSAS_BIG_17", read)).ThrowIfFailed();
+
+        var notes = await mirror.CopyAsync(Topics(switched: false, "things", "BIG", "COUNTS"), default);
+        Assert.Equal([("ODD", true), ("CSAS_BIG_17", false), ("CTAS_COUNTS_19", false)], notes.Select(note => (note.Subject, note.NeedsUser)));
+        await UntilQueriesAsync(sql, "CSAS_BIG_17 PAUSED", "CTAS_COUNTS_19 PAUSED");
+        Assert.Empty(await sql.AskAsync("SELECT * FROM big;"));
+        Assert.DoesNotContain("GONE", (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name));
+
+        // Another node has taken over the mirror's work.
+        mirror = new StatementMirror(Client, Client, sql.Schemas, new SqlOptions { ServiceId = "moved_" }, "old_");
+        notes = await mirror.CopyAsync(Topics(switched: true, "things", "BIG", "COUNTS"), default);
+        Assert.Equal([("ODD", true), ("CTAS_COUNTS_19", true)], notes.Select(note => (note.Subject, note.NeedsUser)));
+        await sql.AssertRowsAsync("SELECT * FROM big;", "[3]", "[4]");
+
+        // The source is taken down.
+        await WriteAsync("old_", "terminate/ALL/execute", "TERMINATE ALL;");
+        await WriteAsync("old_", "stream/BIG/drop", "DROP STREAM big DELETE TOPIC;");
+        Assert.Contains(await mirror.CopyAsync(Topics(switched: true, "things", "BIG", "COUNTS"), default), note => note.Subject == "BIG");
+        await sql.RunAsync("RESUME CTAS_COUNTS_19; INSERT INTO things VALUES (5);");
+        await sql.AssertRowsAsync("SELECT * FROM big;", "[3]", "[4]", "[5]");
+        await sql.AssertRowsAsync("SELECT * FROM counts WHERE n = 1;", "[1,1]");
+    }
+
+    [Fact]
+    public async Task What_this_cluster_has_made_stays_and_a_statement_that_is_copied_twice_counts_once()
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "own_");
+        var mirror = await OpenAsync(sql, "own_", "other_");
+        await sql.RunAsync("CREATE STREAM a (mine INT) WITH (KAFKA_TOPIC='mine', VALUE_FORMAT='JSON', PARTITIONS=1);");
+        foreach (var name in new[] { "A", "B", "C" })
+        {
+            await WriteAsync("other_", $"stream/`{name}`/create", $"CREATE STREAM {name} (n INT) WITH (KAFKA_TOPIC='t{name}', VALUE_FORMAT='JSON');");
+        }
+
+        await WriteAsync("other_", "stream/`C`/create", "INSERT INTO c SELECT * FROM a;", "INSERTQUERY_1");
+        await WriteAsync("other_", "terminate/INSERTQUERY_1/execute", "TERMINATE INSERTQUERY_1;");
+        await WriteAsync("other_", "stream/A/drop", "DROP STREAM a;");
+        await WriteAsync("other_", "stream/`C`/create", "INSERT INTO c SELECT * FROM b;", "INSERTQUERY_3");
+        var notes = await mirror.CopyAsync(Topics(switched: false), default);
+        Assert.Equal(["A", "query INSERTQUERY_1", "INSERTQUERY_3"], notes.Select(note => note.Subject));
+
+        const string Own = "_confluent-ksql-own__command_topic";
+        await using var consumer = Client.CreateConsumer<string, byte[]>();
+        var end = (await Client.Admin.ListOffsetsAsync(Own, OffsetSpec.Latest))[0].Offset!.Value;
+        consumer.Assign(new Dictionary<TopicPartition, long> { [new(Own, 0)] = end - 1 });
+        var last = (await consumer.NextBatchAsync())[0];
+        await Client.SendAsync(Own, last.Key, last.Value, last.Headers);
+        await sql.RunAsync("INSERT INTO a (mine) VALUES (1); CREATE TYPE later AS INT;");
+        await UntilQueriesAsync(sql, "INSERTQUERY_3 PAUSED");
+    }
+
+    private static Dictionary<string, MirroredSqlTopic> Topics(bool switched, params string[] names) =>
+        names.ToDictionary(name => name, _ => new MirroredSqlTopic(switched));
+
+    private static Task UntilQueriesAsync(SqlInTest sql, params string[] queries) => SqlInTest.UntilAsync(
+        async () => (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray()
+            .Select(query => $"{query!["id"]} {query["statusCount"]!.AsObject().First().Key}").Order().SequenceEqual(queries),
+        string.Join(", ", queries));
+
+    private async Task<StatementMirror> OpenAsync(SqlInTest sql, string service, string source)
+    {
+        await sql.RunAsync("SHOW STREAMS;");
+        await Client.Admin.CreateTopicAsync($"_confluent-ksql-{source}_command_topic", partitions: 1);
+        return new StatementMirror(Client, Client, sql.Schemas, new SqlOptions { ServiceId = service }, source);
+    }
+
+    private async Task WriteAsync(string service, string key, string statement, string? queryId = null) => await Client.SendAsync(
+        $"_confluent-ksql-{service}_command_topic",
+        $"\"{key}\"",
+        new JsonObject
+        {
+            ["statement"] = statement,
+            ["plan"] = new JsonObject { ["queryPlan"] = queryId is null ? null : new JsonObject { ["queryId"] = queryId } },
+        }.ToJsonString());
+}

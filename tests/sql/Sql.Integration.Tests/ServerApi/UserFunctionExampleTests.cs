@@ -1,0 +1,41 @@
+using System.Text.RegularExpressions;
+using Milena.Sql.Tests.Extensions;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>Does what <c>src/sql/Sql.Api/Package.md</c> tells its reader to do, with a server in place of the program.</summary>
+[Trait("Set", "Full")]
+public sealed partial class UserFunctionExampleTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    [Fact]
+    public async Task The_functions_of_the_page_work_as_it_says()
+    {
+        var page = (await File.ReadAllTextAsync(Checkout.InProject("Sql.Api", "Package.md"))).ReplaceLineEndings("\n");
+        var blocks = Block().Matches(page).ToLookup(match => match.Groups[1].Value, match => match.Groups[2].Value);
+        // What is loaded stays so until the end of the tests, and Windows deletes no such file.
+        var folder = Path.Combine(AppContext.BaseDirectory, "functions-of-the-page");
+        FunctionBuild.Compile(folder, "Shop.Functions", blocks["csharp"].Single());
+        await using var sql = await SqlInTest.StartAsync(
+            milena.Broker, nameof(UserFunctionExampleTests), SqlInTest.Patient with { ExtensionFolder = folder });
+        await sql.RunAsync(blocks["sql"].Single());
+        await sql.RunAsync("INSERT INTO people VALUES ('ada lovelace', 1.5); INSERT INTO people VALUES ('ada lovelace', 4.0);");
+        await sql.AssertRowsAsync("SELECT * FROM short;", """["al"]""", """["al"]""");
+        await sql.AssertRowsAsync("SELECT * FROM words LIMIT 2;", """["ada"]""", """["lovelace"]""");
+        await sql.AssertRowsAsync("SELECT * FROM growths;", """["ada lovelace",6.0]""");
+        await sql.AssertRowsAsync("SELECT PRODUCT(growth) AS p FROM people;", "[6.0]");
+
+        var told = await sql.RunAsync("SHOW FUNCTIONS; DESCRIBE FUNCTION initials;");
+        Assert.Contains(
+            told[0]!["functions"]!.AsArray(), function => (string?)function!["name"] == "PRODUCT" && (string?)function["type"] == "AGGREGATE");
+        Assert.Equal(
+            ("The first letter of each word.", "Acme", "1.2.3"),
+            ((string?)told[1]!["description"], (string?)told[1]!["author"], (string?)told[1]!["version"]));
+        Assert.EndsWith("Shop.Functions.dll", (string?)told[1]!["path"], StringComparison.Ordinal);
+        Assert.Equal("text", (string?)told[1]!["functions"]![0]!["arguments"]![0]!["name"]);
+    }
+
+    [GeneratedRegex(@"^```(\w+)\n(.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
+    private static partial Regex Block();
+}

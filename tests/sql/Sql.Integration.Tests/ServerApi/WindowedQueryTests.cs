@@ -1,0 +1,36 @@
+using System.Text.Json.Nodes;
+using Milena.Sql.Tests.Windows;
+using Milena.Testing;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>The same records as in the tests without a broker, through the topics and stores of a real query.</summary>
+public sealed class WindowedQueryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    [Theory]
+    [InlineData(3, "TUMBLING")]
+    [InlineData(4, "HOPPING")]
+    [InlineData(6, "SESSION")]
+    public async Task Groups_with_windows_are_those_of_a_plain_loop(int seed, string kind)
+    {
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, $"windows_{kind}");
+        var plain = new PlainWindows(seed, kind, isFinal: false);
+        await sql.RunAsync($"""
+            CREATE STREAM readings (sensor STRING, val INT) WITH (KAFKA_TOPIC='readings_{kind}', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE TABLE groups WITH (KAFKA_TOPIC='groups_{kind}', RETENTION_MS=-1) AS SELECT sensor, {PlainWindows.Aggregates} FROM readings {plain.Clause} GROUP BY sensor;
+            """);
+        foreach (var reading in plain.Input)
+        {
+            var value = new JsonObject { ["sensor"] = reading.Sensor, ["val"] = reading.Value };
+            await sql.Client.SendAsync(
+                $"readings_{kind}", (string?)null, value.ToJsonString(), timestamp: DateTimeOffset.FromUnixTimeMilliseconds(reading.Time));
+        }
+
+        var rows = plain.Output.GroupBy(told => (told.Sensor, told.Start, told.End)).Select(told => told.Last())
+            .Where(told => told.Results is not null)
+            .OrderBy(told => told.Sensor, StringComparer.Ordinal).ThenBy(told => told.Start)
+            .Select(told => $"""["{told.Sensor}",{told.Start},{told.End},{told.Results!.Replace(' ', ',')}]""");
+        await sql.AssertRowsAsync(
+            "SELECT sensor, WINDOWSTART AS s, WINDOWEND AS e, a, b, c, d, e AS m, f FROM groups ORDER BY sensor, s;", [.. rows]);
+    }
+}

@@ -1,0 +1,48 @@
+using System.Text.Json;
+using Milena.Sql.Testing;
+
+namespace Milena.Sql.Tests;
+
+/// <summary>
+/// Runs the files in <c>Cases/</c>. Each line is <c>{"name": …, "case": …, "answer": …}</c>: a case as <c>milena sql test</c> reads it, and what has
+/// to be in its answer.
+/// </summary>
+public sealed class QueryCaseTests
+{
+    private static readonly Dictionary<(string File, string Name), string> Lines = Directory.GetFiles(
+        Path.Combine(AppContext.BaseDirectory, "Cases"), "*.jsonl")
+        .SelectMany(
+            path => File.ReadLines(path).Where(line => line.Length > 0).Select(line => (File: Path.GetFileNameWithoutExtension(path), Line: line)))
+        .ToDictionary(one => (one.File, NameOf(one.Line)), one => one.Line);
+
+    public static TheoryData<string, string> Names
+    {
+        get
+        {
+            var names = new TheoryData<string, string>();
+            foreach (var (file, name) in Lines.Keys.Order())
+            {
+                names.Add(file, name);
+            }
+
+            return names;
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void A_case_has_its_answer(string file, string name)
+    {
+        using var line = JsonDocument.Parse(Lines[(file, name)]);
+        using var answer = JsonDocument.Parse(SqlTests.Run(line.RootElement.GetProperty("case").GetRawText()));
+        var wanted = line.RootElement.GetProperty("answer");
+        var difference = AnswerComparison.Difference(wanted, answer.RootElement);
+        Assert.True(difference is null, difference);
+    }
+
+    private static string NameOf(string line)
+    {
+        using var json = JsonDocument.Parse(line);
+        return json.RootElement.GetProperty("name").GetString()!;
+    }
+}

@@ -1,0 +1,72 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Milena.Sql.Testing;
+
+namespace Milena.Sql.Tests.Windows;
+
+/// <summary>A plain loop over the same random records tells what groups with windows have to be.</summary>
+[Trait("Set", "Full")]
+public sealed class WindowModelTests
+{
+    private const int Seeds = 60;
+
+    [Theory]
+    [InlineData("TUMBLING", false)]
+    [InlineData("TUMBLING", true)]
+    [InlineData("HOPPING", false)]
+    [InlineData("HOPPING", true)]
+    [InlineData("SESSION", false)]
+    [InlineData("SESSION", true)]
+    public void Groups_with_windows_are_those_of_the_loop(string kind, bool isFinal)
+    {
+        var late = 0;
+        for (var seed = 1; seed <= Seeds; seed++)
+        {
+            var plain = new PlainWindows(seed, kind, isFinal);
+            // Every other time, the groups are those of the records' keys.
+            var (group, query) = (seed % 2 == 0 ? "id" : "sensor", $"{plain.Clause}, seed {seed}");
+            var told = Run(plain, $"CREATE TABLE groups AS SELECT {group}, {PlainWindows.Aggregates} FROM readings {plain.Clause} GROUP BY {group} EMIT {(isFinal ? "FINAL" : "CHANGES")};");
+            var wanted = plain.Output;
+            if (isFinal)
+            {
+                // Windows that end together have no order.
+                (wanted, told) = (Sorted(wanted), Sorted(told));
+            }
+
+            Assert.True(wanted.SequenceEqual(told), $"{query}\nLoop: {string.Join("\n      ", wanted)}\nSQL:  {string.Join("\n      ", told)}");
+            late += plain.Late;
+        }
+
+        Assert.NotEqual(0, late);
+    }
+
+    private static List<Told> Sorted(List<Told> told) =>
+        [.. told.OrderBy(one => one.Start).ThenBy(one => one.End).ThenBy(one => one.Sensor, StringComparer.Ordinal)];
+
+    private static List<Told> Run(PlainWindows plain, string query)
+    {
+        var one = new JsonObject
+        {
+            ["statements"] = new JsonArray(
+                "CREATE STREAM readings (id STRING KEY, sensor STRING, val INT) WITH (KAFKA_TOPIC='readings', VALUE_FORMAT='JSON', PARTITIONS=1);",
+                query),
+            ["inputs"] = new JsonArray([.. plain.Input.Select(reading => new JsonObject
+            {
+                ["topic"] = "readings",
+                ["key"] = reading.Sensor,
+                ["value"] = new JsonObject { ["SENSOR"] = reading.Sensor, ["VAL"] = reading.Value },
+                ["timestamp"] = reading.Time,
+            })]),
+        };
+        using var answer = JsonDocument.Parse(SqlTests.Run(one.ToJsonString()));
+        Assert.True(answer.RootElement.GetProperty("error").ValueKind == JsonValueKind.Null, answer.RootElement.GetRawText());
+        return [.. answer.RootElement.GetProperty("records").EnumerateArray().Select(record => new Told(
+            record.GetProperty("key").GetString()!,
+            record.GetProperty("window").GetProperty("start").GetInt64(),
+            record.GetProperty("window").GetProperty("end").GetInt64(),
+            record.GetProperty("value") is { ValueKind: JsonValueKind.Object } value
+                ? string.Join(' ', "ABCDEF".Select(column => value.GetProperty($"{column}").GetRawText()))
+                : null,
+            record.GetProperty("timestamp").GetInt64()))];
+    }
+}

@@ -1,0 +1,160 @@
+using System.Text.RegularExpressions;
+using Milena.Client;
+using Milena.Testing;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>Topics that get more partitions while an application reads them.</summary>
+[Trait("Set", "Full")]
+public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IAsyncLifetime
+{
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
+    private readonly string _id = Guid.NewGuid().ToString("N")[..8];
+
+    /// <summary>Hears soon of what is new.</summary>
+    private MilenaClient _client = null!;
+
+    public Task InitializeAsync()
+    {
+        _client = milena.Broker.CreateClient(new ClientOptions { Time = milena.Broker.Clock, MetadataMaxAge = TimeSpan.FromMilliseconds(200) });
+        return Task.CompletedTask;
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _client.DisposeAsync();
+        _patience.Dispose();
+    }
+
+    [Fact]
+    public async Task An_application_with_state_for_their_keys_stops_and_says_why()
+    {
+        await _client.Admin.CreateTopicAsync(Name("words"), 2);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Name("words")).GroupByKey().Count("counts");
+        await using var app = builder.Start(_client, Name("app"), Often);
+        await SendAsync("words", 40);
+        await UntilAsync(() => CountOf(app) == 40);
+        await _client.Admin.CreatePartitionsAsync(Name("words"), 3, _patience.Token);
+        await FailsAsync(app);
+        // Also where the state is that of an earlier run.
+        await using var next = builder.Start(_client, Name("app"), Often);
+        await FailsAsync(next);
+        Assert.Equal(2, (await _client.Admin.DescribeTopicAsync($"{Name("app")}-counts-changelog")).Partitions.Count);
+
+        async Task FailsAsync(StreamsApplication one)
+        {
+            var failure = await Assert.ThrowsAsync<StreamsException>(() => one.Completion.WaitAsync(_patience.Token));
+            Assert.StartsWith(
+                $"The topic {Name("words")} has 3 partitions, and the application {Name("app")} has state for 2.",
+                failure.Message,
+                StringComparison.Ordinal);
+            Assert.Equal(StreamsState.Failed, one.State);
+        }
+    }
+
+    [Fact]
+    public async Task An_application_that_groups_by_other_keys_goes_on_with_all_of_them()
+    {
+        await _client.Admin.CreateTopicAsync(Name("orders"), 1);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Name("orders")).GroupBy((_, product) => product).Count("counts");
+        await using (var app = builder.Start(_client, Name("app"), Often))
+        {
+            await SendAsync("orders", 40);
+            await UntilAsync(() => CountOf(app) == 40);
+            await _client.Admin.CreatePartitionsAsync(Name("orders"), 4, _patience.Token);
+            while ((await _client.Admin.DescribeGroupAsync(Name("app"), cancellation: _patience.Token)).Members.Single().Partitions.Count != 5)
+            {
+                await Task.Delay(20, _patience.Token);
+            }
+
+            await SendAsync("orders", 40);
+            await UntilAsync(() => CountOf(app) == 80);
+        }
+
+        await using var next = builder.Start(_client, Name("app"), Often);
+        await SendAsync("orders", 40);
+        await UntilAsync(() => CountOf(next) == 120);
+    }
+
+    [Fact]
+    public async Task State_gets_more_partitions_for_a_new_topic_that_has_more()
+    {
+        await _client.Admin.CreateTopicAsync(Name("words-small"), 1);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(new Regex($"^{Name("words")}")).GroupByKey().Count("counts");
+        await using var app = builder.Start(_client, Name("app"), Often);
+        await SendAsync("words-small", 40);
+        await UntilAsync(() => CountOf(app) == 40);
+        while ((await _client.Admin.ListGroupOffsetsAsync(Name("app"), _patience.Token)).Count == 0)
+        {
+            await Task.Delay(20, _patience.Token);
+        }
+
+        await _client.Admin.CreateTopicAsync(Name("words-large"), 3);
+        await SendAsync("words-large", 40);
+        await UntilAsync(() => CountOf(app) == 80);
+        Assert.Equal(3, (await _client.Admin.DescribeTopicAsync($"{Name("app")}-counts-changelog")).Partitions.Count);
+    }
+
+    [Fact]
+    public async Task A_global_table_has_what_lies_in_new_partitions()
+    {
+        await _client.Admin.CreateTopicAsync(Name("products"), 1);
+        await _client.Admin.CreateTopicAsync(Name("orders"), 1);
+        var builder = new StreamsBuilder();
+        builder.GlobalTable<string, string>(Name("products"), store: new Materialized<string, string> { Name = "products" });
+        builder.Stream<string, string>(Name("orders")).Peek((_, _) => { });
+        await using var app = builder.Start(_client, Name("app"), Often);
+        await app.WhenRunningAsync(_patience.Token);
+        await _client.Admin.CreatePartitionsAsync(Name("products"), 3, _patience.Token);
+        // One that has not heard of the topic before.
+        await using var sender = milena.Broker.CreateClient();
+        for (var partition = 0; partition < 3; partition++)
+        {
+            await sender.SendAsync(Name("products"), $"key-{partition}", "tea", partition: partition, cancellation: _patience.Token);
+        }
+
+        await UntilAsync(() => app.KeyValueStore<string, string>("products").Count == 3);
+    }
+
+    private static StreamsOptions Often => new()
+    {
+        CommitInterval = TimeSpan.FromMilliseconds(200),
+        Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) },
+    };
+
+    /// <returns>0 while the application cannot tell.</returns>
+    private static long CountOf(StreamsApplication app)
+    {
+        try
+        {
+            return app.KeyValueStore<string, long>("counts").All().Sum(entry => entry.Value);
+        }
+        catch (StateNotReadyException e) when (e.State is not StreamsState.Failed)
+        {
+            return 0;
+        }
+    }
+
+    private string Name(string name) => $"{_id}-{name}";
+
+    private async Task SendAsync(string topic, int count)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            await _client.PostAsync(Name(topic), $"key-{i}", $"value-{i % 10}", _patience.Token);
+        }
+
+        await _client.Producer.FlushAsync(_patience.Token);
+    }
+
+    private async Task UntilAsync(Func<bool> condition)
+    {
+        while (!condition())
+        {
+            await Task.Delay(20, _patience.Token);
+        }
+    }
+}

@@ -1,0 +1,399 @@
+using System.Text.RegularExpressions;
+using Milena.Client;
+using Milena.Testing;
+
+namespace Milena.Streams.Integration.Tests;
+
+public sealed class BrokerFixture : MilenaFixture;
+
+/// <summary>Applications on a real broker, each test with topics and an application of its own.</summary>
+[Trait("Set", "Full")]
+public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IAsyncDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    private readonly CancellationTokenSource _patience = new(Patience);
+    private readonly string _id = Guid.NewGuid().ToString("N")[..8];
+
+    private sealed record Widget(string Colour, int Grams);
+
+    /// <summary>Writes more than its topic takes, without any record to process.</summary>
+    private sealed class Clock : Processor<string, string, string, string>
+    {
+        public override void Open() =>
+            Context.Schedule(
+                TimeSpan.FromMilliseconds(50),
+                PunctuationTime.Clock,
+                now => Context.Forward(new Record<string, string>("time", new string('x', 10_000), now)));
+
+        public override void Process(Record<string, string> record)
+        {
+        }
+    }
+
+    private MilenaClient Client => milena.Broker.Client;
+
+    [Fact]
+    public async Task The_red_widgets_go_to_a_topic_of_their_own()
+    {
+        await CreateAsync("widgets", 3);
+        await CreateAsync("widgets-red", 3);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, Widget>(Name("widgets")).Filter((_, widget) => widget.Colour == "RED").To(Name("widgets-red"));
+        await using var app = builder.Start(Client, Name("red-widgets"));
+        var json = SerdeSource.Default.For<Widget>();
+        for (var i = 0; i < 30; i++)
+        {
+            await Client.SendAsync(Name("widgets"), $"w{i}", new Widget(i % 3 == 0 ? "RED" : "BLUE", i), json);
+        }
+
+        var red = await ReadAsync<string, Widget>("widgets-red", 10, values: json);
+        Assert.Equal(Enumerable.Range(0, 10).Select(i => i * 3), red.Select(record => record.Value!.Grams).Order());
+    }
+
+    [Fact]
+    public async Task Counts_go_on_where_they_were_when_the_application_starts_elsewhere()
+    {
+        await CreateAsync("words", 2);
+        await CreateAsync("counts", 1);
+        var total = 0;
+        for (var round = 0; round < 3; round++)
+        {
+            await using var app = CountWords().Start(Client, Name("count"));
+            await app.WhenRunningAsync(_patience.Token);
+            foreach (var word in new[] { "tea", "milk", "tea" })
+            {
+                await Client.SendAsync(Name("words"), word, "x");
+            }
+
+            total += 3;
+            var last = (await ReadAsync<string, long>("counts", total)).GroupBy(record => record.Key!)
+                .ToDictionary(group => group.Key, group => group.Max(record => record.Value));
+            Assert.Equal([("milk", round + 1L), ("tea", (round + 1) * 2L)], last.Select(count => (count.Key, count.Value)).Order());
+            var store = app.KeyValueStore<string, long>("counts");
+            Assert.True(store.TryGet("tea", out var tea));
+            Assert.Equal((round + 1) * 2L, tea);
+            Assert.Equal(2, store.Count);
+        }
+    }
+
+    [Fact]
+    public async Task Instances_share_the_tasks_and_take_over_from_each_other()
+    {
+        await CreateAsync("words", 4);
+        await CreateAsync("counts", 1);
+        await using var first = CountWords().Start(Client, Name("count"));
+        await first.WhenRunningAsync(_patience.Token);
+        await SendWordsAsync(40);
+        await ReadAsync<string, long>("counts", 40);
+        var second = CountWords().Start(Client, Name("count"));
+        await UntilAsync(() => Entries(second) > 0 && Entries(first) > 0 && Entries(first) + Entries(second) == 40, "both have a part of the words");
+        await SendWordsAsync(40);
+        await ReadAsync<string, long>("counts", 80);
+        await second.DisposeAsync();
+        await UntilAsync(() => Entries(first) == 40, "the first has all words again");
+        Assert.All(first.KeyValueStore<string, long>("counts").All(), entry => Assert.Equal(2, entry.Value));
+    }
+
+    [Fact]
+    public async Task Records_with_new_keys_meet_in_one_task()
+    {
+        await CreateAsync("orders", 3);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Name("orders")).GroupBy((_, product) => product).Count("products");
+        await using var app = builder.Start(Client, Name("products"));
+        for (var i = 0; i < 60; i++)
+        {
+            await Client.SendAsync(Name("orders"), $"customer{i}", $"product{i % 5}");
+        }
+
+        await UntilAsync(
+            () => app.State == StreamsState.Running && app.KeyValueStore<string, long>("products").All().Sum(entry => entry.Value) == 60,
+            "all are counted");
+        Assert.All(app.KeyValueStore<string, long>("products").All(), entry => Assert.Equal(12, entry.Value));
+        var topics = (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
+            .Where(topic => topic.StartsWith(Name("products") + "-", StringComparison.Ordinal));
+        Assert.Equal([Name("products") + "-products-changelog", Name("products") + "-products-repartition"], topics.Order());
+    }
+
+    [Fact]
+    public async Task Records_with_new_keys_are_deleted_when_they_are_processed()
+    {
+        await CreateAsync("orders", 1);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Name("orders")).GroupBy((_, product) => product).Count("products");
+        var often = new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(200), PurgeInterval = TimeSpan.FromMilliseconds(200) };
+        await using var app = builder.Start(Client, Name("products"), often);
+        for (var i = 0; i < 20; i++)
+        {
+            await Client.SendAsync(Name("orders"), $"customer{i}", "tea");
+        }
+
+        var partition = new Model.TopicPartition($"{Name("products")}-products-repartition", 0);
+        await using var consumer = Client.CreateConsumer<string, string>(null);
+        await app.WhenRunningAsync(_patience.Token);
+        while ((await consumer.BeginningOffsetsAsync([partition], _patience.Token))[partition] < 20)
+        {
+            await Task.Delay(50, _patience.Token);
+        }
+
+        Assert.True(app.KeyValueStore<string, long>("products").TryGet("tea", out var count));
+        Assert.Equal(20, count);
+    }
+
+    [Fact]
+    public async Task A_global_table_is_whole_before_the_first_record_looks_into_it()
+    {
+        await CreateAsync("products", 2);
+        await CreateAsync("orders", 2);
+        await CreateAsync("named", 1);
+        for (var i = 0; i < 100; i++)
+        {
+            await Client.SendAsync(Name("products"), $"p{i}", $"product {i}");
+            await Client.SendAsync(Name("orders"), $"o{i}", $"p{i}");
+        }
+
+        var builder = new StreamsBuilder();
+        var products = builder.GlobalTable<string, string>(Name("products"));
+        builder.Stream<string, string>(Name("orders")).Join(products, (_, product) => product, (_, name) => name).To(Name("named"));
+        await using var app = builder.Start(Client, Name("names"));
+        Assert.Equal(
+            Enumerable.Range(0, 100).Select(i => $"product {i}").Order(),
+            (await ReadAsync<string, string>("named", 100)).Select(record => record.Value!).Order());
+    }
+
+    [Fact]
+    public async Task An_application_waits_for_its_topics()
+    {
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Name("late")).GroupByKey().Count("counts");
+        var app = builder.Start(Client, Name("waits"));
+        var counts = app.KeyValueStore<string, long>("counts");
+        Assert.Equal(StreamsState.Starting, app.State);
+        Assert.Equal(StreamsState.Starting, Assert.Throws<StateNotReadyException>(() => counts.TryGet("tea", out _)).State);
+        await CreateAsync("late", 1);
+        await app.WhenRunningAsync(_patience.Token);
+        Assert.False(counts.TryGet("tea", out _));
+        await app.DisposeAsync();
+        Assert.Equal(StreamsState.Stopped, Assert.Throws<StateNotReadyException>(() => counts.TryGet("tea", out _)).State);
+        Assert.Throws<StateNotReadyException>(() => counts.All());
+    }
+
+    [Fact]
+    public async Task An_application_goes_on_when_one_of_its_topics_is_deleted()
+    {
+        await CreateAsync("first", 1);
+        await CreateAsync("second", 1);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>([Name("first"), Name("second")]).GroupByKey().Count("counts");
+        // A member that shares out by what it knew before hears a second later that the topic is gone.
+        await using var client = milena.Broker.CreateClient(new ClientOptions { MetadataMaxAge = TimeSpan.FromSeconds(1) });
+        await using var app = builder.Start(
+            client, Name("both"), new StreamsOptions { Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) } });
+        var counts = app.KeyValueStore<string, long>("counts");
+        await Client.SendAsync(Name("first"), "tea", "x");
+        await Client.SendAsync(Name("second"), "tea", "x");
+        await UntilAsync(() => app.State == StreamsState.Running && counts.TryGet("tea", out var tea) && tea == 2, "both are counted");
+        (await Client.Admin.DeleteTopicsAsync([Name("first")])).ThrowIfFailed();
+        while ((await Client.Admin.DescribeGroupAsync(Name("both"), cancellation: _patience.Token)).Members.Single().Partitions.Count != 1)
+        {
+            await Task.Delay(20, _patience.Token);
+        }
+
+        await Client.SendAsync(Name("second"), "tea", "x");
+        await UntilAsync(() => app.Failure is not null || (counts.TryGet("tea", out var tea) && tea == 3), "the third is counted");
+        Assert.Null(app.Failure);
+    }
+
+    [Fact]
+    public async Task A_topic_that_two_patterns_match_is_refused_with_the_names_of_both()
+    {
+        await CreateAsync("orders-eu", 1);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(new Regex($"^{_id}-orders"), name: "orders").GroupByKey().Count("orders-count");
+        builder.Stream<string, string>(new Regex("-eu$"), name: "europe").GroupByKey().Count("europe-count");
+        await using var app = builder.Start(Client, Name("patterns"));
+        var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_patience.Token));
+        Assert.Contains(
+            $"{Name("orders-eu")} would be read by orders with the pattern ^{_id}-orders and by europe with the pattern -eu$",
+            failure.Message,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_pattern_keeps_its_options_and_leaves_the_applications_own_topics_out()
+    {
+        await CreateAsync("Words", 1);
+        await CreateAsync("counts", 1);
+        for (var round = 1; round <= 2; round++)
+        {
+            // The second time, the application's own topics are there before it starts.
+            var builder = new StreamsBuilder();
+            builder.Stream<string, string>(
+                new Regex($"^{_id}-w # words, and what else begins so", RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace))
+                .GroupBy((_, word) => word).Count("totals").ToStream().To(Name("counts"));
+            await using var app = builder.Start(Client, Name("w"));
+            await Client.SendAsync(Name("Words"), "key", "tea");
+            await UntilAsync(
+                () => app.State == StreamsState.Running && app.KeyValueStore<string, long>("totals").TryGet("tea", out var tea) && tea == round,
+                "the word is counted");
+            Assert.Equal(1, app.KeyValueStore<string, long>("totals").Count);
+        }
+
+        Assert.Equal([1L, 2L], (await ReadAsync<string, long>("counts", 2)).Select(record => record.Value));
+        var all = (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name).ToList();
+        Assert.Contains(Name("w-totals-changelog"), all);
+    }
+
+    [Fact]
+    public async Task Joined_topics_with_different_partitions_are_refused_by_name()
+    {
+        await CreateAsync("three", 3);
+        await CreateAsync("two", 2);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Name("three")).Join(builder.Table<string, string>(Name("two")), (one, other) => one + other).To(Name("out"));
+        await using var app = builder.Start(Client, Name("join"));
+        var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_patience.Token));
+        Assert.Contains($"{Name("three")}: 3, {Name("two")}: 2", failure.Message, StringComparison.Ordinal);
+        Assert.Equal((StreamsState.Failed, failure), (app.State, app.Failure));
+    }
+
+    [Fact]
+    public async Task A_record_that_cannot_be_read_stops_the_application_or_goes_to_the_dead_letters()
+    {
+        await CreateAsync("numbers", 1);
+        await CreateAsync("out", 1);
+        await CreateAsync("dead", 1);
+        await Client.SendAsync(Name("numbers"), "a", 1L);
+        await Client.SendAsync(Name("numbers"), "b", "no number");
+        await Client.SendAsync(Name("numbers"), "c", 3L);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, long>(Name("numbers")).To(Name("out"));
+        await using (var app = builder.Start(Client, Name("strict")))
+        {
+            var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_patience.Token));
+            Assert.Contains("offset 1 cannot be read", failure.Message, StringComparison.Ordinal);
+        }
+
+        await using var patient = builder.Start(
+            Client, Name("patient"), new StreamsOptions { OnUnreadable = _ => ErrorResponse.Continue, DeadLetterTopic = Name("dead") });
+        var dead = Assert.Single(await ReadAsync<string, string>("dead", 1));
+        Assert.Equal(("b", "no number"), (dead.Key, dead.Value));
+        await UntilAsync(() => patient.Dropped.GetValueOrDefault("it cannot be read") == 1, "the record is counted");
+        Assert.Contains(await ReadAsync<string, long>("out", 3), record => record.Value == 3);
+    }
+
+    [Fact]
+    public async Task Changes_can_wait_for_a_commit_and_state_can_go_to_the_disk()
+    {
+        await CreateAsync("words", 1);
+        await CreateAsync("counts", 1);
+        for (var round = 0; round < 3; round++)
+        {
+            await SendWordsAsync(2000);
+        }
+
+        var folder = Directory.CreateTempSubdirectory("milena-state-").FullName;
+        var options = new StreamsOptions
+        {
+            TellsAtOnce = false,
+            CommitInterval = TimeSpan.FromSeconds(2),
+            Disk = new Disk.RocksDisk(folder),
+            StateMemoryBytes = 100_000
+        };
+        await using (var app = CountWords().Start(Client, Name("count"), options))
+        {
+            var last = new Dictionary<string, long>();
+            var told = 0;
+            await using var consumer = Client.CreateConsumer<string, long>([Name("counts")], null);
+            while (last.Count < 2000 || last.Values.Any(count => count < 3))
+            {
+                var record = await consumer.NextAsync(_patience.Token);
+                last[record.Key!] = record.Value;
+                told++;
+            }
+
+            Assert.InRange(told, 2000, 5999);
+            Assert.NotEmpty(Directory.GetDirectories(folder));
+            Assert.Equal(2000, app.KeyValueStore<string, long>("counts").All().Count(entry => entry.Value == 3));
+        }
+
+        Assert.Equal([$"{Name("count")}.state"], Directory.GetDirectories(folder).Select(Path.GetFileName));
+        Directory.Delete(folder, recursive: true);
+    }
+
+    [Fact]
+    public async Task What_a_scheduled_action_writes_is_never_lost_in_silence()
+    {
+        await CreateAsync("quiet", 1);
+        (await Client.Admin.CreateTopicsAsync([new NewTopic(Name("small"), 1) { Configs = new Dictionary<string, string> { ["max.message.bytes"] = "1000" } }])).ThrowIfFailed();
+        var topology = new Topology().AddSource<string, string>("source", Name("quiet"))
+            .AddProcessor("clock", () => new Clock(), "source").AddSink<string, string>("sink", Name("small"), ["clock"]);
+        await using var app = topology.Start(Client, Name("clock"), new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(200) });
+        var failure = await Assert.ThrowsAsync<ClientException>(() => app.Completion.WaitAsync(_patience.Token));
+        Assert.Equal(Model.ErrorCode.MessageTooLarge, failure.Code);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _patience.Dispose();
+        await ValueTask.CompletedTask;
+    }
+
+    private static long Entries(StreamsApplication app) => app.State == StreamsState.Running ? app.KeyValueStore<string, long>("counts").Count : 0;
+
+    private string Name(string name) => $"{_id}-{name}";
+
+    private Task CreateAsync(string topic, int partitions) => Client.Admin.CreateTopicAsync(Name(topic), partitions);
+
+    private StreamsBuilder CountWords()
+    {
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Name("words")).GroupByKey().Count("counts").ToStream().To(Name("counts"));
+        return builder;
+    }
+
+    private async Task SendWordsAsync(int count)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            await Client.PostAsync(Name("words"), $"word{i}", "x", _patience.Token);
+        }
+
+        await Client.Producer.FlushAsync(_patience.Token);
+    }
+
+    private async Task<List<ConsumedRecord<TKey, TValue>>> ReadAsync<TKey, TValue>(string topic, int count, ISerde<TValue>? values = null)
+    {
+        await using var consumer = Client.CreateConsumer<TKey, TValue>([Name(topic)], null, values: values);
+        var records = new List<ConsumedRecord<TKey, TValue>>();
+        while (records.Count < count)
+        {
+            records.Add(await consumer.NextAsync(_patience.Token));
+        }
+
+        return records;
+    }
+
+    private async Task UntilAsync(Func<bool> condition, string what)
+    {
+        while (!Holds())
+        {
+            Assert.False(_patience.IsCancellationRequested, $"Not within {Patience}: {what}");
+            await Task.Delay(20);
+        }
+
+        bool Holds()
+        {
+            try
+            {
+                return condition();
+            }
+            catch (StateNotReadyException e) when (e.State is not StreamsState.Failed)
+            {
+                // Its group shares the tasks out anew.
+                return false;
+            }
+        }
+    }
+}

@@ -1,0 +1,90 @@
+using System.Diagnostics;
+using Milena.Client;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>Instances in processes of their own, which are killed while records come.</summary>
+[Trait("Set", "Full")]
+public sealed class AtLeastOnceKillTests : IDisposable
+{
+    private const int Records = 20_000;
+    private const int Keys = 500;
+
+    private static readonly int Rounds = TestProfile.IsNightly ? 40 : 4;
+
+    private readonly List<(Process Process, string Topology)> _instances = [];
+
+    [Fact]
+    public async Task Every_record_counts_however_often_instances_are_killed()
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(TestProfile.IsNightly ? 30 : 4));
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: patience.Token);
+        var client = broker.Client;
+        foreach (var topic in new[] { "load", "load-out" })
+        {
+            await client.Admin.CreateTopicAsync(topic, 4);
+        }
+
+        for (var i = 0; i < 2; i++)
+        {
+            Start(broker, "count");
+            Start(broker, "filter");
+        }
+
+        var random = new Random(27);
+        var sent = 0;
+        for (var round = 0; round < Rounds; round++)
+        {
+            for (var i = 0; i < Records / Rounds; i++, sent++)
+            {
+                await client.PostAsync("load", $"key-{sent % Keys}", $"RED:{sent:0000}", patience.Token);
+            }
+
+            await client.Producer.FlushAsync(patience.Token);
+            // One that has just joined is killed as well as one that works.
+            await Task.Delay(random.Next(3000), patience.Token);
+            var victim = _instances[random.Next(_instances.Count)];
+            victim.Process.Kill();
+            Start(broker, victim.Topology);
+        }
+
+        var counts = new Dictionary<string, long>();
+        await ReadAsync<long>(
+            client,
+            "kills-count-counts-changelog",
+            record => counts[record.Key!] = record.Value,
+            () => counts.Count == Keys && counts.Values.All(count => count >= sent / Keys),
+            patience.Token);
+        var written = new HashSet<string>();
+        await ReadAsync<string>(client, "load-out", record => written.Add(record.Value!), () => written.Count == sent, patience.Token);
+    }
+
+    public void Dispose()
+    {
+        foreach (var (instance, _) in _instances)
+        {
+            instance.Kill();
+            instance.WaitForExit();
+            instance.Dispose();
+        }
+    }
+
+    private static async Task ReadAsync<TValue>(
+        MilenaClient client, string topic, Action<ConsumedRecord<string, TValue>> read, Func<bool> isComplete, CancellationToken cancellation)
+    {
+        await using var consumer = client.CreateConsumer<string, TValue>([topic], null);
+        while (!isComplete())
+        {
+            read(await consumer.NextAsync(cancellation));
+        }
+    }
+
+    private void Start(MilenaTestBroker broker, string topology)
+    {
+        var program = Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "bench-streams.exe" : "bench-streams");
+        var start = new ProcessStartInfo(program, ["run", broker.BootstrapServers, $"kills-{topology}", topology]) { RedirectStandardOutput = true };
+        _instances.Add((Process.Start(start)!, topology));
+    }
+}

@@ -1,0 +1,63 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Milena.Client;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>Records that are still needed when the thread has read further batches into the same buffer.</summary>
+public sealed class BufferedRecordTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Steps_and_error_handlers_get_the_bytes_that_were_sent(bool callsService)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var (client, id, start) = (milena.Broker.Client, $"waiting-{callsService}", DateTimeOffset.UtcNow);
+        string[] topics = [$"{id}-even", $"{id}-odd"];
+        await client.Admin.CreateTopicsAsync([.. topics.Select(topic => new NewTopic(topic, 1))]);
+        // One value makes the buffer grow within a batch, one is empty, and one is missing.
+        var values = Enumerable.Range(0, 200)
+            .Select(i => i switch { 50 => new string('x', 500_000), 51 => "", 52 => null, _ => $"{(i % 7 == 0 ? "bad" : "fine")}-{i}" }).ToList();
+        for (var i = 0; i < values.Count; i++)
+        {
+            await client.Producer.PostAsync(
+                topics[i % 2], $"{i}", values[i], Serdes.For<string>(), Serdes.For<string>(), timestamp: start.AddMilliseconds(i));
+        }
+
+        await client.Producer.FlushAsync(patience.Token);
+        var (good, failed) = (new ConcurrentDictionary<string, string?>(), new ConcurrentQueue<FailedRecord>());
+        using var ended = new SemaphoreSlim(0);
+        static string Check(string value) => value?.StartsWith("bad", StringComparison.Ordinal) == true ? throw new FormatException() : value!;
+        var builder = new StreamsBuilder();
+        // The task takes the two topics by their times, so the records of one wait until those of the other are read.
+        var both = builder.Stream<string, string>(topics[0]).Merge(builder.Stream<string, string>(topics[1]));
+        var checkedValues = callsService
+            ? both.MapValuesAsync((value, cancellation) => Task.Run(() => Check(value), cancellation), new AsyncCalls { Retries = 0 })
+            : both.MapValues(Check);
+        checkedValues.ForEach((key, value) =>
+        {
+            good[key] = value;
+            ended.Release();
+        });
+        await using var app = builder.Start(client, id, new StreamsOptions
+        {
+            Consumer = new ConsumerOptions { MaxBatchRecords = 3 },
+            OnUnprocessed = record =>
+            {
+                failed.Enqueue(record);
+                ended.Release();
+                return ErrorResponse.Continue;
+            },
+        });
+        for (var i = 0; i < values.Count; i++)
+        {
+            await ended.WaitAsync(patience.Token);
+        }
+
+        var all = good.Select(one => (one.Key, one.Value))
+            .Concat(failed.Select(one => (Key: Encoding.UTF8.GetString(one.Record.Key!), (string?)Encoding.UTF8.GetString(one.Record.Value!))));
+        Assert.Equal(values.Select((value, i) => ($"{i}", value)), all.OrderBy(one => int.Parse(one.Key, null)));
+        Assert.Equal(29, failed.Count);
+    }
+}

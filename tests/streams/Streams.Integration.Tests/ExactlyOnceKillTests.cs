@@ -1,0 +1,114 @@
+using System.Diagnostics;
+using System.Globalization;
+using Milena.Client;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>Instances in processes of their own, which are killed and stopped while they count. Each record is to count once.</summary>
+[Trait("Set", "Full")]
+public sealed class ExactlyOnceKillTests : IDisposable
+{
+    private const string Application = "once";
+    private const int Records = 2000;
+
+    private static readonly int Rounds = TestProfile.IsNightly ? 20 : 1;
+
+    private readonly List<Process> _instances = [];
+
+    [SkippableFact]
+    public async Task Each_record_counts_once_however_often_instances_are_killed_and_stopped()
+    {
+        Skip.If(OperatingSystem.IsWindows(), "it has no SIGSTOP");
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(TestProfile.IsNightly ? 30 : 4));
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: patience.Token);
+        var client = broker.Client;
+        foreach (var topic in new[] { "load", "load-out" })
+        {
+            await client.Admin.CreateTopicAsync(topic, 4);
+        }
+
+        Start(broker);
+        Start(broker);
+        var random = new Random(31);
+        var sent = new Dictionary<string, long>();
+        for (var round = 0; round < Rounds; round++)
+        {
+            await SendAsync();
+            await UntilMembersAsync(2);
+            await SendAsync();
+            var killed = _instances[random.Next(_instances.Count)];
+            killed.Kill();
+            _instances.Remove(killed);
+            killed.Dispose();
+            Start(broker);
+            await SendAsync();
+            await UntilMembersAsync(2);
+            await SendAsync();
+            var stopped = _instances[random.Next(_instances.Count)];
+            Signal(stopped, "-STOP");
+            await SendAsync();
+            // The others go on with its tasks, and it wakes up in the middle of a transaction.
+            await UntilMembersAsync(1);
+            await SendAsync();
+            Signal(stopped, "-CONT");
+            await SendAsync();
+        }
+
+        var counts = new Dictionary<string, long>();
+        await using var consumer = client.CreateConsumer<string, long>(["load-out"], null, new ConsumerOptions { ReadCommitted = true });
+        for (var left = sent.Values.Sum(); left > 0; left--)
+        {
+            var record = await consumer.NextAsync(patience.Token);
+            counts[record.Key!] = counts.GetValueOrDefault(record.Key!) + 1;
+            Assert.Equal(counts[record.Key!], record.Value);
+        }
+
+        Assert.Equal(sent.OrderBy(count => count.Key), counts.OrderBy(count => count.Key));
+
+        async Task SendAsync()
+        {
+            for (var i = 0; i < Records; i++)
+            {
+                var key = $"key-{random.Next(10)}";
+                sent[key] = sent.GetValueOrDefault(key) + 1;
+                await client.PostAsync("load", key, "x", patience.Token);
+            }
+
+            await client.Producer.FlushAsync(patience.Token);
+        }
+
+        async Task UntilMembersAsync(int count)
+        {
+            while ((await client.Admin.DescribeGroupsAsync([Application], cancellation: patience.Token)).Values.GetValueOrDefault(Application) is not { State: "Stable" } group || group.Members.Count != count)
+            {
+                await Task.Delay(50, patience.Token);
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        foreach (var instance in _instances)
+        {
+            instance.Kill();
+            instance.WaitForExit();
+            instance.Dispose();
+        }
+    }
+
+    private static void Signal(Process process, string signal)
+    {
+        using var kill = Process.Start("kill", [signal, process.Id.ToString(CultureInfo.InvariantCulture)]);
+        kill.WaitForExit();
+    }
+
+    private void Start(MilenaTestBroker broker)
+    {
+        var program = Path.Combine(AppContext.BaseDirectory, "bench-streams");
+        _instances.Add(Process.Start(new ProcessStartInfo(program,
+            ["run", broker.BootstrapServers, Application, "totals", "--exactly-once"])
+        { RedirectStandardOutput = true })!);
+    }
+}

@@ -1,0 +1,164 @@
+using Milena.Client;
+using Milena.Streams.Disk;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>
+/// Applications that have each record count once, while their transactions are aborted, taken over by others and cut short by rebalances.
+/// </summary>
+[Trait("Set", "Full")]
+public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
+{
+    private const int Words = 20;
+    private const int Round = 300;
+
+    private readonly string _id = Guid.NewGuid().ToString("N")[..8];
+
+    private MilenaClient Client => milena.Broker.Client;
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public async Task Each_record_counts_once_whatever_becomes_of_transactions(int seed, bool onDisk)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        await Client.Admin.CreateTopicAsync(Name("words"), 2);
+        await Client.Admin.CreateTopicAsync(Name("counts"), 2);
+        var mustFail = 0;
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Name("words"))
+            .GroupBy((_, word) => word).Count("totals").ToStream()
+            .Peek((_, _) =>
+            {
+                if (Interlocked.Exchange(ref mustFail, 0) == 1)
+                {
+                    throw new InvalidOperationException($"As the seed {seed} wants it.");
+                }
+            })
+            .To(Name("counts"));
+        using var disk = onDisk ? new TemporaryFolder() : null;
+        var options = new StreamsOptions
+        {
+            ExactlyOnce = true,
+            CommitInterval = TimeSpan.FromSeconds(1),
+            InstanceId = "one",
+            Threads = 2,
+            OnFailure = _ => FailureResponse.Restart,
+            Disk = disk is null ? null : new RocksDisk(disk.Path),
+            StateMemoryBytes = 1000,
+            Time = new Haste(),
+        };
+        var random = new Random(seed);
+        var sent = new Dictionary<string, long>();
+        await using (var app = builder.Start(Client, Name("app"), options))
+        {
+            await SendAsync();
+            await app.WhenRunningAsync(patience.Token);
+            foreach (var trouble in new[] { 0, 1, 2 }.OrderBy(_ => random.Next()))
+            {
+                await SendAsync();
+                switch (trouble)
+                {
+                    case 0:
+                        // Behind the change of the store, and before the result.
+                        mustFail = 1;
+                        break;
+                    case 1:
+                        await using (var other = Client.CreateProducer(new ProducerOptions { TransactionalId = $"{Name("app")}-one-{random.Next(1, 3)}" }))
+                        {
+                            await using var taken = await other.BeginTransactionAsync(patience.Token);
+                        }
+
+                        break;
+                    default:
+                        await using (var second = builder.Start(Client, Name("app"), options with { InstanceId = null, Threads = 1 }))
+                        {
+                            await second.WhenRunningAsync(patience.Token);
+                            await SendAsync();
+                        }
+
+                        break;
+                }
+            }
+
+            await SendAsync();
+            var counts = await ReadAsync(sent.Values.Sum(), patience.Token);
+            Assert.Equal(sent.Keys.Order(), counts.Keys.Order());
+            Assert.All(counts, count => Assert.Equal(Enumerable.Range(1, (int)sent[count.Key]).Select(number => (long)number), count.Value));
+        }
+
+        async Task SendAsync()
+        {
+            for (var i = 0; i < Round; i++)
+            {
+                var word = $"word-{random.Next(Words)}";
+                sent[word] = sent.GetValueOrDefault(word) + 1;
+                await Client.PostAsync(Name("words"), $"{i}", word, patience.Token);
+            }
+
+            await Client.Producer.FlushAsync(patience.Token);
+        }
+    }
+
+    [Fact]
+    public async Task Results_of_services_are_committed_with_their_records()
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        await Client.Admin.CreateTopicAsync(Name("words"), 1);
+        await Client.Admin.CreateTopicAsync(Name("counts"), 1);
+        var calls = 0;
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Name("words"))
+            .MapValuesAsync(async (word, cancellation) =>
+            {
+                // The first of all takes the longest, so that others are done before it.
+                await Task.Delay(Interlocked.Increment(ref calls) == 1 ? 300 : 1, cancellation);
+                return (long)word.Length;
+            })
+            .To(Name("counts"));
+        for (var i = 0; i < 50; i++)
+        {
+            await Client.SendAsync(Name("words"), $"{i}", new string('x', i));
+        }
+
+        for (var round = 0; round < 2; round++)
+        {
+            await using var app = builder.Start(Client, Name("app"), new StreamsOptions { ExactlyOnce = true });
+            await app.WhenRunningAsync(patience.Token);
+            var lengths = await ReadAsync(50, patience.Token);
+            Assert.All(lengths, length => Assert.Equal([long.Parse(length.Key, null)], length.Value));
+            Assert.Equal(50, lengths.Count);
+        }
+    }
+
+    [Fact]
+    public void Transactions_that_would_end_before_their_commit_are_refused() => Assert.Contains(
+        "CommitInterval",
+        Assert.Throws<ArgumentException>(
+            () => new StreamsBuilder()
+                .Start(Client, Name("app"), new StreamsOptions { ExactlyOnce = true, CommitInterval = TimeSpan.FromMinutes(1) })).Message,
+        StringComparison.Ordinal);
+
+    private string Name(string name) => $"{_id}-{name}";
+
+    /// <summary>The committed results, by key, in their order.</summary>
+    private async Task<Dictionary<string, List<long>>> ReadAsync(long records, CancellationToken cancellation)
+    {
+        await using var consumer = Client.CreateConsumer<string, long>([Name("counts")], null, new ConsumerOptions { ReadCommitted = true });
+        var results = new Dictionary<string, List<long>>();
+        for (var i = 0L; i < records; i++)
+        {
+            var record = await consumer.NextAsync(cancellation);
+            (results.TryGetValue(record.Key!, out var values) ? values : results[record.Key!] = []).Add(record.Value);
+        }
+
+        return results;
+    }
+
+    private sealed class TemporaryFolder : IDisposable
+    {
+        public string Path { get; } = Directory.CreateTempSubdirectory("milena-once-").FullName;
+
+        public void Dispose() => Directory.Delete(Path, recursive: true);
+    }
+}

@@ -1,0 +1,375 @@
+using System.Buffers;
+using System.Diagnostics.Metrics;
+using System.Net;
+using System.Text;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Milena.Client;
+using Milena.Client.Hosting;
+using Milena.Schemas;
+using Milena.Schemas.Serdes;
+using Milena.Streams.Hosting;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>Applications that a host runs on a real broker, and that are asked and steered as a controller would.</summary>
+public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IDisposable
+{
+    private const int Words = 12;
+
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
+    private readonly string _id = Guid.NewGuid().ToString("N")[..8];
+
+    private MilenaClient Client => milena.Broker.Client;
+
+    private string Topic => $"words-{_id}";
+
+    private CancellationToken Patience => _patience.Token;
+
+    [Fact]
+    public async Task It_begins_with_the_host_and_commits_when_the_host_stops()
+    {
+        using var host = Build();
+        var app = host.Services.GetRequiredService<StreamsApplication>();
+        await host.StartAsync(Patience);
+        Assert.Equal(HealthStatus.Degraded, (await HealthAsync(host)).Status);
+        var early = await app.GetAsync<string, long>("counts", "word 0", Patience);
+        Assert.Equal(AnswerKind.NotReady, early.Kind);
+        Assert.Contains("waits for its topics", early.Reason, StringComparison.Ordinal);
+
+        await SendAsync(creates: true);
+        await UntilCountedAsync(app, 1);
+        await app.WhenRunningAsync(Patience);
+        Assert.Equal(HealthStatus.Healthy, (await HealthAsync(host)).Status);
+        Assert.Equal(AnswerKind.Absent, (await app.GetAsync<string, long>("counts", "unknown", Patience)).Kind);
+        var (from, to) = (DateTimeOffset.UnixEpoch, DateTimeOffset.UtcNow.AddDays(1));
+        await UntilAsync(async () => (await app.GetWindowsAsync<string, long>("windows", "word 3", from, to, Patience)).Value is [{ Value: 1 }]);
+        await UntilAsync(async () => (await app.GetSessionsAsync<string, long>("sessions", "word 3", from, to, Patience)).Value is [{ Value: 1 }]);
+        await Assert.ThrowsAsync<StreamsException>(() => app.GetAsync<string, string>("counts", "word 0", Patience));
+        await UntilAsync(() => Task.FromResult(Metric("stream-thread-metrics.process-total") == Words));
+
+        await host.StopAsync(Patience);
+        Assert.Equal(Words, await CommittedAsync());
+        Assert.Equal(HealthStatus.Unhealthy, (await HealthAsync(host)).Status);
+        Assert.Equal(AnswerKind.NotReady, (await app.GetAsync<string, long>("counts", "word 0", Patience)).Kind);
+    }
+
+    [Fact]
+    public async Task Each_instance_has_a_key_or_names_the_one_that_has_it()
+    {
+        await SendAsync(creates: true);
+        using var first = Build(options => options with { ApplicationServer = "first" });
+        using var second = Build(options => options with { ApplicationServer = "second" });
+        await Task.WhenAll(first.StartAsync(Patience), second.StartAsync(Patience));
+        var (one, other) = (first.Services.GetRequiredService<StreamsApplication>(), second.Services.GetRequiredService<StreamsApplication>());
+        await UntilAsync(async () =>
+        {
+            var answers = await Task.WhenAll(Enumerable.Range(0, Words).Select(async word => (
+                await one.GetAsync<string, long>("counts", $"word {word}", Patience),
+                await other.GetAsync<string, long>("counts", $"word {word}", Patience))));
+            var (here, there) = (answers.Count(pair => pair is ({ Value: 1 }, { Kind: AnswerKind.Elsewhere, Address: "first" })),
+                answers.Count(pair => pair is ({ Kind: AnswerKind.Elsewhere, Address: "second" }, { Value: 1 })));
+            return here > 0 && there > 0 && here + there == Words;
+        });
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Threads_come_and_go_and_each_record_counts_once(bool exactlyOnce)
+    {
+        await SendAsync(creates: true);
+        // A static member whose session outlasts the test: its tasks move only if the removed thread leaves the group.
+        using var host = Build(options => options with
+        {
+            ExactlyOnce = exactlyOnce,
+            InstanceId = "till",
+            Consumer = options.Consumer with { SessionTimeout = TimeSpan.FromMinutes(5) },
+        });
+        await host.StartAsync(Patience);
+        var app = host.Services.GetRequiredService<StreamsApplication>();
+        await UntilCountedAsync(app, 1);
+        var round = 1;
+        foreach (var threads in new[] { 3, 1 })
+        {
+            await Task.WhenAll(app.SetThreadCountAsync(threads, Patience), SendAsync());
+            Assert.Equal(threads, app.ThreadCount);
+            await UntilAsync(async () => await Client.Admin.DescribeGroupAsync(_id, cancellation: Patience) is var group
+                && group.Members.Count == threads && group.Members.All(member => member.Partitions.Count > 0));
+            await UntilCountedAsync(app, ++round);
+        }
+
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => app.SetThreadCountAsync(0, Patience));
+        await host.StopAsync(Patience);
+        Assert.Equal(round * Words, await CommittedAsync());
+        await Assert.ThrowsAsync<StreamsException>(() => app.SetThreadCountAsync(2, Patience));
+    }
+
+    [Fact]
+    public async Task A_pause_waits_for_the_current_record_and_lets_no_other_through()
+    {
+        await SendAsync(creates: true);
+        var (entered, leaves, seen) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource(), 0);
+        using var host = Build(options => options with { CommitInterval = TimeSpan.FromMilliseconds(20) }, step: () =>
+        {
+            seen++;
+            entered.TrySetResult();
+            leaves.Task.Wait(Patience);
+        });
+        await host.StartAsync(Patience);
+        var app = host.Services.GetRequiredService<StreamsApplication>();
+        await entered.Task.WaitAsync(Patience);
+        var pausing = app.PauseAsync(Patience);
+        Assert.False(pausing.IsCompleted);
+        leaves.SetResult();
+        await pausing;
+
+        // Each commit is a round of the thread in which it could have taken a record.
+        var commits = Metric("stream-thread-metrics.commit-total");
+        await UntilAsync(() => Task.FromResult(Metric("stream-thread-metrics.commit-total") >= commits + 3 && app.State == StreamsState.Running));
+        Assert.Equal((1, 1), (seen, await CommittedAsync()));
+        Assert.Equal($"The application {_id} is paused.", (await HealthAsync(host)).Description);
+        app.Resume();
+        await UntilCountedAsync(app, 1);
+    }
+
+    [Fact]
+    public async Task A_thread_that_restarts_shows_its_error_and_a_final_failure_stops_the_host_with_exit_code_1()
+    {
+        await SendAsync(creates: true);
+        var response = FailureResponse.Restart;
+        using var host = Build(options => options with { OnFailure = _ => response }, step: () => throw new InvalidOperationException("No ink."));
+        await host.StartAsync(Patience);
+        await UntilAsync(async () => await HealthAsync(host) is { Status: HealthStatus.Degraded, Description: { } text }
+            && text.Contains("No ink.", StringComparison.Ordinal));
+        Assert.True(Metric("stream-metrics.failed-stream-threads") > 0);
+        Assert.Equal(0, Environment.ExitCode);
+        response = FailureResponse.Stop;
+        var stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        await UntilAsync(() => Task.FromResult(stopping.IsCancellationRequested));
+        var health = await HealthAsync(host);
+        Assert.Equal(HealthStatus.Unhealthy, health.Status);
+        Assert.Contains("No ink.", health.Description, StringComparison.Ordinal);
+        Assert.Equal(1, Environment.ExitCode);
+    }
+
+    [Fact]
+    public async Task A_host_ends_after_its_shutdown_timeout_although_the_application_does_not()
+    {
+        await SendAsync(creates: true);
+        var (entered, leaves) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
+        var host = Build(step: () =>
+        {
+            entered.TrySetResult();
+            leaves.Task.Wait();
+        });
+        try
+        {
+            await host.StartAsync(Patience);
+            await entered.Task.WaitAsync(Patience);
+            await host.StopAsync(new CancellationToken(canceled: true)).WaitAsync(Patience);
+            await ((IAsyncDisposable)host).DisposeAsync().AsTask().WaitAsync(Patience);
+            Assert.Equal(0, await CommittedAsync());
+        }
+        finally
+        {
+            leaves.SetResult();
+        }
+    }
+
+    [Theory]
+    [InlineData("Treads", "2", "Treads")]
+    [InlineData("Threads", "0", "Threads is 0")]
+    [InlineData("Producer:Linger", "soon", "Streams:Producer:Linger")]
+    public async Task A_wrong_setting_stops_the_start_and_is_named(string key, string value, string named)
+    {
+        using var host = Build(settings: new() { [$"Streams:{key}"] = value });
+        var error = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync(Patience));
+        Assert.Contains(named, error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Later_changes_come_on_top_of_the_section_and_defaults_follow_them()
+    {
+        using var host = Build(settings: new() { ["Streams:Threads"] = "2", ["Streams:Tags:zone"] = "a" }, add: services =>
+            services.Configure<MilenaStreamsOptions>(_id, options => options.Streams = options.Streams with { ExactlyOnce = true }));
+        var options = host.Services.GetRequiredService<IOptionsMonitor<MilenaStreamsOptions>>().Get(_id).Streams;
+        Assert.Equal((2, true, TimeSpan.FromMilliseconds(100)), (options.Threads, options.ExactlyOnce, options.CommitInterval));
+        Assert.Equal("a", options.Tags["zone"]);
+    }
+
+    [Fact]
+    public void Several_applications_are_told_apart_by_their_ids()
+    {
+        using var host = Build(add: services => services.AddMilenaStreams("other", (streams, _) => streams.Stream<string, string>("a").To("b")));
+        Assert.Equal("other", host.Services.GetRequiredKeyedService<StreamsApplication>("other").ApplicationId);
+        var error = Assert.Throws<InvalidOperationException>(host.Services.GetRequiredService<StreamsApplication>);
+        Assert.Contains("FromKeyedServices", error.Message, StringComparison.Ordinal);
+        Assert.Throws<ArgumentException>(() => Build(add: services => services.AddMilenaStreams(_id, (_, _) => { })));
+    }
+
+    [Theory]
+    [InlineData(SchemaFormat.Avro)]
+    [InlineData(SchemaFormat.Json)]
+    [InlineData(null)]
+    public async Task A_topology_has_the_formats_of_its_client_and_keeps_tuples_in_each(SchemaFormat? format)
+    {
+        using var host = Build(
+            add: services => services.AddSingleton(format is null ? Serdes.Json() : new InMemorySchemaRegistry().AllTypes(format.Value)),
+            describe: streams => streams.Stream<string, Basket>(Topic).GroupByKey()
+                .Aggregate(() => (Sum: 0, Count: 0), (_, basket, all) => (all.Sum + basket.Apples, all.Count + 1), "means")
+                .ToStream().MapValues(all => new Basket(all.Sum / all.Count)).To($"{Topic}-means"));
+        var client = host.Services.GetRequiredService<MilenaClient>();
+        await client.Admin.CreateTopicsAsync([new(Topic, 1), new($"{Topic}-means", 1)], cancellation: Patience);
+        await client.SendAsync(Topic, "alice", new Basket(2));
+        await client.SendAsync(Topic, "alice", new Basket(6));
+        await host.StartAsync(Patience);
+        var app = host.Services.GetRequiredService<StreamsApplication>();
+        await UntilAsync(async () => app.Failure is not null || Metric("stream-thread-metrics.process-total") == 2);
+        await host.StopAsync(Patience);
+        Assert.Null(app.Failure);
+        var state = await Client.ConsumeAsync<string, string>($"{_id}-means-changelog", $"{_id}-state").FirstAsync(Patience);
+        Assert.Contains("item1", state.Value, StringComparison.Ordinal);
+        await client.ConsumeAsync<string, Basket>($"{Topic}-means", $"{_id}-reader").FirstAsync(mean => mean.Value!.Apples == 4, Patience);
+    }
+
+    [Theory]
+    [InlineData("GET", HttpStatusCode.ServiceUnavailable, StreamsState.Running)]
+    [InlineData("GET", HttpStatusCode.Unauthorized, StreamsState.Failed)]
+    [InlineData("POST", HttpStatusCode.ServiceUnavailable, StreamsState.Running)]
+    [InlineData("POST", HttpStatusCode.Conflict, StreamsState.Failed)]
+    public async Task No_record_is_skipped_because_the_registry_fails(string method, HttpStatusCode first, StreamsState then)
+    {
+        using var server = new RegistryThatFailsOnce(method, first);
+        using var registry = new SchemaRegistryClient("http://registry.invalid", new() { Handler = server, Retries = 0 });
+        await Client.Admin.CreateTopicsAsync([new(Topic, 1), new($"{Topic}-copy", 1)], cancellation: Patience);
+        await Client.SendAsync<string, byte[]>(Topic, "alice", [0, 0, 0, 0, 1, 2, (byte)'x']);
+        var skipped = false;
+        using var host = Build(
+            options => options with { OnUnreadable = Skip, OnUnprocessed = Skip, CommitInterval = TimeSpan.FromMilliseconds(20) },
+            describe: streams => streams.Stream<string, string>(Topic, values: registry.Avro<string>()).To($"{Topic}-copy"));
+        await host.StartAsync(Patience);
+        var app = host.Services.GetRequiredService<StreamsApplication>();
+        await UntilAsync(async () => app.State == StreamsState.Failed || await CommittedAsync() == 1);
+        Assert.Equal((false, then), (skipped, app.State));
+        if (then == StreamsState.Running)
+        {
+            var copy = await Client.ConsumeAsync<string, string>($"{Topic}-copy", Topic, registry.Avro<string>()).FirstAsync(Patience);
+            Assert.Equal("x", copy.Value);
+        }
+
+        ErrorResponse Skip(FailedRecord failed)
+        {
+            skipped = true;
+            return ErrorResponse.Continue;
+        }
+    }
+
+    public void Dispose()
+    {
+        // Applications that have failed set it for the process of the tests.
+        Environment.ExitCode = 0;
+        _patience.Dispose();
+    }
+
+    private IHost Build(
+        Func<StreamsOptions, StreamsOptions>? configure = null, Action? step = null, Dictionary<string, string?>? settings = null,
+        Action<IServiceCollection>? add = null, Action<StreamsBuilder>? describe = null)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        add?.Invoke(builder.Services);
+        builder.Services.AddMilenaClient(milena.Broker.BootstrapServers);
+        builder.Services.AddMilenaStreams(
+            _id, builder.Configuration.GetSection("Streams"), (streams, _) => (describe ?? Describe)(streams), configure);
+        builder.Services.AddHealthChecks().AddMilenaStreams();
+        builder.Configuration.AddInMemoryCollection(settings ?? new() { ["Streams:Consumer:HeartbeatInterval"] = "00:00:00.1" });
+        return builder.Build();
+
+        void Describe(StreamsBuilder streams)
+        {
+            var words = streams.Stream<string, string>(Topic, keys: new Quoted()).Peek((_, _) => step?.Invoke()).GroupByKey();
+            words.Count("counts");
+            words.WindowedBy(TimeWindows.Tumbling(TimeSpan.FromDays(1))).Count("windows");
+            words.WindowedBy(new SessionWindows(TimeSpan.FromDays(1))).Count("sessions");
+        }
+    }
+
+    private async Task SendAsync(bool creates = false)
+    {
+        if (creates)
+        {
+            await Client.Admin.CreateTopicsAsync([new(Topic, 4)], cancellation: Patience);
+        }
+
+        await Task.WhenAll(Enumerable.Range(0, Words).Select(async word =>
+            await Client.Producer.SendAsync(Topic, $"word {word}", "x", new Quoted(), Serdes.For<string>())));
+    }
+
+    /// <summary>After the first round, no word may ever be called absent, wherever its task is on its way to.</summary>
+    private async Task UntilCountedAsync(StreamsApplication app, long times)
+    {
+        for (var word = 0; word < Words; word++)
+        {
+            await UntilAsync(async () =>
+            {
+                var answer = await app.GetAsync<string, long>("counts", $"word {word}", Patience);
+                Assert.True(answer.Value <= times && (times == 1 || answer.Kind != AnswerKind.Absent), answer.ToString());
+                return answer.Value == times;
+            });
+        }
+    }
+
+    private async Task UntilAsync(Func<Task<bool>> holds)
+    {
+        while (!await holds())
+        {
+            await Task.Delay(10, Patience);
+        }
+    }
+
+    private async Task<long> CommittedAsync() => (await Client.Admin.ListGroupOffsetsAsync(_id, Patience)).Values.Sum(offset => offset.Offset);
+
+    private async Task<HealthReportEntry> HealthAsync(IHost host) =>
+        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Patience)).Entries["milena-streams"];
+
+    private double Metric(string name)
+    {
+        var sum = 0.0;
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Meter.Name == StreamsMetrics.Name && instrument.Name == $"kafka.streams.{name}")
+            {
+                listener.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<double>((_, value, tags, _) => sum += _id.Equals(tags[0].Value) ? value : 0);
+        listener.SetMeasurementEventCallback<int>((_, value, tags, _) => sum += _id.Equals(tags[0].Value) ? value : 0);
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return sum;
+    }
+
+    public sealed record Basket(int Apples);
+
+    private sealed class RegistryThatFailsOnce(string method, HttpStatusCode first) : HttpMessageHandler
+    {
+        private int _requests;
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) => Task.FromResult(
+            request.Method.Method == method && Interlocked.Increment(ref _requests) == 1
+                ? new HttpResponseMessage(first)
+                : new HttpResponseMessage { Content = new StringContent("""{"id":1,"schema":"\"string\""}""") });
+    }
+
+    /// <summary>A format of keys that gives other partitions than the default one.</summary>
+    private sealed class Quoted : ISerde<string>
+    {
+        public void Write(string value, IBufferWriter<byte> destination) => Encoding.UTF8.GetBytes($"'{value}'", destination);
+
+        public string Read(ReadOnlySpan<byte> bytes) => Encoding.UTF8.GetString(bytes[1..^1]);
+    }
+}

@@ -1,0 +1,113 @@
+using System.Collections.Concurrent;
+using Milena.Client;
+using Milena.Model;
+using Milena.Testing;
+
+namespace Milena.Streams.Integration.Tests;
+
+public sealed class EagerBroker() : MilenaFixture(new TestBrokerOptions
+{
+    Settings = new Dictionary<string, string> { ["log.retention.check.interval.ms"] = "100" },
+});
+
+/// <summary>Windows of events that are older than brokers would keep them.</summary>
+public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroker>, IDisposable
+{
+    private static readonly TimeSpan Day = TimeSpan.FromDays(1);
+    private static readonly DateTimeOffset LongAgo = new(DateTime.UtcNow.Date.AddDays(-20));
+
+    /// <summary>As earlier versions, and Kafka Streams, make the changelog of windows of a day.</summary>
+    private static readonly Dictionary<string, string> ByTheClock = new() { ["cleanup.policy"] = "compact,delete", ["retention.ms"] = "172800000" };
+
+    private static readonly Dictionary<string, string> ForGood = new() { ["retention.ms"] = "-1" };
+
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
+    private readonly string _id = Guid.NewGuid().ToString("N")[..8];
+    private readonly ConcurrentQueue<long> _counts = new();
+
+    private MilenaClient Client => milena.Broker.Client;
+
+    private TopicPartition Changelog => new($"{_id}-days-changelog", 0);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Their_counts_go_on_after_a_restart(bool changelogIsThere)
+    {
+        await Client.Admin.CreateTopicAsync(_id, 1, configs: ForGood);
+        if (changelogIsThere)
+        {
+            await Client.Admin.CreateTopicAsync(Changelog.Topic, 1, configs: ByTheClock);
+        }
+
+        await using (Start())
+        {
+            Assert.Equal(3, await CountAsync(LongAgo, LongAgo, LongAgo));
+        }
+
+        // When a second record has been deleted, the broker has looked at all topics since the first.
+        var witness = new TopicPartition($"{_id}-witness", 0);
+        await Client.Admin.CreateTopicAsync(witness.Topic, 1, configs: ByTheClock);
+        for (var deleted = 1; deleted <= 2; deleted++)
+        {
+            await Client.SendAsync(witness.Topic, "key", "x", timestamp: LongAgo);
+            await UntilDeletedAsync(witness, deleted);
+        }
+
+        await using (Start())
+        {
+            Assert.Equal(4, await CountAsync(LongAgo));
+        }
+    }
+
+    [Fact]
+    public async Task The_application_deletes_the_changes_of_windows_that_it_has_let_go()
+    {
+        await Client.Admin.CreateTopicAsync(_id, 1, configs: ForGood);
+        await using (Start())
+        {
+            await CountAsync(LongAgo, LongAgo + Day, LongAgo + (5 * Day), LongAgo + (5 * Day));
+            await UntilDeletedAsync(Changelog, 2);
+        }
+
+        await using (Start())
+        {
+            Assert.Equal(3, await CountAsync(LongAgo + (5 * Day)));
+        }
+    }
+
+    public void Dispose() => _patience.Dispose();
+
+    private StreamsApplication Start()
+    {
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(_id).GroupByKey().WindowedBy(TimeWindows.Tumbling(Day, TimeSpan.Zero)).Count("days")
+            .ToStream().ForEach((_, count) => _counts.Enqueue(count));
+        return builder.Start(Client, _id, new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(50), PurgeInterval = TimeSpan.Zero });
+    }
+
+    /// <returns>The count that follows from the last event.</returns>
+    private async Task<long> CountAsync(params DateTimeOffset[] events)
+    {
+        _counts.Clear();
+        foreach (var time in events)
+        {
+            await Client.SendAsync(_id, "key", "x", timestamp: time);
+        }
+
+        while (_counts.Count < events.Length)
+        {
+            await Task.Delay(20, _patience.Token);
+        }
+
+        return _counts.Last();
+    }
+
+    private async Task UntilDeletedAsync(TopicPartition partition, long records)
+    {
+        while ((await Client.Admin.ListOffsetsAsync(partition.Topic, OffsetSpec.Earliest))[0].Offset < records)
+        {
+            await Task.Delay(20, _patience.Token);
+        }
+    }
+}

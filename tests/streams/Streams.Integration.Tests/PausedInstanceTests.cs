@@ -1,0 +1,107 @@
+using System.Diagnostics;
+using System.Globalization;
+using Milena.Client;
+using Milena.Testing;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>An instance in a process of its own stands still, while another one goes on with its tasks.</summary>
+[Trait("Set", "Full")]
+public sealed class PausedInstanceTests
+{
+    private const int Keys = 500;
+    private const string Changelog = "still-counts-changelog";
+
+    [SkippableFact]
+    public async Task An_instance_that_wakes_up_leaves_the_state_alone_that_others_have_gone_on_with()
+    {
+        Skip.If(OperatingSystem.IsWindows(), "it has no SIGSTOP");
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(4));
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: patience.Token);
+        var client = broker.Client;
+        await client.Admin.CreateTopicAsync("load", 4);
+        using var sleeper = Process.Start(new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "bench-streams"),
+            ["run", broker.BootstrapServers, "still", "count"])
+        { RedirectStandardOutput = true })!;
+        try
+        {
+            var rounds = 0;
+            while (!(await client.Admin.ListTopicsAsync(cancellation: patience.Token)).Any(topic => topic.Name == Changelog)
+                || (await StateAsync(client, patience.Token)).Count < Keys)
+            {
+                await SendRoundAsync();
+            }
+
+            // Again and again, so that it has state to write when it is stopped.
+            for (var since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < TimeSpan.FromSeconds(1.5);)
+            {
+                await SendRoundAsync();
+            }
+
+            Signal(sleeper, "-STOP");
+            var builder = new StreamsBuilder();
+            builder.Stream<string, string>("load").GroupByKey().Count("counts");
+            await using (builder.Start(client, "still", new StreamsOptions { CommitInterval = TimeSpan.FromSeconds(1) }))
+            {
+                await SendRoundAsync();
+                await UntilCountedAsync();
+            }
+
+            Signal(sleeper, "-CONT");
+            // It is a member again when it has given up what it had.
+            while ((await client.Admin.DescribeGroupAsync("still", cancellation: patience.Token)).Members.Sum(member => member.Partitions.Count) < 4)
+            {
+                await Task.Delay(50, patience.Token);
+            }
+
+            var least = (await StateAsync(client, patience.Token)).MinBy(count => count.Value);
+            Assert.True(least.Value >= rounds, $"{least.Key}: {least.Value} of {rounds}");
+
+            async Task SendRoundAsync()
+            {
+                rounds++;
+                for (var key = 0; key < Keys; key++)
+                {
+                    await client.PostAsync("load", $"key-{key}", "x", patience.Token);
+                }
+
+                await client.Producer.FlushAsync(patience.Token);
+            }
+
+            async Task UntilCountedAsync()
+            {
+                while ((await StateAsync(client, patience.Token)).Values.Any(count => count < rounds))
+                {
+                    await Task.Delay(100, patience.Token);
+                }
+            }
+        }
+        finally
+        {
+            sleeper.Kill();
+            await sleeper.WaitForExitAsync(CancellationToken.None);
+        }
+    }
+
+    /// <summary>The last count of each key, as another instance would fetch it now.</summary>
+    private static async Task<Dictionary<string, long>> StateAsync(MilenaClient client, CancellationToken cancellation)
+    {
+        await using var consumer = client.CreateConsumer<string, long>([Changelog], null);
+        var partitions = Enumerable.Range(0, 4).Select(partition => new Model.TopicPartition(Changelog, partition)).ToList();
+        var ends = (await consumer.EndOffsetsAsync(partitions, cancellation)).Where(end => end.Value > 0).ToDictionary();
+        var state = new Dictionary<string, long>();
+        while (ends.Any(end => !consumer.Assignment.Contains(end.Key) || consumer.Position(end.Key) is not { } position || position < end.Value))
+        {
+            var record = await consumer.NextAsync(cancellation);
+            state[record.Key!] = record.Value;
+        }
+
+        return state;
+    }
+
+    private static void Signal(Process process, string signal)
+    {
+        using var kill = Process.Start("kill", [signal, process.Id.ToString(CultureInfo.InvariantCulture)]);
+        kill.WaitForExit();
+    }
+}

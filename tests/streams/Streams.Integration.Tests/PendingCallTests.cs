@@ -1,0 +1,167 @@
+using Milena.Client;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>Calls of services that have not ended when their task commits, stops or pauses.</summary>
+public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IDisposable
+{
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
+    private readonly string _id = Guid.NewGuid().ToString("N")[..8];
+    private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _answers = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly StreamsBuilder _builder = new();
+
+    private MilenaClient Client => milena.Broker.Client;
+
+    private CancellationToken Patience => _patience.Token;
+
+    private string Input => $"{_id}-in";
+
+    private string Output => $"{_id}-out";
+
+    [Theory]
+    [InlineData("table", false)]
+    [InlineData("table", true)]
+    [InlineData("schedule", false)]
+    [InlineData("schedule", true)]
+    [InlineData("record", false)]
+    public async Task A_task_that_ends_writes_their_results_and_commits_its_records(string cause, bool exactlyOnce)
+    {
+        var input = _builder.Stream<string, string>(Input);
+        var caused = cause switch
+        {
+            "table" => input.Peek((_, _) => _reached.SetResult()).GroupByKey().Reduce((_, value) => value).ToStream(),
+            "schedule" => input.Process(() => new Postponing()).Peek((_, _) => _reached.SetResult()),
+            _ => input.Peek((_, _) => _reached.SetResult()),
+        };
+        caused.MapValuesAsync(AskAsync).To(Output);
+        await using var app = await StartAsync(
+            new StreamsOptions { ExactlyOnce = exactlyOnce, TellsAtOnce = cause != "table", CommitInterval = TimeSpan.FromSeconds(5) });
+        var stopping = app.DisposeAsync();
+        _answers.SetResult();
+        await stopping;
+
+        await Client.SendAsync(Output, "key", "end", Patience);
+        await using var reader = Client.CreateConsumer<string, string>([Output], group: null, new ConsumerOptions { ReadCommitted = true });
+        Assert.Equal("order", (await reader.NextAsync(Patience)).Value);
+        Assert.Equal("end", (await reader.NextAsync(Patience)).Value);
+        // A transaction's marker may reach the group later than the output topic.
+        while (exactlyOnce && await CommittedAsync() == 0)
+        {
+            await Task.Delay(10, Patience);
+        }
+
+        Assert.Equal(1, await CommittedAsync());
+    }
+
+    [Fact]
+    public async Task The_record_behind_a_held_update_is_not_committed_while_the_service_is_silent()
+    {
+        _builder.Stream<string, string>(Input).Peek((_, _) => _reached.SetResult())
+            .GroupByKey().Reduce((_, value) => value).ToStream().MapValuesAsync(AskAsync).To(Output);
+        await using var app = await StartAsync(new StreamsOptions { TellsAtOnce = false });
+        await app.DisposeAsync();
+        Assert.Equal(0, await CommittedAsync());
+    }
+
+    [Theory]
+    [InlineData("store", 3_600_000)]
+    [InlineData("store", 0)]
+    [InlineData("store", 3_600_000, 0)]
+    [InlineData("history", 3_600_000)]
+    [InlineData("schedule", 3_600_000)]
+    public async Task A_call_that_outlasts_the_stop_is_made_again_although_its_step_emits_only_once(string cause, int commitMs, int cache = 1 << 20)
+    {
+        _builder.AddKeyValueStore(new Materialized<string, string> { Name = "seen", History = cause == "history" ? TimeSpan.FromDays(1) : null });
+        var input = _builder.Stream<string, string>(Input);
+        (cause == "schedule" ? input.Process(() => new Postponing()) : input.Process(() => new FirstOnly(), ["seen"]))
+            .Peek((_, _) => _reached.TrySetResult()).MapValuesAsync(AskAsync).To(Output);
+        var options = new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(commitMs), CacheBytes = cache, Time = new Haste() };
+        await (await StartAsync(options)).DisposeAsync();
+        Assert.Equal(0, await CommittedAsync());
+        Assert.Equal(0, await LoggedAsync());
+
+        _answers.SetResult();
+        await using var app = _builder.Start(Client, _id, options);
+        await using var reader = Client.CreateConsumer<string, string>([Output], group: null);
+        Assert.Equal("order", (await reader.NextAsync(Patience)).Value);
+        await app.DisposeAsync();
+        Assert.Equal(cause == "schedule" ? 0 : 1, await LoggedAsync());
+
+        async Task<long?> LoggedAsync()
+        {
+            var changelog = new Model.TopicPartition($"{_id}-seen-changelog", 0);
+            var wanted = new Dictionary<Model.TopicPartition, OffsetSpec> { [changelog] = OffsetSpec.Latest };
+            return cause == "schedule" ? 0 : (await Client.Admin.ListOffsetsAsync(wanted, cancellation: Patience))[changelog].Offset;
+        }
+    }
+
+    [Fact]
+    public async Task A_task_that_has_waited_for_its_calls_commits_and_takes_the_next_record()
+    {
+        _builder.Stream<string, string>(Input).GroupByKey().Reduce((_, value) => value).ToStream()
+            .Peek((_, _) => _reached.TrySetResult()).MapValuesAsync(AskAsync).To(Output);
+        await using var app = await StartAsync(new StreamsOptions { CommitInterval = TimeSpan.Zero });
+        await Client.SendAsync(Input, "other", "order", Patience);
+        Assert.Equal(0, await CommittedAsync());
+        _answers.SetResult();
+        while (await CommittedAsync() < 2)
+        {
+            await Task.Delay(10, Patience);
+        }
+    }
+
+    [Fact]
+    public async Task A_failed_call_is_retried_during_a_pause()
+    {
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _builder.Stream<string, string>(Input)
+            .MapValuesAsync(async (value, cancellation) =>
+                _reached.TrySetResult() ? throw new IOException(await AskAsync(value, cancellation)) : value)
+            .ForEach((_, _) => ended.SetResult());
+        await using var app = await StartAsync(new StreamsOptions());
+        await app.PauseAsync(Patience);
+        _answers.SetResult();
+        await ended.Task.WaitAsync(Patience);
+    }
+
+    public void Dispose() => _patience.Dispose();
+
+    private async Task<string> AskAsync(string value, CancellationToken cancellation)
+    {
+        await _answers.Task.WaitAsync(cancellation);
+        return value;
+    }
+
+    private async Task<StreamsApplication> StartAsync(StreamsOptions options)
+    {
+        await Client.Admin.CreateTopicsAsync([new(Input, 1), new(Output, 1)], cancellation: Patience);
+        await Client.SendAsync(Input, "key", "order", Patience);
+        var app = _builder.Start(Client, _id, options);
+        await _reached.Task.WaitAsync(Patience);
+        return app;
+    }
+
+    private async Task<long> CommittedAsync() => (await Client.Admin.ListGroupOffsetsAsync(_id, Patience)).Values.Sum(offset => offset.Offset);
+
+    /// <summary>Forwards the first record of each key.</summary>
+    private sealed class FirstOnly : Processor<string, string, string, string>
+    {
+        public override void Process(Record<string, string> record)
+        {
+            var seen = Context.KeyValueStore<string, string>("seen");
+            if (!seen.TryGet(record.Key, out _))
+            {
+                seen.Put(record.Key, "");
+                Context.Forward(record);
+            }
+        }
+    }
+
+    /// <summary>Forwards each record from a scheduled action.</summary>
+    private sealed class Postponing : Processor<string, string, string, string>
+    {
+        public override void Process(Record<string, string> record) =>
+            Context.Schedule(TimeSpan.FromDays(1), PunctuationTime.Stream, _ => Context.Forward(record));
+    }
+}

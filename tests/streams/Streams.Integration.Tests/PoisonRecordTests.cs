@@ -1,0 +1,39 @@
+using System.Collections.Concurrent;
+using Milena.Client;
+
+namespace Milena.Streams.Integration.Tests;
+
+[Trait("Set", "Full")]
+public sealed class PoisonRecordTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
+{
+    [Fact]
+    public async Task A_held_update_that_fails_does_not_repeat_earlier_ones_in_every_attempt()
+    {
+        await milena.Broker.Client.Admin.CreateTopicAsync("words", 1);
+        foreach (var word in new[] { "one", "two", "bad", "three" })
+        {
+            await milena.Broker.Client.SendAsync("words", word, word);
+        }
+
+        var emitted = new ConcurrentQueue<string>();
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>("words").GroupByKey().Count("counts").ToStream()
+            .Peek((word, _) => emitted.Enqueue(word == "bad" ? throw new InvalidOperationException("The word is bad.") : word));
+        var (failures, failedOften) = (0, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        var options = new StreamsOptions
+        {
+            TellsAtOnce = false,
+            CommitInterval = TimeSpan.FromSeconds(1),
+            Time = new Haste(),
+            OnFailure = _ => ++failures == 5 && failedOften.TrySetResult() ? FailureResponse.Stop : FailureResponse.Restart,
+        };
+
+        await using (builder.Start(milena.Broker.Client, "failing", options))
+        {
+            await failedOften.Task.WaitAsync(TimeSpan.FromMinutes(3));
+        }
+
+        Assert.Equal(["one", "two"], emitted.Distinct());
+        Assert.All(emitted.CountBy(word => word), word => Assert.InRange(word.Value, 1, 3));
+    }
+}

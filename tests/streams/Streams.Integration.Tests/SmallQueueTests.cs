@@ -1,0 +1,74 @@
+using Milena.Client;
+using Milena.Streams.Disk;
+using System.Collections.Concurrent;
+
+namespace Milena.Streams.Integration.Tests;
+
+[Trait("Set", "Full")]
+public sealed class SmallQueueTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
+{
+    private const int Keys = 200, Rounds = 20;
+
+    [Fact]
+    public async Task Records_stay_whole_and_in_order_through_pauses_failures_and_a_restart()
+    {
+        var client = milena.Broker.Client;
+        await client.Admin.CreateTopicAsync("a", 2);
+        await client.Admin.CreateTopicAsync("b", 2);
+        var (wrong, last, failures) = (
+            new ConcurrentQueue<string>(), new ConcurrentDictionary<string, long>(), new ConcurrentDictionary<string, int>());
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>("a").Merge(builder.Stream<string, string>("b")).GroupByKey()
+            .Aggregate(() => 0L, (key, value, count) =>
+            {
+                if (value != ValueOf(key, count))
+                {
+                    wrong.Enqueue($"{key} after {count}: {value[..Math.Min(20, value.Length)]}");
+                }
+
+                return count + 1;
+            })
+            .ToStream()
+            .Peek((key, count) => last[key] = key is "a7" or "b150" && count % 10 == 0 && failures.AddOrUpdate($"{key} {count}", 1, (_, n) => n + 1) < 3
+                ? throw new InvalidOperationException("It fails twice.")
+                : count);
+        var disk = Directory.CreateTempSubdirectory("milena-small-");
+        var state = Directory.CreateTempSubdirectory("milena-small-");
+        var options = new StreamsOptions
+        {
+            ExactlyOnce = true,
+            TellsAtOnce = false,
+            CommitInterval = TimeSpan.FromSeconds(2),
+            InstanceId = "one",
+            MaxWaitingRecords = 3,
+            Consumer = new() { MaxBatchRecords = 37 },
+            OnFailure = _ => FailureResponse.Restart,
+            Disk = new RocksDisk(disk.FullName),
+            StateDirectory = state.FullName,
+            StateMemoryBytes = 5000,
+            Time = new Haste(),
+        };
+        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(100));
+        for (var half = 1; half <= 2; half++)
+        {
+            await Task.WhenAll(
+                from round in Enumerable.Range((half - 1) * Rounds / 2, Rounds / 2)
+                from topic in new[] { "a", "b" }
+                from key in Enumerable.Range(0, Keys).Select(number => $"{topic}{number}")
+                select client.SendAsync(topic, key, ValueOf(key, round)).AsTask());
+            await using var app = builder.Start(client, "small", options);
+            while (wrong.IsEmpty && last.Count(one => one.Value == half * Rounds / 2) < 2 * Keys)
+            {
+                await Task.Delay(50, patience.Token);
+            }
+        }
+
+        disk.Delete(recursive: true);
+        state.Delete(recursive: true);
+        Assert.Empty(wrong);
+        Assert.Equal(4, failures.Count);
+    }
+
+    private static string ValueOf(string key, long round) =>
+        round == 3 ? "" : string.Concat(Enumerable.Repeat($"{key}:{round} ", 1 + (int)(round * 37 % 200)));
+}

@@ -1,0 +1,107 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Milena.Client;
+using Milena.Testing;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>An instance in a process of its own is killed, and another one has copies of its tasks.</summary>
+[Trait("Set", "Full")]
+public sealed class StandbyReplicaTests
+{
+    private const int Keys = 5000;
+    private const int Partitions = 4;
+
+    [Fact]
+    public async Task Tasks_move_to_copies_of_their_state_when_an_instance_joins_and_when_one_is_killed()
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(5));
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: patience.Token);
+        await broker.Client.Admin.CreateTopicAsync("load", Partitions);
+        for (var i = 0; i < 2 * Keys; i++)
+        {
+            await broker.Client.PostAsync("load", $"key-{i % Keys}", "x", patience.Token);
+        }
+
+        await broker.Client.Producer.FlushAsync(patience.Token);
+        var program = Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "bench-streams.exe" : "bench-streams");
+        using var other = Process.Start(new ProcessStartInfo(program,
+            ["run", broker.BootstrapServers, "copied", "count"])
+        { RedirectStandardOutput = true })!;
+        try
+        {
+            await UntilAsync(async () => (await OffsetsOfStateAsync(broker.Client)).Sum() >= Keys, patience.Token);
+            var restored = new ConcurrentDictionary<int, RestoreProgress>();
+            var options = new StreamsOptions
+            {
+                StandbyCopies = 1,
+                AcceptableLag = 0,
+                CommitInterval = TimeSpan.FromSeconds(1),
+                Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromSeconds(1) },
+                OnRestoring = progress => restored[progress.Partition] = progress,
+            };
+            var builder = new StreamsBuilder();
+            builder.Stream<string, string>("load").GroupByKey().Count("counts");
+            await using var app = builder.Start(broker.Client, "copied", options);
+            // It takes half of the tasks over when it has copied their state, and goes on copying that of the others.
+            await UntilAsync(
+                () => Task.FromResult(
+                    restored.Count == Partitions / 2 && app is { State: StreamsState.Running, Copies.Count: Partitions / 2 }
+                        && app.Copies.All(copy => copy.IsComplete)),
+                patience.Token);
+            Assert.Equal(Enumerable.Range(0, Partitions), restored.Keys.Concat(app.Copies.Select(copy => copy.Partition)).Order());
+
+            // Copies answer where they are asked to.
+            await UntilAsync(() => Task.FromResult(IsWhole(app.KeyValueStore<string, long>("counts", withCopies: true))), patience.Token);
+            var counts = app.KeyValueStore<string, long>("counts");
+            Assert.InRange(counts.Count, 1, Keys - 1);
+            other.Kill();
+            await UntilAsync(() => Task.FromResult(app.State == StreamsState.Running && restored.Count == Partitions), patience.Token);
+            Assert.Equal(Keys, counts.Count);
+            Assert.All(counts.All(), entry => Assert.True(entry.Value >= 2, $"{entry.Key}: {entry.Value}"));
+            // Nothing was left to read, and it was not little.
+            Assert.All(restored.Values, progress => Assert.Equal((progress.End, true), (progress.Start, progress.End > Keys / Partitions / 2)));
+        }
+        finally
+        {
+            if (!other.HasExited)
+            {
+                other.Kill();
+            }
+
+            await other.WaitForExitAsync(CancellationToken.None);
+        }
+    }
+
+    private static bool IsWhole(IReadOnlyKeyValueStore<string, long> counts)
+    {
+        try
+        {
+            return counts.Count == Keys && counts.TryGet("key-0", out _) && !counts.TryGet("another", out _);
+        }
+        catch (StateNotReadyException)
+        {
+            return false;
+        }
+    }
+
+    private static async Task<IEnumerable<long>> OffsetsOfStateAsync(MilenaClient client)
+    {
+        const string Topic = "copied-counts-changelog";
+        if (!(await client.Admin.ListTopicsAsync()).Any(topic => topic.Name == Topic))
+        {
+            return [];
+        }
+
+        await using var consumer = client.CreateConsumer<byte[], byte[]>(null);
+        return (await consumer.EndOffsetsAsync(Enumerable.Range(0, Partitions).Select(partition => new Model.TopicPartition(Topic, partition)))).Values;
+    }
+
+    private static async Task UntilAsync(Func<Task<bool>> condition, CancellationToken patience)
+    {
+        while (!await condition())
+        {
+            await Task.Delay(50, patience);
+        }
+    }
+}

@@ -1,0 +1,77 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+using Milena.Testing;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>An application whose state has no room on its disk, which is a small one of its own.</summary>
+[Trait("Set", "Full")]
+public sealed class StateFullDiskTests
+{
+    private const int Keys = 24_000;
+
+    [SkippableFact]
+    public async Task An_application_stops_with_the_reason_when_its_disk_is_full_and_goes_on_with_a_larger_one()
+    {
+        var folder = Directory.CreateTempSubdirectory("milena-full-").FullName;
+        string[] smallDisk = ["--user", "--map-root-user", "--mount", "sh", "-c", "mount -t tmpfs -o size=12m tmpfs \"$0\" && exec \"$@\"", folder];
+        Skip.If(
+            !OperatingSystem.IsLinux() || (await RunAsync("unshare", [.. smallDisk, "true"], default)).ExitCode != 0,
+            "Mounts in a namespace are not permitted here.");
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        await using var broker = await MilenaTestBroker.StartAsync(
+            new TestBrokerOptions { Topics = ["load", "load-table", "load-out"] }, patience.Token);
+        var random = new Random(3);
+        var value = new byte[750];
+        for (var i = 0; i < Keys; i++)
+        {
+            // RocksDB compresses what can be.
+            random.NextBytes(value);
+            await broker.Client.PostAsync("load-table", $"key-{i}", Convert.ToBase64String(value), patience.Token);
+        }
+
+        await broker.Client.Producer.FlushAsync(patience.Token);
+        var program = Path.Combine(AppContext.BaseDirectory, "bench-streams");
+        var (exitCode, error) = await RunAsync(
+            "unshare", [.. smallDisk, program, "run", broker.BootstrapServers, "full", "join", folder], patience.Token);
+        Assert.NotEqual(0, exitCode);
+        Assert.Contains("The disk fails that keeps the state store load-table", error, StringComparison.Ordinal);
+        Assert.Contains("No space left on device", error, StringComparison.Ordinal);
+
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>("load").Join(builder.Table<string, string>("load-table"), (one, other) => one + other).To("load-out");
+        var table = Regex.Match(builder.Build().Describe(), @"load-table-STATE-STORE-\d+").Value;
+        await using var app = builder.Start(
+            broker.Client, "full", new StreamsOptions { Disk = new Disk.RocksDisk(folder), StateMemoryBytes = 1 << 20 });
+        await app.WhenRunningAsync(patience.Token);
+        await broker.Client.SendAsync("load", $"key-{Keys - 1}", "last ");
+        await foreach (var joined in broker.Client.ConsumeAsync<string, string>("load-out", "reader").WithCancellation(patience.Token))
+        {
+            Assert.Equal("last " + Convert.ToBase64String(value), joined.Value);
+            break;
+        }
+
+        Assert.Equal(Keys, app.KeyValueStore<string, string>(table).All().Count());
+        await app.DisposeAsync();
+        Directory.Delete(folder, recursive: true);
+    }
+
+    private static async Task<(int ExitCode, string Error)> RunAsync(string program, IEnumerable<string> arguments, CancellationToken cancellation)
+    {
+        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true, RedirectStandardOutput = true })!;
+        try
+        {
+            var (output, error) = (process.StandardOutput.ReadToEndAsync(cancellation), process.StandardError.ReadToEndAsync(cancellation));
+            await process.WaitForExitAsync(cancellation);
+            await output;
+            return (process.ExitCode, await error);
+        }
+        finally
+        {
+            if (!process.HasExited)
+            {
+                process.Kill(entireProcessTree: true);
+            }
+        }
+    }
+}

@@ -1,0 +1,152 @@
+using Milena.Client;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>When an application that counts each record once commits, and what it has written by then.</summary>
+public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
+{
+    private const int Records = 20;
+
+    private readonly string _id = Guid.NewGuid().ToString("N")[..8];
+
+    private MilenaClient Client => milena.Broker.Client;
+
+    /// <remarks>The records of one fetch would outlast their transaction together, and be begun again for ever.</remarks>
+    [Fact]
+    public async Task Records_that_take_long_are_committed_before_the_last_one_that_lies_ready()
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        await CreateTopicsAsync();
+        await SendAsync(patience.Token);
+        using var seen = new ManualResetEventSlim();
+        var (time, processed) = (new SlowTime(), 0);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Name("words"))
+            .MapValues(word =>
+            {
+                time.Pass(TimeSpan.FromSeconds(1));
+                if (++processed == Records)
+                {
+                    seen.Wait(patience.Token);
+                }
+
+                return (long)word.Length;
+            })
+            .To(Name("counts"));
+        await using var app = builder.Start(Client, Name("app"), new StreamsOptions { ExactlyOnce = true, Time = time });
+        await ReadAsync(1, patience.Token);
+        seen.Set();
+        await ReadAsync(Records, patience.Token);
+    }
+
+    /// <remarks>
+    /// From the group's consent on, others may get the task while its transaction is still committed. They fetch its state as far as it is written.
+    /// </remarks>
+    [Fact]
+    public async Task All_state_is_written_before_the_group_is_asked_for_its_consent()
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        await CreateTopicsAsync();
+        await SendAsync(patience.Token);
+        var late = new LateWrites();
+        var carrier = new WatchedCarrier { Asking = (key, _) => late.Note(key) };
+        await using var client = MilenaClient.Connect(carrier, milena.Broker.BootstrapServers);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Name("words")).GroupByKey().Count("totals").ToStream().To(Name("counts"));
+        await using (builder.Start(client, Name("app"), new StreamsOptions { ExactlyOnce = true }))
+        {
+            await ReadAsync(Records, patience.Token);
+        }
+
+        Assert.True(late.Consents > 0);
+        Assert.Equal(0, late.Count);
+    }
+
+    /// <remarks>Nothing had come by then, so that there was no record whose position could be committed.</remarks>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task What_comes_while_an_application_is_away_is_not_left_out_because_it_began_at_the_end(bool exactlyOnce)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        await CreateTopicsAsync();
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Name("words")).MapValues(word => (long)word.Length).To(Name("counts"));
+        var options = new StreamsOptions { ExactlyOnce = exactlyOnce, OffsetReset = OffsetReset.Latest };
+        await using (var app = builder.Start(Client, Name("app"), options))
+        {
+            await app.WhenRunningAsync(patience.Token);
+        }
+
+        await SendAsync(patience.Token);
+        await using (builder.Start(Client, Name("app"), options))
+        {
+            await ReadAsync(Records, patience.Token);
+        }
+    }
+
+    private string Name(string name) => $"{_id}-{name}";
+
+    private async Task CreateTopicsAsync()
+    {
+        await Client.Admin.CreateTopicAsync(Name("words"), 1);
+        await Client.Admin.CreateTopicAsync(Name("counts"), 1);
+    }
+
+    private async Task SendAsync(CancellationToken cancellation)
+    {
+        for (var i = 0; i < Records; i++)
+        {
+            await Client.PostAsync(Name("words"), $"{i}", "word", cancellation);
+        }
+
+        await Client.Producer.FlushAsync(cancellation);
+    }
+
+    /// <summary>Waits for committed results.</summary>
+    private async Task ReadAsync(int records, CancellationToken cancellation)
+    {
+        await using var consumer = Client.CreateConsumer<string, long>([Name("counts")], null, new ConsumerOptions { ReadCommitted = true });
+        for (var i = 0; i < records; i++)
+        {
+            await consumer.NextAsync(cancellation);
+        }
+    }
+
+    /// <summary>The system's clock, on which records can take long without doing so.</summary>
+    private sealed class SlowTime : TimeProvider
+    {
+        private long _passed;
+
+        public override long GetTimestamp() => System.GetTimestamp() + Interlocked.Read(ref _passed);
+
+        public void Pass(TimeSpan time) => Interlocked.Add(ref _passed, (long)(time.TotalSeconds * TimestampFrequency));
+    }
+
+    /// <summary>Counts records that are written between the group's consent to a transaction and the end of that.</summary>
+    private sealed class LateWrites
+    {
+        private volatile bool _hasConsent;
+        private int _consents;
+        private int _count;
+
+        public int Consents => _consents;
+
+        public int Count => _count;
+
+        public void Note(ApiKey key)
+        {
+            if (key is ApiKey.TxnOffsetCommit or ApiKey.EndTxn)
+            {
+                _hasConsent = key == ApiKey.TxnOffsetCommit;
+                _ = _hasConsent ? Interlocked.Increment(ref _consents) : 0;
+            }
+            else if (key == ApiKey.Produce && _hasConsent)
+            {
+                Interlocked.Increment(ref _count);
+            }
+        }
+    }
+}

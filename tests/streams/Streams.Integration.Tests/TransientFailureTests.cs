@@ -1,0 +1,59 @@
+using Milena.Client;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>Failures for which no record is to blame.</summary>
+public sealed class TransientFailureTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
+{
+    [Theory]
+    [InlineData("reading")]
+    [InlineData("processing")]
+    public async Task A_good_record_is_tried_again_although_bad_ones_are_left_out(string failing)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var client = milena.Broker.Client;
+        await client.Admin.CreateTopicAsync(failing, 1);
+        await client.Admin.CreateTopicAsync($"{failing}-out", 1);
+        foreach (var value in new[] { "bad", "large", "last" })
+        {
+            await client.SendAsync(failing, "key", value);
+        }
+
+        var attempts = 0;
+        void Check(string step, string value)
+        {
+            if (step == failing && (value == "bad" || (value == "large" && ++attempts == 1)))
+            {
+                throw value == "bad"
+                    ? new FormatException()
+                    : new InvalidOperationException("Wrapped by a library.", new InsufficientMemoryException());
+            }
+        }
+
+        DateTimeOffset TimeOf(Record<string, string> record, DateTimeOffset latest)
+        {
+            Check("reading", record.Value);
+            return record.Timestamp;
+        }
+
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(failing, timestamps: TimeOf).Peek((_, value) => Check("processing", value)).To($"{failing}-out");
+        await using var app = builder.Start(
+            client, failing, new StreamsOptions { OnUnreadable = _ => ErrorResponse.Continue, OnUnprocessed = _ => ErrorResponse.Continue });
+        await using var results = client.CreateConsumer<string, string>([$"{failing}-out"], null);
+        Assert.Equal("large", (await results.NextAsync(patience.Token)).Value);
+        Assert.Equal("last", (await results.NextAsync(patience.Token)).Value);
+    }
+
+    [Fact]
+    public async Task A_cancellation_that_the_application_has_not_asked_for_is_a_failure()
+    {
+        await milena.Broker.Client.Admin.CreateTopicAsync("cancelled", 1);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>("cancelled").GroupByKey().Count();
+        var timedOut = new TaskCanceledException("As HttpClient tells of a time-out.");
+        await using var app = builder.Start(milena.Broker.Client, "cancelled", new StreamsOptions { OnRestoring = _ => throw timedOut });
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => app.Completion.WaitAsync(TimeSpan.FromMinutes(3)));
+        Assert.Equal((StreamsState.Failed, timedOut), (app.State, app.Failure));
+    }
+}

@@ -1,0 +1,90 @@
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Testing;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>Applications that are there before their cluster.</summary>
+public sealed class UnreachableClusterTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    [Fact]
+    public async Task An_application_waits_for_its_cluster()
+    {
+        await using var milena = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["words", "names"] });
+        await milena.Client.SendAsync("names", "t", "tea");
+        await milena.Client.SendAsync("words", "key", "t");
+        await milena.StopAsync();
+
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>("words").Join(builder.GlobalTable<string, string>("names"), (_, word) => word, (_, name) => name)
+            .GroupBy((_, name) => name).Count("counts");
+        await using var client = milena.CreateClient(new ClientOptions { Time = milena.Clock });
+        using var logs = new FirstWarning();
+        await using var app = builder.Start(client, "early", new StreamsOptions { Logs = logs });
+        using (var outage = new CancellationTokenSource(Patience))
+        {
+            while (!logs.Text.IsCompleted)
+            {
+                // Its calls are over when the clock says so, and not soon by themselves: they are to have time later.
+                milena.Clock.Advance(TimeSpan.FromMinutes(1));
+                await Task.Delay(50, outage.Token);
+            }
+        }
+
+        Assert.Contains("cannot begin yet", await logs.Text, StringComparison.Ordinal);
+        Assert.Equal(StreamsState.Starting, app.State);
+
+        await milena.RestartAsync();
+        using var patience = new CancellationTokenSource(Patience);
+        await app.WhenRunningAsync(patience.Token);
+        long count;
+        while ((count = CountOf("tea")) == 0)
+        {
+            await Task.Delay(20, patience.Token);
+        }
+
+        Assert.Equal(1, count);
+
+        long CountOf(string word)
+        {
+            try
+            {
+                return app.KeyValueStore<string, long>("counts").TryGet(word, out var found) ? found : 0;
+            }
+            catch (StateNotReadyException e) when (e.State is not StreamsState.Failed)
+            {
+                return 0;
+            }
+        }
+    }
+
+    private sealed class FirstWarning : ILoggerFactory, ILogger
+    {
+        private readonly TaskCompletionSource<string> _text = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task<string> Text => _text.Task;
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (IsEnabled(logLevel))
+            {
+                _text.TrySetResult(formatter(state, exception));
+            }
+        }
+
+        public void Dispose()
+        {
+        }
+    }
+}

@@ -1,0 +1,92 @@
+using System.Text;
+using Milena.Streams.Disk;
+
+namespace Milena.Streams.Tests;
+
+/// <summary>Histories and suppressed changes that outgrow the memory, beside those that stay in it.</summary>
+public sealed class DiskHistoryAndBufferTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-disk-").FullName;
+    private readonly Random _random = new(1);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_history_gives_the_same_answers_on_disk_and_after_it_was_saved(bool hasDisk)
+    {
+        var memory = new StateMemory(new RocksDisk(_folder), maxBytes: 20_000);
+        var (expected, actual) = (new Versions(500), new Versions(500, hasDisk ? new("prices", memory) : null));
+        for (var now = 1000; now < 7000; now++)
+        {
+            var (key, fromMs, entry) = (Key(200), now - _random.Next(600), _random.Next(5) == 0 ? null : Encoding.UTF8.GetBytes($"{now}"));
+            Assert.Equal(expected.Put(key, entry, fromMs), actual.Put(key, entry, fromMs));
+            var (asked, atMs) = (Key(200), now - _random.Next(600));
+            Assert.Equal(expected.Find(asked, atMs), actual.Find(asked, atMs));
+            if (now == 4000)
+            {
+                Reopen(actual.Save, actual.Clear, actual.Load);
+            }
+        }
+
+        Assert.Equal(hasDisk, Directory.GetDirectories(_folder).Length > 0);
+        actual.Clear();
+        AssertReleased(memory);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_buffer_emits_in_the_same_order_on_disk_and_after_it_was_saved(bool hasDisk)
+    {
+        var memory = new StateMemory(hasDisk ? new RocksDisk(_folder) : null, maxBytes: 20_000);
+        var (expected, actual) = (new MemoryBuffer(), memory.CreateBuffer("held"));
+        for (var now = 0; now < 5000 || expected.Count > 0; now++)
+        {
+            if (now < 5000 && _random.Next(5) > 0)
+            {
+                var (key, timeMs, value) = (Key(3000), (now - _random.Next(800)) / 10, Encoding.UTF8.GetBytes($"{now}"));
+                Assert.Equal(expected.Get(key), actual.Get(key));
+                Assert.Equal(expected.Put(key, timeMs, value, value.Length), actual.Put(key, timeMs, value, value.Length));
+            }
+            else if (expected.First is var (_, key, value))
+            {
+                Assert.Equal(key, actual.First?.Key);
+                Assert.Equal(value, actual.First?.Value);
+                expected.Remove(key);
+                actual.Remove(key);
+            }
+
+            Assert.Equal((expected.Count, expected.SizeBytes, expected.FirstTimeMs), (actual.Count, actual.SizeBytes, actual.FirstTimeMs));
+            if (now == 3000)
+            {
+                Reopen(actual.Save, actual.Close, actual.Load);
+            }
+        }
+
+        Assert.Equal(hasDisk, Directory.GetDirectories(_folder).Length > 0);
+        actual.Close();
+        AssertReleased(memory);
+    }
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    private byte[] Key(int keys) => Encoding.UTF8.GetBytes($"key-{_random.Next(keys)}");
+
+    private void Reopen(Action<StateWriter> save, Action close, Action<StateReader> load)
+    {
+        using var file = new MemoryStream();
+        using var writer = new StateWriter(file, _folder);
+        save(writer);
+        close();
+        file.Position = 0;
+        using var reader = new StateReader(file, _folder);
+        load(reader);
+    }
+
+    private void AssertReleased(StateMemory memory)
+    {
+        Assert.Empty(Directory.GetDirectories(_folder));
+        memory.Add(20_000);
+        Assert.False(memory.IsFull);
+    }
+}

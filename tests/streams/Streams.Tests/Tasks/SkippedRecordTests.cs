@@ -1,0 +1,49 @@
+namespace Milena.Streams.Tests.Tasks;
+
+/// <summary>What waits in a step may fail when it goes on at last. Records that come then are not to blame.</summary>
+public sealed class SkippedRecordTests
+{
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    /// <summary>Each gives the value "bad" on later than it came.</summary>
+    private static readonly Dictionary<string, Func<StreamsBuilder, KStream<string, string>>> Waiting = new()
+    {
+        ["closed windows"] = b =>
+            b.Stream<string, string>("in").GroupByKey().WindowedBy(TimeWindows.Tumbling(Second, TimeSpan.Zero), EmitStrategy.OnWindowClose)
+            .Reduce((_, value) => value).ToStream().SelectKey((key, _) => key.Key),
+        ["closed sessions"] = b =>
+            b.Stream<string, string>("in").GroupByKey().WindowedBy(new SessionWindows(Second / 2, TimeSpan.Zero), EmitStrategy.OnWindowClose)
+            .Reduce((_, value) => value).ToStream().SelectKey((key, _) => key.Key),
+        ["suppressed changes"] = b => b.Table<string, string>("in").Suppress(Suppressed.UntilTimeLimit(Second / 2)).ToStream(),
+        ["records without a partner"] = b =>
+            b.Stream<string, string>("in").LeftJoin(b.Stream<string, string>("none"), (value, _) => value, JoinWindows.Of(Second / 2, TimeSpan.Zero)),
+        ["records that wait for a table"] = b => b.Stream<string, string>("in")
+            .LeftJoin(
+                b.Table<string, string>("none", store: new Materialized<string, string> { Name = "table", History = 10 * Second }),
+                (value, _) => value,
+                grace: Second / 2),
+    };
+
+    public static TheoryData<string> Names => [.. Waiting.Keys];
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void One_that_has_waited_takes_no_others_with_it(string waiting)
+    {
+        var builder = new StreamsBuilder();
+        Waiting[waiting](builder).MapValues(value => value == "bad" ? throw new FormatException("It is bad.") : value).To("out");
+        var failed = new List<string>();
+        using var task = new TestTask(
+            builder.Build(), new ErrorHandling(_ => ErrorResponse.Fail, _ => ErrorResponse.Continue, one => failed.Add(one.Error.Message)));
+        task.Task.Open();
+        string[] values = ["first", "bad", "second", "third", "fourth", "last"];
+        for (var i = 0; i < values.Length; i++)
+        {
+            task.Add("in", $"k{i}", values[i], 10_000 + (i * 2000));
+        }
+
+        task.Run();
+        Assert.Equal(["first", "second", "third", "fourth"], task.Sent.Select(record => record.Value));
+        Assert.Equal(["It is bad."], failed);
+    }
+}

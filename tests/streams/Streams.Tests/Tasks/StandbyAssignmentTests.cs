@@ -1,0 +1,122 @@
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Streams.Tests.Tasks;
+
+/// <summary>Which instances keep copies of the state of tasks, and which tasks go to them.</summary>
+public sealed class StandbyAssignmentTests
+{
+    [Fact]
+    public void Copies_lie_on_other_instances_as_evenly_as_can_be_and_stay_there()
+    {
+        for (var seed = 0; seed < 200; seed++)
+        {
+            var random = new Random(seed);
+            var names = Enumerable.Range(0, random.Next(1, 6)).Select(i => $"i{i}").ToList();
+            var tasks = Enumerable.Range(0, random.Next(1, 30)).Select(i => new TaskId(i % 3, i)).ToList();
+            var owners = tasks.ToDictionary(task => task, _ => names[random.Next(names.Count)]);
+            var copies = random.Next(1, 4);
+            var before = names.ToDictionary(name => name, _ => new List<TaskId>());
+            for (var round = 0; round < 2; round++)
+            {
+                var plan = StandbyPlan.Of(
+                    names.ToDictionary(
+                        name => name,
+                        name => (
+                            (IReadOnlySet<TaskId>)tasks.Where(task => owners[task] == name).ToHashSet(),
+                            (IReadOnlySet<TaskId>)before[name].ToHashSet())),
+                    copies);
+                Assert.All(tasks, task => Assert.Equal(Math.Min(copies, names.Count - 1), plan.Values.Count(copied => copied.Contains(task))));
+                Assert.All(plan, one => Assert.DoesNotContain(one.Value, task => owners[task] == one.Key));
+                if (round == 1)
+                {
+                    Assert.Equal(before, plan);
+                }
+
+                before = plan;
+            }
+        }
+    }
+
+    [Fact]
+    public void A_task_and_its_copies_lie_in_different_zones()
+    {
+        string[] names = ["a1", "a2", "a3", "b1", "b2", "c1"];
+        var plan = StandbyPlan.Of(
+            names.Index().ToDictionary(
+                one => one.Item,
+                one => ((IReadOnlySet<TaskId>)new HashSet<TaskId> { new(0, one.Index) }, (IReadOnlySet<TaskId>)new HashSet<TaskId>())),
+            copies: 2,
+            names.ToDictionary(name => name, name => (IReadOnlyCollection<string>)[$"zone={name[0]}"]));
+        Assert.All(names.Index(), owner => Assert.Equal(
+            "abc", string.Concat(names.Where(name => name == owner.Item || plan[name].Contains(new(0, owner.Index))).Select(name => name[0]))));
+    }
+
+    [Fact]
+    public void Tags_leave_a_note_readable_for_versions_without_them()
+    {
+        var note = new MemberNote("x", null, [], [new TaskId(3, 4)]) { Tags = [MemberNote.TagOf(new("a zone", "1_2\n3_4"))] };
+        Assert.Equal("\nx\n\n3_4 a%20zone=1_2%0A3_4"u8.ToArray(), note.Write());
+        Assert.Equal(note.Tags, MemberNote.Read(note.Write())!.Tags);
+        Assert.Equal(note.Ready, MemberNote.Read(note.Write())!.Ready);
+    }
+
+    [Fact]
+    public void Copies_stay_while_their_task_is_on_its_way_to_another_instance()
+    {
+        TaskId[] tasks = [new(0, 0), new(0, 1), new(0, 2), new(0, 3)];
+        var plan = StandbyPlan.Of(
+            new Dictionary<string, (IReadOnlySet<TaskId> Runs, IReadOnlySet<TaskId> Copies)>
+            {
+                ["old"] = (new HashSet<TaskId>(tasks[..2]), new HashSet<TaskId>()),
+                ["new"] = (new HashSet<TaskId>(), new HashSet<TaskId>(tasks)),
+            },
+            copies: 1);
+        Assert.Empty(plan["old"]);
+        Assert.Equal(tasks, plan["new"]);
+    }
+
+    [Fact]
+    public void Tasks_without_an_owner_go_to_a_copy_and_shares_stay_as_large_as_they_were()
+    {
+        var shares = new Dictionary<string, List<TopicPartition>> { ["a"] = [new("0", 0), new("0", 2)], ["b"] = [new("0", 1), new("0", 3)] };
+        TaskAssignor.PreferCopies(
+            shares, [Member("a", [new("0", 0)], new TaskId(0, 1)), Member("b", [], new TaskId(0, 0), new TaskId(0, 2), new TaskId(0, 3))]);
+        Assert.Equal([new TopicPartition("0", 0), new("0", 1)], shares["a"]);
+        Assert.Equal([new TopicPartition("0", 2), new("0", 3)], shares["b"].OrderBy(task => task.Partition));
+    }
+
+    [Fact]
+    public void Tasks_move_to_a_new_instance_when_their_copies_there_are_whole()
+    {
+        TopicPartition[] tasks = [new("0", 0), new("0", 1), new("0", 2), new("0", 3)];
+        Dictionary<string, List<TopicPartition>> Shared(params TaskId[] copies)
+        {
+            // What the sticky assignor says: a gives the last two up, and b gets them in the next round.
+            var shares = new Dictionary<string, List<TopicPartition>> { ["a"] = [tasks[0], tasks[1]], ["b"] = [] };
+            TaskAssignor.KeepUntilCopied(shares, [Member("a", tasks), Member("b", [], copies)], _ => true);
+            Assert.Empty(shares["b"]);
+            return shares;
+        }
+
+        Assert.Equal(tasks, Shared()["a"]);
+        Assert.Equal([tasks[1], tasks[2], tasks[3]], Shared(new TaskId(0, 0))["a"]);
+        Assert.Equal([tasks[0], tasks[3]], Shared(new TaskId(0, 1), new TaskId(0, 2))["a"]);
+        Assert.Equal([tasks[0], tasks[1]], Shared(new TaskId(0, 0), new TaskId(0, 1), new TaskId(0, 2), new TaskId(0, 3))["a"]);
+    }
+
+    [Fact]
+    public void Instances_tell_of_their_address_and_copies()
+    {
+        var note = new MemberNote("x", "http://here:1", [new TaskId(0, 12), new TaskId(3, 4)], [new TaskId(3, 4)]);
+        var read = MemberNote.Read(note.Write())!;
+        Assert.Equal((note.Instance, note.Address), (read.Instance, read.Address));
+        Assert.Equal(note.Copies, read.Copies);
+        Assert.Equal(note.Ready, read.Ready);
+        Assert.Null(MemberNote.Read(new MemberNote("x", null, [], []).Write())!.Address);
+        Assert.Null(MemberNote.Read("something else"u8));
+    }
+
+    private static MemberSubscription Member(string id, IReadOnlyList<TopicPartition> owned, params TaskId[] copies) =>
+        new(id, ["0"]) { Owned = owned, UserData = (byte[])[0, 0, 0, 0, .. new MemberNote(id, null, copies, copies).Write()] };
+}

@@ -1,0 +1,91 @@
+using Milena.Model;
+
+namespace Milena.Streams.Tests.Tasks;
+
+/// <summary>A task that has no record of some of its partitions.</summary>
+public sealed class TaskIdlingTests : IDisposable
+{
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    private readonly Clock _clock = new();
+    private readonly Dictionary<string, long?> _lags = new() { ["a"] = 0, ["b"] = 0, ["c"] = 0 };
+    private readonly TestTask _task;
+
+    public TaskIdlingTests()
+    {
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(["a", "b", "c"]).To("out");
+        _task = new TestTask(builder.Build());
+        foreach (var topic in _lags.Keys)
+        {
+            _task.Task.Read(new TopicPartition(topic, 0));
+        }
+
+        _task.Task.Open();
+        _task.Add("a", "key", "value");
+    }
+
+    [Fact]
+    public void Records_that_are_in_the_topic_are_waited_for_however_long_it_takes()
+    {
+        var empty = new EmptyPartitions(TimeSpan.Zero, _clock);
+        Assert.True(MayGoOn(empty));
+        foreach (var lag in new long?[] { 1, null })
+        {
+            // The last one counts as much as the first.
+            _lags["c"] = lag;
+            Assert.False(MayGoOn(empty));
+            _clock.Now += 1000 * Second;
+            Assert.False(MayGoOn(empty));
+        }
+
+        Assert.True(MayGoOn(new EmptyPartitions(-Second, _clock)));
+    }
+
+    [Fact]
+    public void Each_empty_partition_is_waited_for_as_long_as_the_options_say()
+    {
+        var empty = new EmptyPartitions(10 * Second, _clock);
+        Assert.False(MayGoOn(empty));
+        _clock.Now += 9 * Second;
+        Assert.False(MayGoOn(empty));
+        _clock.Now += Second;
+        Assert.True(MayGoOn(empty));
+
+        // The task has waited long enough for one of them, which does not count for another.
+        _task.Add("b", "key", "value");
+        _task.Run();
+        _task.Add("b", "key", "value");
+        Assert.False(MayGoOn(empty));
+        _clock.Now += 10 * Second;
+        Assert.True(MayGoOn(empty));
+
+        _lags["c"] = 5;
+        Assert.False(MayGoOn(empty));
+    }
+
+    [Fact]
+    public void A_partition_that_is_gone_is_not_waited_for()
+    {
+        _lags["c"] = null;
+        var empty = new EmptyPartitions(TimeSpan.Zero, _clock);
+        Assert.False(MayGoOn(empty));
+        _task.Task.Leave(new TopicPartition("c", 0));
+        Assert.True(MayGoOn(empty));
+        _task.Run();
+        Assert.Single(_task.Sent);
+    }
+
+    public void Dispose() => _task.Dispose();
+
+    private bool MayGoOn(EmptyPartitions empty) => empty.MayGoOn(_task.Task, partition => _lags[partition.Topic]);
+
+    private sealed class Clock : TimeProvider
+    {
+        public TimeSpan Now { get; set; } = Second;
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Now.Ticks;
+    }
+}

@@ -1,0 +1,116 @@
+using System.Text;
+using Milena.Streams.Disk;
+using Milena.Streams.Tests.KafkaJoinParity;
+using Milena.Streams.Tests.KafkaParity;
+
+namespace Milena.Streams.Tests.Windows;
+
+/// <summary>Windows that have to go to the disk, beside those in memory.</summary>
+[Trait("Set", "Full")]
+public sealed class DiskWindowTests : IDisposable
+{
+    private const long RetentionMs = 400_000;
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-windows-").FullName;
+
+    /// <summary>Those with windows, sessions or joins of streams.</summary>
+    public static TheoryData<string> Names =>
+        [
+            .. Topologies.All.Keys.Concat(JoinTopologies.All.Keys).Where(
+                name => TaskRun.Build(name) is var topology && topology.Stores.Values.Any(store => store.Retention is not null)
+                    && TopologyPart.Of(topology).Count == 1)
+        ];
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(3, true)]
+    [InlineData(4, true)]
+    public void Windows_that_outgrow_the_memory_are_as_those_that_do_not(int seed, bool isOrderedByTime)
+    {
+        var memory = new StateMemory(new RocksDisk(_folder), maxBytes: 30_000);
+        WindowEntries expected = new MemoryWindows(RetentionMs, isOrderedByTime);
+        var actual = memory.CreateWindows("windows", RetentionMs, isOrderedByTime);
+        var random = new Random(seed);
+        var (now, hasWritten) = (2_000_000L, false);
+        for (var i = 0; i < 20_000; i++)
+        {
+            // Rarely, all that there is grows old at once.
+            now += random.Next(8000) == 0 ? 3 * RetentionMs : random.Next(100);
+            var start = now - (random.Next(3) == 0 ? random.Next((int)RetentionMs + 80_000) : 0);
+            // Some keys begin as others do.
+            var key = Encoding.UTF8.GetBytes(new string('k', random.Next(1, 4)) + random.Next(100));
+            var value = Encoding.UTF8.GetBytes(new string('v', random.Next(30)) + i);
+            var to = start + random.Next((int)RetentionMs);
+            switch (random.Next(10))
+            {
+                case < 4:
+                    Assert.Equal(expected.Put(key, start, value), actual.Put(key, start, value));
+                    break;
+                case 4:
+                    Assert.Equal(expected.Put(key, start, null), actual.Put(key, start, null));
+                    break;
+                case 5 when !isOrderedByTime:
+                    expected.Add(key, start, value);
+                    actual.Add(key, start, value);
+                    break;
+                case < 8:
+                    Assert.Equal(expected.Get(key, start), actual.Get(key, start));
+                    break;
+                default:
+                    Assert.Equal(expected.Fetch(key, start, to).Select(Text), actual.Fetch(key, start, to).Select(Text));
+                    break;
+            }
+
+            if (i % 500 == 0)
+            {
+                Assert.Equal(All(expected, start, to), All(actual, start, to));
+                hasWritten |= Directory.GetDirectories(_folder).Length > 0;
+            }
+        }
+
+        Assert.True(hasWritten, "All had room in memory.");
+        actual.Close();
+        Assert.Empty(Directory.GetDirectories(_folder));
+        Assert.False(memory.IsFull);
+    }
+
+    /// <summary>Aggregates, sessions, joins and their topics with next to no memory.</summary>
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void A_task_writes_the_same_with_its_state_on_disk(string topology)
+    {
+        var random = new Random(5);
+        var time = 20_000L;
+        var records = Enumerable.Range(0, 300).Select(
+            _ =>
+                ($"k{random.Next(6)}", (string?)$"{random.Next(10)}", (time += random.Next(900)) - (random.Next(4) == 0 ? random.Next(9000) : 0)))
+                    .ToList();
+        var (inMemory, onDisk) = (new TaskRun(topology), new TaskRun(topology, memory: new StateMemory(new RocksDisk(_folder), maxBytes: 200)));
+        inMemory.Send(records);
+        onDisk.Send(records);
+        Assert.NotEmpty(inMemory.Written);
+        Assert.Equal(inMemory.Written, onDisk.Written);
+        onDisk.Close();
+        Assert.Empty(Directory.GetDirectories(_folder));
+    }
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    private static List<string> All(WindowEntries windows, long from, long to)
+    {
+        var all = windows.FetchAll(from, to);
+        Assert.Equal(
+            all.Select(one => (one.StartMs, Encoding.UTF8.GetString(one.Key))).OrderBy(one => one.StartMs)
+                .ThenBy(one => one.Item2, StringComparer.Ordinal),
+            all.Select(one => (one.StartMs, Encoding.UTF8.GetString(one.Key))));
+        // Several of one key and time have no order there.
+        return
+        [
+            .. all.Select(one => $"{one.StartMs} {Encoding.UTF8.GetString(one.Key)} {Encoding.UTF8.GetString(one.Value)}")
+                .Order(StringComparer.Ordinal)
+        ];
+    }
+
+    private static string Text((long StartMs, byte[] Value) window) => $"{window.StartMs} {Encoding.UTF8.GetString(window.Value)}";
+}

@@ -1,0 +1,33 @@
+using Milena.Streams.Tests.Tasks;
+
+namespace Milena.Streams.Tests.Windows;
+
+/// <summary>A crash between the changes of a store and the commit has records processed again, with the later state.</summary>
+public sealed class UncommittedStoreTests
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_window_that_the_store_has_let_go_of_is_not_counted_from_zero(bool sessions)
+    {
+        var (builder, second) = (new StreamsBuilder(), TimeSpan.FromSeconds(1));
+        var groups = builder.Stream<string, string>("in").GroupByKey();
+        var counts = sessions
+            ? groups.WindowedBy(new SessionWindows(second, TimeSpan.Zero)).Count("counts")
+            : groups.WindowedBy(TimeWindows.Tumbling(second, TimeSpan.Zero)).Count("counts");
+        counts.ToStream().Map((key, count) => (key.Key, $"{count}")).To("out");
+        using var crashed = new TestTask(builder.Build());
+        crashed.Task.Open();
+        crashed.Add("in", "tea", "x", 1000);
+        crashed.Add("in", "tea", "x", 1000);
+        crashed.Add("in", "milk", "x", 60_000);
+        crashed.Run();
+
+        using var next = new TestTask(builder.Build());
+        crashed.Logged.ForEach(change => next.Task.Stores["counts"].Restore(change.Key, change.Value, change.TimestampMs));
+        next.Task.Open();
+        next.Add("in", "tea", "x", 1000);
+        next.Run();
+        Assert.Empty(next.Sent);
+    }
+}
