@@ -17,22 +17,18 @@ public sealed class NodeFixture : IDisposable
 public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
 {
     private readonly MilenaClient _client = MilenaClient.Connect(node.Address);
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(60));
+    private readonly CancellationToken _deadline = Wait.Token();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
-    {
-        await _client.DisposeAsync();
-        _patience.Dispose();
-    }
+    public async Task DisposeAsync() => await _client.DisposeAsync();
 
     [Fact]
     public async Task A_record_that_was_sent_is_read_by_a_group()
     {
         var position = await _client.SendAsync("orders", "alice", "2 apples");
         Assert.Equal(new RecordPosition("orders", 0, 0), position);
-        await foreach (var record in _client.ConsumeAsync<string, string>("orders", group: "billing", _patience.Token))
+        await foreach (var record in _client.ConsumeAsync<string, string>("orders", group: "billing", _deadline))
         {
             Assert.Equal(("alice", "2 apples", 0L), (record.Key, record.Value, record.Offset));
             break;
@@ -47,7 +43,7 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
         var positions = await Task.WhenAll(sent);
         Assert.Equal(Enumerable.Range(0, count).Select(number => (long)number), positions.Select(position => position.Offset));
         await using var consumer = _client.CreateConsumer<string, int>(["numbers"], group: null);
-        for (var number = 0; number < count; number++) Assert.Equal(number, (await consumer.NextAsync(_patience.Token)).Value);
+        for (var number = 0; number < count; number++) Assert.Equal(number, (await consumer.NextAsync(_deadline)).Value);
     }
 
     [Fact]
@@ -57,8 +53,8 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
         for (var number = 0; number < 10; number += 5)
         {
             await using var consumer = _client.CreateConsumer<string, int>(["steps"], "walkers");
-            for (var i = 0; i < 5; i++) Assert.Equal(number + i, (await consumer.NextAsync(_patience.Token)).Value);
-            await consumer.CommitAsync(_patience.Token);
+            for (var i = 0; i < 5; i++) Assert.Equal(number + i, (await consumer.NextAsync(_deadline)).Value);
+            await consumer.CommitAsync(_deadline);
         }
     }
 
@@ -77,14 +73,14 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
     {
         await _client.SendAsync("gone", "key", 1);
         await using var consumer = _client.CreateConsumer<string, int>(["gone"], group: null);
-        Assert.Equal(1, (await consumer.NextAsync(_patience.Token)).Value);
-        await _client.Admin.DeleteTopicAsync("gone", _patience.Token);
+        Assert.Equal(1, (await consumer.NextAsync(_deadline)).Value);
+        await _client.Admin.DeleteTopicAsync("gone", _deadline);
 
         // The consumer asks for its topic again and again, and a topic that is new to the client makes it ask for all that it does not find.
         for (var number = 0; number < 10; number++)
         {
             await _client.SendAsync($"other-{number}", "key", number);
-            Assert.DoesNotContain(await _client.Admin.ListTopicsAsync(cancellation: _patience.Token), topic => topic.Name == "gone");
+            Assert.DoesNotContain(await _client.Admin.ListTopicsAsync(cancellation: _deadline), topic => topic.Name == "gone");
         }
 
         Assert.Equal(0, (await _client.SendAsync("gone", "key", 2)).Offset);
@@ -97,15 +93,15 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
         await _client.SendAsync("read-and-there", "key", 1);
         await using var consumer = _client.CreateConsumer<string, int>(
             ["read-and-gone", "read-and-there"], "reader", new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero });
-        await consumer.NextAsync(_patience.Token);
-        await consumer.NextAsync(_patience.Token);
-        await _client.Admin.DeleteTopicAsync("read-and-gone", _patience.Token);
+        await consumer.NextAsync(_deadline);
+        await consumer.NextAsync(_deadline);
+        await _client.Admin.DeleteTopicAsync("read-and-gone", _deadline);
         // A topic that is new to the client makes it ask for all that it uses, and so it learns that one is gone.
         await _client.SendAsync("read-another", "key", 1);
         await consumer.CommitAsync(
             new Dictionary<TopicPartition, CommittedOffset> { [new("read-and-gone", 0)] = new(1), [new("read-and-there", 0)] = new(1) },
-            _patience.Token);
-        Assert.Equal([new TopicPartition("read-and-there", 0)], (await _client.Admin.ListGroupOffsetsAsync("reader", _patience.Token)).Keys);
-        Assert.DoesNotContain(await _client.Admin.ListTopicsAsync(cancellation: _patience.Token), topic => topic.Name == "read-and-gone");
+            _deadline);
+        Assert.Equal([new TopicPartition("read-and-there", 0)], (await _client.Admin.ListGroupOffsetsAsync("reader", _deadline)).Keys);
+        Assert.DoesNotContain(await _client.Admin.ListTopicsAsync(cancellation: _deadline), topic => topic.Name == "read-and-gone");
     }
 }

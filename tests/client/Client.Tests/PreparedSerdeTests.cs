@@ -1,17 +1,16 @@
 using System.Buffers;
 using System.Text;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Client.Tests;
 
 /// <summary>Serdes that fetch something before they write or read, as those for schemas do.</summary>
-public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IDisposable
+public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(60));
+    private readonly CancellationToken _deadline = Wait.Token();
 
     private MilenaClient Client => milena.Broker.Client;
-
-    public void Dispose() => _patience.Dispose();
 
     [Fact]
     public async Task Records_keep_their_order_while_the_first_one_waits()
@@ -26,7 +25,7 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
         Assert.Equal(0, (await first).Offset);
         Assert.Equal(1, (await second).Offset);
         await third;
-        Assert.Equal(3, (await Client.SendAsync("labels", "key", "fourth", serde, cancellation: _patience.Token)).Offset);
+        Assert.Equal(3, (await Client.SendAsync("labels", "key", "fourth", serde, cancellation: _deadline)).Offset);
         Assert.Equal(2, serde.Asked);
 
         await using var consumer = Client.CreateConsumer<string, string>(["labels"], group: null);
@@ -43,7 +42,7 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
         Assert.Equal("no labels today", (await Assert.ThrowsAsync<InvalidOperationException>(() => failing)).Message);
         Assert.Equal(0, (await next).Offset);
         serde.Answer("");
-        Assert.Equal(1, (await Client.SendAsync("failures", "key", "later", serde, cancellation: _patience.Token)).Offset);
+        Assert.Equal(1, (await Client.SendAsync("failures", "key", "later", serde, cancellation: _deadline)).Offset);
     }
 
     [Fact]
@@ -52,9 +51,9 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
         var serde = new Labels();
         serde.Answer("");
         KeyValuePair<string, byte[]?>[] headers = [new("label", [1]), new("other", [2])];
-        await Client.SendAsync("headers", "key", "value", serde, serde, headers, cancellation: _patience.Token);
+        await Client.SendAsync("headers", "key", "value", serde, serde, headers, cancellation: _deadline);
         await using var consumer = Client.CreateConsumer(["headers"], group: null, keys: serde, values: serde);
-        var record = await consumer.NextAsync(_patience.Token);
+        var record = await consumer.NextAsync(_deadline);
         Assert.Equal(["other", "label"], record.Headers.Select(header => header.Key));
         Assert.Equal("headers/False", Encoding.UTF8.GetString(record.Headers[1].Value!));
         Assert.Equal(["headers/True", "headers/False"], serde.Read.Distinct());
@@ -67,16 +66,16 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
         await Client.SendAsync("repeated", "key", "2");
         var serde = new Labels();
         await using var consumer = Client.CreateConsumer<string, string>(["repeated"], "repeaters", values: serde);
-        var reading = consumer.NextAsync(_patience.Token).AsTask();
-        await serde.IsAsked.WaitAsync(_patience.Token);
+        var reading = consumer.NextAsync(_deadline).AsTask();
+        await serde.IsAsked.WaitAsync(_deadline);
         Assert.False(reading.IsCompleted);
         serde.Fail(new InvalidOperationException("no labels today"));
         await Assert.ThrowsAsync<InvalidOperationException>(() => reading);
 
-        using var impatience = new CancellationTokenSource();
-        reading = consumer.NextAsync(impatience.Token).AsTask();
-        await serde.IsAsked.WaitAsync(_patience.Token);
-        await impatience.CancelAsync();
+        using var giveUp = new CancellationTokenSource();
+        reading = consumer.NextAsync(giveUp.Token).AsTask();
+        await serde.IsAsked.WaitAsync(_deadline);
+        await giveUp.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);
         serde.Answer("");
         Assert.Equal(["1", "2"], await TakeAsync(consumer, 2));
@@ -90,18 +89,18 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
         var serde = new Labels { WaitsFor = "wait" };
         await using var consumer = Client.CreateConsumer<string, string>(["batches"], group: null, values: serde);
         var read = new List<string?>();
-        while (read.Count < 2) read.AddRange((await consumer.NextBatchAsync(_patience.Token)).Select(record => record.Value));
+        while (read.Count < 2) read.AddRange((await consumer.NextBatchAsync(_deadline)).Select(record => record.Value));
         Assert.Equal(["1", "2"], read);
         Assert.Equal(2, consumer.Position(new("batches", 0)));
         serde.Answer("");
-        while (read.Count < 4) read.AddRange((await consumer.NextBatchAsync(_patience.Token)).Select(record => record.Value));
+        while (read.Count < 4) read.AddRange((await consumer.NextBatchAsync(_deadline)).Select(record => record.Value));
         Assert.Equal(values, read);
     }
 
     private async Task<List<string?>> TakeAsync(Consumer<string, string> consumer, int count)
     {
         var values = new List<string?>();
-        while (values.Count < count) values.Add((await consumer.NextAsync(_patience.Token)).Value);
+        while (values.Count < count) values.Add((await consumer.NextAsync(_deadline)).Value);
         return values;
     }
 

@@ -14,14 +14,14 @@ public sealed class UnreachableClusterTests
         var logs = new KeptLogs();
         var options = new ClientOptions { Logs = logs, CallTimeout = TimeSpan.Zero };
         await using var client = MilenaClient.Connect(reason == "no answer yet" ? new Silence() : new NoWay(), "away:9092", options);
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         var start = options.Time.GetTimestamp();
-        for (var callsAfter = 0; callsAfter < 3; callsAfter += Math.Min(1, logs.Messages.Count))
+        var callsAfter = 0;
+        await Wait.UntilAsync(() =>
         {
             _ = client.Producer.CountPartitionsAsync("orders");
-            await Task.Delay(20, patience.Token);
-        }
-
+            callsAfter += Math.Min(1, logs.Messages.Count);
+            return callsAfter > 3;
+        });
         Assert.InRange(options.Time.GetElapsedTime(start), TimeSpan.FromSeconds(1), TimeSpan.MaxValue);
         Assert.Equal($"No broker answers at away:9092: {reason}. The client goes on trying", Assert.Single(logs.Messages));
     }
@@ -44,7 +44,7 @@ public sealed class UnreachableClusterTests
         await using var cluster = new ClusterLink(new Silence(), [new BrokerView(-1, "gone", 9092)], new ClientOptions());
         var lane = cluster.OpenLane();
         var connecting = cluster.ConnectAsync(-1, ConnectionUse.Group, CancellationToken.None, lane);
-        await cluster.CloseLaneAsync(lane).WaitAsync(TimeSpan.FromMinutes(2));
+        await cluster.CloseLaneAsync(lane).InTime();
         Assert.False(connecting.IsCompleted);
     }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Milena.Schemas;
+using Milena.Support;
 
 namespace Milena.Data.Tests;
 
@@ -10,8 +11,6 @@ namespace Milena.Data.Tests;
 [Trait("Set", "Full")]
 public sealed class MaliciousSchemaTests
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
-
     public static TheoryData<string, SchemaFormat, string> Schemas() => new()
     {
         {
@@ -64,6 +63,6 @@ public sealed class MaliciousSchemaTests
             Assert.NotEmpty(exception.Message);
         }
 
-        Assert.True(watch.Elapsed < Limit, $"{name} took {watch.Elapsed}.");
+        Assert.True(watch.Elapsed < Wait.Timeout, $"{name} took {watch.Elapsed}.");
     }
 }

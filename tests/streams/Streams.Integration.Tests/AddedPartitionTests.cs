@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Milena.Client;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
@@ -8,7 +9,7 @@ namespace Milena.Streams.Integration.Tests;
 [Trait("Set", "Full")]
 public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IAsyncLifetime
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
+    private readonly CancellationToken _deadline = Wait.Token();
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
 
     /// <summary>Hears soon of what is new.</summary>
@@ -20,11 +21,7 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         return Task.CompletedTask;
     }
 
-    public async Task DisposeAsync()
-    {
-        await _client.DisposeAsync();
-        _patience.Dispose();
-    }
+    public async Task DisposeAsync() => await _client.DisposeAsync();
 
     [Fact]
     public async Task An_application_with_state_for_their_keys_stops_and_says_why()
@@ -34,8 +31,8 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         builder.Stream<string, string>(Name("words")).GroupByKey().Count("counts");
         await using var app = builder.Start(_client, Name("app"), Often);
         await SendAsync("words", 40);
-        await UntilAsync(() => CountOf(app) == 40);
-        await _client.Admin.CreatePartitionsAsync(Name("words"), 3, _patience.Token);
+        await Stores.UntilAsync(() => CountOf(app) == 40);
+        await _client.Admin.CreatePartitionsAsync(Name("words"), 3, _deadline);
         await FailsAsync(app);
         // Also where the state is that of an earlier run.
         await using var next = builder.Start(_client, Name("app"), Often);
@@ -44,7 +41,7 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
 
         async Task FailsAsync(StreamsApplication one)
         {
-            var failure = await Assert.ThrowsAsync<StreamsException>(() => one.Completion.WaitAsync(_patience.Token));
+            var failure = await Assert.ThrowsAsync<StreamsException>(() => one.Completion.WaitAsync(_deadline));
             Assert.StartsWith(
                 $"The topic {Name("words")} has 3 partitions, and the application {Name("app")} has state for 2.",
                 failure.Message,
@@ -62,20 +59,16 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         await using (var app = builder.Start(_client, Name("app"), Often))
         {
             await SendAsync("orders", 40);
-            await UntilAsync(() => CountOf(app) == 40);
-            await _client.Admin.CreatePartitionsAsync(Name("orders"), 4, _patience.Token);
-            while ((await _client.Admin.DescribeGroupAsync(Name("app"), cancellation: _patience.Token)).Members.Single().Partitions.Count != 5)
-            {
-                await Task.Delay(20, _patience.Token);
-            }
-
+            await Stores.UntilAsync(() => CountOf(app) == 40);
+            await _client.Admin.CreatePartitionsAsync(Name("orders"), 4, _deadline);
+            await Wait.UntilAsync(() => _client.Admin.DescribeGroupAsync(Name("app")), group => group.Members.Single().Partitions.Count == 5);
             await SendAsync("orders", 40);
-            await UntilAsync(() => CountOf(app) == 80);
+            await Stores.UntilAsync(() => CountOf(app) == 80);
         }
 
         await using var next = builder.Start(_client, Name("app"), Often);
         await SendAsync("orders", 40);
-        await UntilAsync(() => CountOf(next) == 120);
+        await Stores.UntilAsync(() => CountOf(next) == 120);
     }
 
     [Fact]
@@ -86,15 +79,11 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         builder.Stream<string, string>(new Regex($"^{Name("words")}")).GroupByKey().Count("counts");
         await using var app = builder.Start(_client, Name("app"), Often);
         await SendAsync("words-small", 40);
-        await UntilAsync(() => CountOf(app) == 40);
-        while ((await _client.Admin.ListGroupOffsetsAsync(Name("app"), _patience.Token)).Count == 0)
-        {
-            await Task.Delay(20, _patience.Token);
-        }
-
+        await Stores.UntilAsync(() => CountOf(app) == 40);
+        await Wait.UntilAsync(() => _client.Admin.ListGroupOffsetsAsync(Name("app")), offsets => offsets.Count > 0);
         await _client.Admin.CreateTopicAsync(Name("words-large"), 3);
         await SendAsync("words-large", 40);
-        await UntilAsync(() => CountOf(app) == 80);
+        await Stores.UntilAsync(() => CountOf(app) == 80);
         Assert.Equal(3, (await _client.Admin.DescribeTopicAsync($"{Name("app")}-counts-changelog")).Partitions.Count);
     }
 
@@ -107,16 +96,16 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         builder.GlobalTable<string, string>(Name("products"), store: new Materialized<string, string> { Name = "products" });
         builder.Stream<string, string>(Name("orders")).Peek((_, _) => { });
         await using var app = builder.Start(_client, Name("app"), Often);
-        await app.WhenRunningAsync(_patience.Token);
-        await _client.Admin.CreatePartitionsAsync(Name("products"), 3, _patience.Token);
+        await app.WhenRunningAsync(_deadline);
+        await _client.Admin.CreatePartitionsAsync(Name("products"), 3, _deadline);
         // One that has not heard of the topic before.
         await using var sender = milena.Broker.CreateClient();
         for (var partition = 0; partition < 3; partition++)
         {
-            await sender.SendAsync(Name("products"), $"key-{partition}", "tea", partition: partition, cancellation: _patience.Token);
+            await sender.SendAsync(Name("products"), $"key-{partition}", "tea", partition: partition, cancellation: _deadline);
         }
 
-        await UntilAsync(() => app.KeyValueStore<string, string>("products").Count == 3);
+        await Stores.UntilAsync(() => app.KeyValueStore<string, string>("products").Count == 3);
     }
 
     private static StreamsOptions Often => new()
@@ -125,18 +114,7 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) },
     };
 
-    /// <returns>0 while the application cannot tell.</returns>
-    private static long CountOf(StreamsApplication app)
-    {
-        try
-        {
-            return app.KeyValueStore<string, long>("counts").All().Sum(entry => entry.Value);
-        }
-        catch (StateNotReadyException e) when (e.State is not StreamsState.Failed)
-        {
-            return 0;
-        }
-    }
+    private static long CountOf(StreamsApplication app) => app.KeyValueStore<string, long>("counts").All().Sum(entry => entry.Value);
 
     private string Name(string name) => $"{_id}-{name}";
 
@@ -144,17 +122,9 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
     {
         for (var i = 0; i < count; i++)
         {
-            await _client.PostAsync(Name(topic), $"key-{i}", $"value-{i % 10}", _patience.Token);
+            await _client.PostAsync(Name(topic), $"key-{i}", $"value-{i % 10}", _deadline);
         }
 
-        await _client.Producer.FlushAsync(_patience.Token);
-    }
-
-    private async Task UntilAsync(Func<bool> condition)
-    {
-        while (!condition())
-        {
-            await Task.Delay(20, _patience.Token);
-        }
+        await _client.Producer.FlushAsync(_deadline);
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Milena.Client;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
@@ -8,11 +9,9 @@ public sealed class BrokerFixture : MilenaFixture;
 
 /// <summary>Applications on a real broker, each test with topics and an application of its own.</summary>
 [Trait("Set", "Full")]
-public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IAsyncDisposable
+public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
-    private readonly CancellationTokenSource _patience = new(Patience);
+    private readonly CancellationToken _deadline = Wait.Token();
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
 
     private sealed record Widget(string Colour, int Grams);
@@ -60,7 +59,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         for (var round = 0; round < 3; round++)
         {
             await using var app = CountWords().Start(Client, Name("count"));
-            await app.WhenRunningAsync(_patience.Token);
+            await app.WhenRunningAsync(_deadline);
             foreach (var word in new[] { "tea", "milk", "tea" })
             {
                 await Client.SendAsync(Name("words"), word, "x");
@@ -83,15 +82,16 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         await CreateAsync("words", 4);
         await CreateAsync("counts", 1);
         await using var first = CountWords().Start(Client, Name("count"));
-        await first.WhenRunningAsync(_patience.Token);
+        await first.WhenRunningAsync(_deadline);
         await SendWordsAsync(40);
         await ReadAsync<string, long>("counts", 40);
         var second = CountWords().Start(Client, Name("count"));
-        await UntilAsync(() => Entries(second) > 0 && Entries(first) > 0 && Entries(first) + Entries(second) == 40, "both have a part of the words");
+        await Stores.UntilAsync(
+            () => Entries(second) > 0 && Entries(first) > 0 && Entries(first) + Entries(second) == 40, "both have a part of the words");
         await SendWordsAsync(40);
         await ReadAsync<string, long>("counts", 80);
         await second.DisposeAsync();
-        await UntilAsync(() => Entries(first) == 40, "the first has all words again");
+        await Stores.UntilAsync(() => Entries(first) == 40, "the first has all words again");
         Assert.All(first.KeyValueStore<string, long>("counts").All(), entry => Assert.Equal(2, entry.Value));
     }
 
@@ -107,7 +107,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
             await Client.SendAsync(Name("orders"), $"customer{i}", $"product{i % 5}");
         }
 
-        await UntilAsync(
+        await Stores.UntilAsync(
             () => app.State == StreamsState.Running && app.KeyValueStore<string, long>("products").All().Sum(entry => entry.Value) == 60,
             "all are counted");
         Assert.All(app.KeyValueStore<string, long>("products").All(), entry => Assert.Equal(12, entry.Value));
@@ -131,12 +131,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
 
         var partition = new Model.TopicPartition($"{Name("products")}-products-repartition", 0);
         await using var consumer = Client.CreateConsumer<string, string>(null);
-        await app.WhenRunningAsync(_patience.Token);
-        while ((await consumer.BeginningOffsetsAsync([partition], _patience.Token))[partition] < 20)
-        {
-            await Task.Delay(50, _patience.Token);
-        }
-
+        await app.WhenRunningAsync(_deadline);
+        await Wait.UntilAsync(async () => (await consumer.BeginningOffsetsAsync([partition], _deadline))[partition] >= 20);
         Assert.True(app.KeyValueStore<string, long>("products").TryGet("tea", out var count));
         Assert.Equal(20, count);
     }
@@ -172,7 +168,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         Assert.Equal(StreamsState.Starting, app.State);
         Assert.Equal(StreamsState.Starting, Assert.Throws<StateNotReadyException>(() => counts.TryGet("tea", out _)).State);
         await CreateAsync("late", 1);
-        await app.WhenRunningAsync(_patience.Token);
+        await app.WhenRunningAsync(_deadline);
         Assert.False(counts.TryGet("tea", out _));
         await app.DisposeAsync();
         Assert.Equal(StreamsState.Stopped, Assert.Throws<StateNotReadyException>(() => counts.TryGet("tea", out _)).State);
@@ -193,15 +189,11 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         var counts = app.KeyValueStore<string, long>("counts");
         await Client.SendAsync(Name("first"), "tea", "x");
         await Client.SendAsync(Name("second"), "tea", "x");
-        await UntilAsync(() => app.State == StreamsState.Running && counts.TryGet("tea", out var tea) && tea == 2, "both are counted");
+        await Stores.UntilAsync(() => app.State == StreamsState.Running && counts.TryGet("tea", out var tea) && tea == 2, "both are counted");
         (await Client.Admin.DeleteTopicsAsync([Name("first")])).ThrowIfFailed();
-        while ((await Client.Admin.DescribeGroupAsync(Name("both"), cancellation: _patience.Token)).Members.Single().Partitions.Count != 1)
-        {
-            await Task.Delay(20, _patience.Token);
-        }
-
+        await Wait.UntilAsync(() => Client.Admin.DescribeGroupAsync(Name("both")), group => group.Members.Single().Partitions.Count == 1);
         await Client.SendAsync(Name("second"), "tea", "x");
-        await UntilAsync(() => app.Failure is not null || (counts.TryGet("tea", out var tea) && tea == 3), "the third is counted");
+        await Stores.UntilAsync(() => app.Failure is not null || (counts.TryGet("tea", out var tea) && tea == 3), "the third is counted");
         Assert.Null(app.Failure);
     }
 
@@ -213,7 +205,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         builder.Stream<string, string>(new Regex($"^{_id}-orders"), name: "orders").GroupByKey().Count("orders-count");
         builder.Stream<string, string>(new Regex("-eu$"), name: "europe").GroupByKey().Count("europe-count");
         await using var app = builder.Start(Client, Name("patterns"));
-        var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_patience.Token));
+        var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_deadline));
         Assert.Contains(
             $"{Name("orders-eu")} would be read by orders with the pattern ^{_id}-orders and by europe with the pattern -eu$",
             failure.Message,
@@ -234,7 +226,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
                 .GroupBy((_, word) => word).Count("totals").ToStream().To(Name("counts"));
             await using var app = builder.Start(Client, Name("w"));
             await Client.SendAsync(Name("Words"), "key", "tea");
-            await UntilAsync(
+            await Stores.UntilAsync(
                 () => app.State == StreamsState.Running && app.KeyValueStore<string, long>("totals").TryGet("tea", out var tea) && tea == round,
                 "the word is counted");
             Assert.Equal(1, app.KeyValueStore<string, long>("totals").Count);
@@ -253,7 +245,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(Name("three")).Join(builder.Table<string, string>(Name("two")), (one, other) => one + other).To(Name("out"));
         await using var app = builder.Start(Client, Name("join"));
-        var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_patience.Token));
+        var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_deadline));
         Assert.Contains($"{Name("three")}: 3, {Name("two")}: 2", failure.Message, StringComparison.Ordinal);
         Assert.Equal((StreamsState.Failed, failure), (app.State, app.Failure));
     }
@@ -271,7 +263,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         builder.Stream<string, long>(Name("numbers")).To(Name("out"));
         await using (var app = builder.Start(Client, Name("strict")))
         {
-            var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_patience.Token));
+            var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_deadline));
             Assert.Contains("offset 1 cannot be read", failure.Message, StringComparison.Ordinal);
         }
 
@@ -279,7 +271,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
             Client, Name("patient"), new StreamsOptions { OnUnreadable = _ => ErrorResponse.Continue, DeadLetterTopic = Name("dead") });
         var dead = Assert.Single(await ReadAsync<string, string>("dead", 1));
         Assert.Equal(("b", "no number"), (dead.Key, dead.Value));
-        await UntilAsync(() => patient.Dropped.GetValueOrDefault("it cannot be read") == 1, "the record is counted");
+        await Stores.UntilAsync(() => patient.Dropped.GetValueOrDefault("it cannot be read") == 1, "the record is counted");
         Assert.Contains(await ReadAsync<string, long>("out", 3), record => record.Value == 3);
     }
 
@@ -308,7 +300,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
             await using var consumer = Client.CreateConsumer<string, long>([Name("counts")], null);
             while (last.Count < 2000 || last.Values.Any(count => count < 3))
             {
-                var record = await consumer.NextAsync(_patience.Token);
+                var record = await consumer.NextAsync(_deadline);
                 last[record.Key!] = record.Value;
                 told++;
             }
@@ -330,14 +322,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         var topology = new Topology().AddSource<string, string>("source", Name("quiet"))
             .AddProcessor("clock", () => new Clock(), "source").AddSink<string, string>("sink", Name("small"), ["clock"]);
         await using var app = topology.Start(Client, Name("clock"), new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(200) });
-        var failure = await Assert.ThrowsAsync<ClientException>(() => app.Completion.WaitAsync(_patience.Token));
+        var failure = await Assert.ThrowsAsync<ClientException>(() => app.Completion.WaitAsync(_deadline));
         Assert.Equal(Model.ErrorCode.MessageTooLarge, failure.Code);
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        _patience.Dispose();
-        await ValueTask.CompletedTask;
     }
 
     private static long Entries(StreamsApplication app) => app.State == StreamsState.Running ? app.KeyValueStore<string, long>("counts").Count : 0;
@@ -357,10 +343,10 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     {
         for (var i = 0; i < count; i++)
         {
-            await Client.PostAsync(Name("words"), $"word{i}", "x", _patience.Token);
+            await Client.PostAsync(Name("words"), $"word{i}", "x", _deadline);
         }
 
-        await Client.Producer.FlushAsync(_patience.Token);
+        await Client.Producer.FlushAsync(_deadline);
     }
 
     private async Task<List<ConsumedRecord<TKey, TValue>>> ReadAsync<TKey, TValue>(string topic, int count, ISerde<TValue>? values = null)
@@ -369,31 +355,9 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         var records = new List<ConsumedRecord<TKey, TValue>>();
         while (records.Count < count)
         {
-            records.Add(await consumer.NextAsync(_patience.Token));
+            records.Add(await consumer.NextAsync(_deadline));
         }
 
         return records;
-    }
-
-    private async Task UntilAsync(Func<bool> condition, string what)
-    {
-        while (!Holds())
-        {
-            Assert.False(_patience.IsCancellationRequested, $"Not within {Patience}: {what}");
-            await Task.Delay(20);
-        }
-
-        bool Holds()
-        {
-            try
-            {
-                return condition();
-            }
-            catch (StateNotReadyException e) when (e.State is not StreamsState.Failed)
-            {
-                // Its group shares the tasks out anew.
-                return false;
-            }
-        }
     }
 }

@@ -19,8 +19,7 @@ public sealed class AtLeastOnceKillTests : IDisposable
     [Fact]
     public async Task Every_record_counts_however_often_instances_are_killed()
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(TestProfile.IsNightly ? 30 : 4));
-        await using var broker = await MilenaTestBroker.StartAsync(cancellation: patience.Token);
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: Wait.Token());
         var client = broker.Client;
         foreach (var topic in new[] { "load", "load-out" })
         {
@@ -39,12 +38,12 @@ public sealed class AtLeastOnceKillTests : IDisposable
         {
             for (var i = 0; i < Records / Rounds; i++, sent++)
             {
-                await client.PostAsync("load", $"key-{sent % Keys}", $"RED:{sent:0000}", patience.Token);
+                await client.PostAsync("load", $"key-{sent % Keys}", $"RED:{sent:0000}");
             }
 
-            await client.Producer.FlushAsync(patience.Token);
+            await client.Producer.FlushAsync(Wait.Token());
             // One that has just joined is killed as well as one that works.
-            await Task.Delay(random.Next(3000), patience.Token);
+            await Task.Delay(random.Next(3000));
             var victim = _instances[random.Next(_instances.Count)];
             victim.Process.Kill();
             Start(broker, victim.Topology);
@@ -56,9 +55,9 @@ public sealed class AtLeastOnceKillTests : IDisposable
             "kills-count-counts-changelog",
             record => counts[record.Key!] = record.Value,
             () => counts.Count == Keys && counts.Values.All(count => count >= sent / Keys),
-            patience.Token);
+            Wait.Token());
         var written = new HashSet<string>();
-        await ReadAsync<string>(client, "load-out", record => written.Add(record.Value!), () => written.Count == sent, patience.Token);
+        await ReadAsync<string>(client, "load-out", record => written.Add(record.Value!), () => written.Count == sent, Wait.Token());
     }
 
     public void Dispose()

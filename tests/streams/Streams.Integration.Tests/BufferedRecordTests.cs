@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Milena.Client;
+using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
@@ -12,7 +13,7 @@ public sealed class BufferedRecordTests(BrokerFixture milena) : IClassFixture<Br
     [InlineData(true)]
     public async Task Steps_and_error_handlers_get_the_bytes_that_were_sent(bool callsService)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var deadline = Wait.Token();
         var (client, id, start) = (milena.Broker.Client, $"waiting-{callsService}", DateTimeOffset.UtcNow);
         string[] topics = [$"{id}-even", $"{id}-odd"];
         await client.Admin.CreateTopicsAsync([.. topics.Select(topic => new NewTopic(topic, 1))]);
@@ -25,7 +26,7 @@ public sealed class BufferedRecordTests(BrokerFixture milena) : IClassFixture<Br
                 topics[i % 2], $"{i}", values[i], Serdes.For<string>(), Serdes.For<string>(), timestamp: start.AddMilliseconds(i));
         }
 
-        await client.Producer.FlushAsync(patience.Token);
+        await client.Producer.FlushAsync(deadline);
         var (good, failed) = (new ConcurrentDictionary<string, string?>(), new ConcurrentQueue<FailedRecord>());
         using var ended = new SemaphoreSlim(0);
         static string Check(string value) => value?.StartsWith("bad", StringComparison.Ordinal) == true ? throw new FormatException() : value!;
@@ -52,7 +53,7 @@ public sealed class BufferedRecordTests(BrokerFixture milena) : IClassFixture<Br
         });
         for (var i = 0; i < values.Count; i++)
         {
-            await ended.WaitAsync(patience.Token);
+            await ended.WaitAsync(deadline);
         }
 
         var all = good.Select(one => (one.Key, one.Value))

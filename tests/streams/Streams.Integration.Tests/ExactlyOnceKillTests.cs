@@ -21,8 +21,7 @@ public sealed class ExactlyOnceKillTests : IDisposable
     public async Task Each_record_counts_once_however_often_instances_are_killed_and_stopped()
     {
         Skip.If(OperatingSystem.IsWindows(), "it has no SIGSTOP");
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(TestProfile.IsNightly ? 30 : 4));
-        await using var broker = await MilenaTestBroker.StartAsync(cancellation: patience.Token);
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: Wait.Token());
         var client = broker.Client;
         foreach (var topic in new[] { "load", "load-out" })
         {
@@ -56,11 +55,12 @@ public sealed class ExactlyOnceKillTests : IDisposable
             await SendAsync();
         }
 
+        var deadline = Wait.Token();
         var counts = new Dictionary<string, long>();
         await using var consumer = client.CreateConsumer<string, long>(["load-out"], null, new ConsumerOptions { ReadCommitted = true });
         for (var left = sent.Values.Sum(); left > 0; left--)
         {
-            var record = await consumer.NextAsync(patience.Token);
+            var record = await consumer.NextAsync(deadline);
             counts[record.Key!] = counts.GetValueOrDefault(record.Key!) + 1;
             Assert.Equal(counts[record.Key!], record.Value);
         }
@@ -73,19 +73,15 @@ public sealed class ExactlyOnceKillTests : IDisposable
             {
                 var key = $"key-{random.Next(10)}";
                 sent[key] = sent.GetValueOrDefault(key) + 1;
-                await client.PostAsync("load", key, "x", patience.Token);
+                await client.PostAsync("load", key, "x");
             }
 
-            await client.Producer.FlushAsync(patience.Token);
+            await client.Producer.FlushAsync(Wait.Token());
         }
 
-        async Task UntilMembersAsync(int count)
-        {
-            while ((await client.Admin.DescribeGroupsAsync([Application], cancellation: patience.Token)).Values.GetValueOrDefault(Application) is not { State: "Stable" } group || group.Members.Count != count)
-            {
-                await Task.Delay(50, patience.Token);
-            }
-        }
+        Task UntilMembersAsync(int count) => Wait.UntilAsync(
+            async () => (await client.Admin.DescribeGroupsAsync([Application])).Values.GetValueOrDefault(Application),
+            group => group is { State: "Stable" } && group.Members.Count == count);
     }
 
     public void Dispose()

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Streams.Disk;
+using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
@@ -21,7 +22,7 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
     [InlineData(2, true)]
     public async Task Each_record_counts_once_whatever_becomes_of_transactions(int seed, bool onDisk)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var deadline = Wait.Token();
         await Client.Admin.CreateTopicAsync(Name("words"), 2);
         await Client.Admin.CreateTopicAsync(Name("counts"), 2);
         var mustFail = 0;
@@ -46,14 +47,14 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
             OnFailure = _ => FailureResponse.Restart,
             Disk = disk is null ? null : new RocksDisk(disk.Path),
             StateMemoryBytes = 1000,
-            Time = new Haste(),
+            Time = new RunningClock(speed: 10),
         };
         var random = new Random(seed);
         var sent = new Dictionary<string, long>();
         await using (var app = builder.Start(Client, Name("app"), options))
         {
             await SendAsync();
-            await app.WhenRunningAsync(patience.Token);
+            await app.WhenRunningAsync(deadline);
             foreach (var trouble in new[] { 0, 1, 2 }.OrderBy(_ => random.Next()))
             {
                 await SendAsync();
@@ -66,14 +67,14 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
                     case 1:
                         await using (var other = Client.CreateProducer(new ProducerOptions { TransactionalId = $"{Name("app")}-one-{random.Next(1, 3)}" }))
                         {
-                            await using var taken = await other.BeginTransactionAsync(patience.Token);
+                            await using var taken = await other.BeginTransactionAsync(deadline);
                         }
 
                         break;
                     default:
                         await using (var second = builder.Start(Client, Name("app"), options with { InstanceId = null, Threads = 1 }))
                         {
-                            await second.WhenRunningAsync(patience.Token);
+                            await second.WhenRunningAsync(deadline);
                             await SendAsync();
                         }
 
@@ -82,7 +83,7 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
             }
 
             await SendAsync();
-            var counts = await ReadAsync(sent.Values.Sum(), patience.Token);
+            var counts = await ReadAsync(sent.Values.Sum(), deadline);
             Assert.Equal(sent.Keys.Order(), counts.Keys.Order());
             Assert.All(counts, count => Assert.Equal(Enumerable.Range(1, (int)sent[count.Key]).Select(number => (long)number), count.Value));
         }
@@ -93,17 +94,17 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
             {
                 var word = $"word-{random.Next(Words)}";
                 sent[word] = sent.GetValueOrDefault(word) + 1;
-                await Client.PostAsync(Name("words"), $"{i}", word, patience.Token);
+                await Client.PostAsync(Name("words"), $"{i}", word, deadline);
             }
 
-            await Client.Producer.FlushAsync(patience.Token);
+            await Client.Producer.FlushAsync(deadline);
         }
     }
 
     [Fact]
     public async Task Results_of_services_are_committed_with_their_records()
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var deadline = Wait.Token();
         await Client.Admin.CreateTopicAsync(Name("words"), 1);
         await Client.Admin.CreateTopicAsync(Name("counts"), 1);
         var calls = 0;
@@ -124,8 +125,8 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
         for (var round = 0; round < 2; round++)
         {
             await using var app = builder.Start(Client, Name("app"), new StreamsOptions { ExactlyOnce = true });
-            await app.WhenRunningAsync(patience.Token);
-            var lengths = await ReadAsync(50, patience.Token);
+            await app.WhenRunningAsync(deadline);
+            var lengths = await ReadAsync(50, deadline);
             Assert.All(lengths, length => Assert.Equal([long.Parse(length.Key, null)], length.Value));
             Assert.Equal(50, lengths.Count);
         }

@@ -12,6 +12,7 @@ using Milena.Client.Hosting;
 using Milena.Schemas;
 using Milena.Schemas.Serdes;
 using Milena.Streams.Hosting;
+using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
@@ -20,41 +21,41 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
 {
     private const int Words = 12;
 
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
 
     private MilenaClient Client => milena.Broker.Client;
 
     private string Topic => $"words-{_id}";
 
-    private CancellationToken Patience => _patience.Token;
+    private CancellationToken Deadline { get; } = Wait.Token();
 
     [Fact]
     public async Task It_begins_with_the_host_and_commits_when_the_host_stops()
     {
         using var host = Build();
         var app = host.Services.GetRequiredService<StreamsApplication>();
-        await host.StartAsync(Patience);
+        await host.StartAsync(Deadline);
         Assert.Equal(HealthStatus.Degraded, (await HealthAsync(host)).Status);
-        var early = await app.GetAsync<string, long>("counts", "word 0", Patience);
+        var early = await app.GetAsync<string, long>("counts", "word 0", Deadline);
         Assert.Equal(AnswerKind.NotReady, early.Kind);
         Assert.Contains("waits for its topics", early.Reason, StringComparison.Ordinal);
 
         await SendAsync(creates: true);
         await UntilCountedAsync(app, 1);
-        await app.WhenRunningAsync(Patience);
+        await app.WhenRunningAsync(Deadline);
         Assert.Equal(HealthStatus.Healthy, (await HealthAsync(host)).Status);
-        Assert.Equal(AnswerKind.Absent, (await app.GetAsync<string, long>("counts", "unknown", Patience)).Kind);
+        Assert.Equal(AnswerKind.Absent, (await app.GetAsync<string, long>("counts", "unknown", Deadline)).Kind);
         var (from, to) = (DateTimeOffset.UnixEpoch, DateTimeOffset.UtcNow.AddDays(1));
-        await UntilAsync(async () => (await app.GetWindowsAsync<string, long>("windows", "word 3", from, to, Patience)).Value is [{ Value: 1 }]);
-        await UntilAsync(async () => (await app.GetSessionsAsync<string, long>("sessions", "word 3", from, to, Patience)).Value is [{ Value: 1 }]);
-        await Assert.ThrowsAsync<StreamsException>(() => app.GetAsync<string, string>("counts", "word 0", Patience));
-        await UntilAsync(() => Task.FromResult(Metric("stream-thread-metrics.process-total") == Words));
+        await Wait.UntilAsync(async () => (await app.GetWindowsAsync<string, long>("windows", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
+        await Wait.UntilAsync(
+            async () => (await app.GetSessionsAsync<string, long>("sessions", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
+        await Assert.ThrowsAsync<StreamsException>(() => app.GetAsync<string, string>("counts", "word 0", Deadline));
+        await Wait.UntilAsync(() => Metric("stream-thread-metrics.process-total") == Words);
 
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
         Assert.Equal(Words, await CommittedAsync());
         Assert.Equal(HealthStatus.Unhealthy, (await HealthAsync(host)).Status);
-        Assert.Equal(AnswerKind.NotReady, (await app.GetAsync<string, long>("counts", "word 0", Patience)).Kind);
+        Assert.Equal(AnswerKind.NotReady, (await app.GetAsync<string, long>("counts", "word 0", Deadline)).Kind);
     }
 
     [Fact]
@@ -63,13 +64,13 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         await SendAsync(creates: true);
         using var first = Build(options => options with { ApplicationServer = "first" });
         using var second = Build(options => options with { ApplicationServer = "second" });
-        await Task.WhenAll(first.StartAsync(Patience), second.StartAsync(Patience));
+        await Task.WhenAll(first.StartAsync(Deadline), second.StartAsync(Deadline));
         var (one, other) = (first.Services.GetRequiredService<StreamsApplication>(), second.Services.GetRequiredService<StreamsApplication>());
-        await UntilAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             var answers = await Task.WhenAll(Enumerable.Range(0, Words).Select(async word => (
-                await one.GetAsync<string, long>("counts", $"word {word}", Patience),
-                await other.GetAsync<string, long>("counts", $"word {word}", Patience))));
+                await one.GetAsync<string, long>("counts", $"word {word}", Deadline),
+                await other.GetAsync<string, long>("counts", $"word {word}", Deadline))));
             var (here, there) = (answers.Count(pair => pair is ({ Value: 1 }, { Kind: AnswerKind.Elsewhere, Address: "first" })),
                 answers.Count(pair => pair is ({ Kind: AnswerKind.Elsewhere, Address: "second" }, { Value: 1 })));
             return here > 0 && there > 0 && here + there == Words;
@@ -89,23 +90,23 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
             InstanceId = "till",
             Consumer = options.Consumer with { SessionTimeout = TimeSpan.FromMinutes(5) },
         });
-        await host.StartAsync(Patience);
+        await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
         await UntilCountedAsync(app, 1);
         var round = 1;
         foreach (var threads in new[] { 3, 1 })
         {
-            await Task.WhenAll(app.SetThreadCountAsync(threads, Patience), SendAsync());
+            await Task.WhenAll(app.SetThreadCountAsync(threads, Deadline), SendAsync());
             Assert.Equal(threads, app.ThreadCount);
-            await UntilAsync(async () => await Client.Admin.DescribeGroupAsync(_id, cancellation: Patience) is var group
+            await Wait.UntilAsync(async () => await Client.Admin.DescribeGroupAsync(_id, cancellation: Deadline) is var group
                 && group.Members.Count == threads && group.Members.All(member => member.Partitions.Count > 0));
             await UntilCountedAsync(app, ++round);
         }
 
-        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => app.SetThreadCountAsync(0, Patience));
-        await host.StopAsync(Patience);
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => app.SetThreadCountAsync(0, Deadline));
+        await host.StopAsync(Deadline);
         Assert.Equal(round * Words, await CommittedAsync());
-        await Assert.ThrowsAsync<StreamsException>(() => app.SetThreadCountAsync(2, Patience));
+        await Assert.ThrowsAsync<StreamsException>(() => app.SetThreadCountAsync(2, Deadline));
     }
 
     [Fact]
@@ -117,19 +118,19 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         {
             seen++;
             entered.TrySetResult();
-            leaves.Task.Wait(Patience);
+            leaves.Task.Wait(Deadline);
         });
-        await host.StartAsync(Patience);
+        await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
-        await entered.Task.WaitAsync(Patience);
-        var pausing = app.PauseAsync(Patience);
+        await entered.Task.WaitAsync(Deadline);
+        var pausing = app.PauseAsync(Deadline);
         Assert.False(pausing.IsCompleted);
         leaves.SetResult();
         await pausing;
 
         // Each commit is a round of the thread in which it could have taken a record.
         var commits = Metric("stream-thread-metrics.commit-total");
-        await UntilAsync(() => Task.FromResult(Metric("stream-thread-metrics.commit-total") >= commits + 3 && app.State == StreamsState.Running));
+        await Wait.UntilAsync(() => Metric("stream-thread-metrics.commit-total") >= commits + 3 && app.State == StreamsState.Running);
         Assert.Equal((1, 1), (seen, await CommittedAsync()));
         Assert.Equal($"The application {_id} is paused.", (await HealthAsync(host)).Description);
         app.Resume();
@@ -142,14 +143,14 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         await SendAsync(creates: true);
         var response = FailureResponse.Restart;
         using var host = Build(options => options with { OnFailure = _ => response }, step: () => throw new InvalidOperationException("No ink."));
-        await host.StartAsync(Patience);
-        await UntilAsync(async () => await HealthAsync(host) is { Status: HealthStatus.Degraded, Description: { } text }
+        await host.StartAsync(Deadline);
+        await Wait.UntilAsync(async () => await HealthAsync(host) is { Status: HealthStatus.Degraded, Description: { } text }
             && text.Contains("No ink.", StringComparison.Ordinal));
         Assert.True(Metric("stream-metrics.failed-stream-threads") > 0);
         Assert.Equal(0, Environment.ExitCode);
         response = FailureResponse.Stop;
         var stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-        await UntilAsync(() => Task.FromResult(stopping.IsCancellationRequested));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.Delay(Timeout.Infinite, stopping).InTime());
         var health = await HealthAsync(host);
         Assert.Equal(HealthStatus.Unhealthy, health.Status);
         Assert.Contains("No ink.", health.Description, StringComparison.Ordinal);
@@ -168,10 +169,10 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         });
         try
         {
-            await host.StartAsync(Patience);
-            await entered.Task.WaitAsync(Patience);
-            await host.StopAsync(new CancellationToken(canceled: true)).WaitAsync(Patience);
-            await ((IAsyncDisposable)host).DisposeAsync().AsTask().WaitAsync(Patience);
+            await host.StartAsync(Deadline);
+            await entered.Task.WaitAsync(Deadline);
+            await host.StopAsync(new CancellationToken(canceled: true)).WaitAsync(Deadline);
+            await ((IAsyncDisposable)host).DisposeAsync().AsTask().WaitAsync(Deadline);
             Assert.Equal(0, await CommittedAsync());
         }
         finally
@@ -187,7 +188,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     public async Task A_wrong_setting_stops_the_start_and_is_named(string key, string value, string named)
     {
         using var host = Build(settings: new() { [$"Streams:{key}"] = value });
-        var error = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync(Patience));
+        var error = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync(Deadline));
         Assert.Contains(named, error.Message, StringComparison.Ordinal);
     }
 
@@ -223,17 +224,17 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
                 .Aggregate(() => (Sum: 0, Count: 0), (_, basket, all) => (all.Sum + basket.Apples, all.Count + 1), "means")
                 .ToStream().MapValues(all => new Basket(all.Sum / all.Count)).To($"{Topic}-means"));
         var client = host.Services.GetRequiredService<MilenaClient>();
-        await client.Admin.CreateTopicsAsync([new(Topic, 1), new($"{Topic}-means", 1)], cancellation: Patience);
+        await client.Admin.CreateTopicsAsync([new(Topic, 1), new($"{Topic}-means", 1)], cancellation: Deadline);
         await client.SendAsync(Topic, "alice", new Basket(2));
         await client.SendAsync(Topic, "alice", new Basket(6));
-        await host.StartAsync(Patience);
+        await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
-        await UntilAsync(async () => app.Failure is not null || Metric("stream-thread-metrics.process-total") == 2);
-        await host.StopAsync(Patience);
+        await Wait.UntilAsync(() => app.Failure is not null || Metric("stream-thread-metrics.process-total") == 2);
+        await host.StopAsync(Deadline);
         Assert.Null(app.Failure);
-        var state = await Client.ConsumeAsync<string, string>($"{_id}-means-changelog", $"{_id}-state").FirstAsync(Patience);
+        var state = await Client.ConsumeAsync<string, string>($"{_id}-means-changelog", $"{_id}-state").FirstAsync(Deadline);
         Assert.Contains("item1", state.Value, StringComparison.Ordinal);
-        await client.ConsumeAsync<string, Basket>($"{Topic}-means", $"{_id}-reader").FirstAsync(mean => mean.Value!.Apples == 4, Patience);
+        await client.ConsumeAsync<string, Basket>($"{Topic}-means", $"{_id}-reader").FirstAsync(mean => mean.Value!.Apples == 4, Deadline);
     }
 
     [Theory]
@@ -245,19 +246,19 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     {
         using var server = new RegistryThatFailsOnce(method, first);
         using var registry = new SchemaRegistryClient("http://registry.invalid", new() { Handler = server, Retries = 0 });
-        await Client.Admin.CreateTopicsAsync([new(Topic, 1), new($"{Topic}-copy", 1)], cancellation: Patience);
+        await Client.Admin.CreateTopicsAsync([new(Topic, 1), new($"{Topic}-copy", 1)], cancellation: Deadline);
         await Client.SendAsync<string, byte[]>(Topic, "alice", [0, 0, 0, 0, 1, 2, (byte)'x']);
         var skipped = false;
         using var host = Build(
             options => options with { OnUnreadable = Skip, OnUnprocessed = Skip, CommitInterval = TimeSpan.FromMilliseconds(20) },
             describe: streams => streams.Stream<string, string>(Topic, values: registry.Avro<string>()).To($"{Topic}-copy"));
-        await host.StartAsync(Patience);
+        await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
-        await UntilAsync(async () => app.State == StreamsState.Failed || await CommittedAsync() == 1);
+        await Wait.UntilAsync(async () => app.State == StreamsState.Failed || await CommittedAsync() == 1);
         Assert.Equal((false, then), (skipped, app.State));
         if (then == StreamsState.Running)
         {
-            var copy = await Client.ConsumeAsync<string, string>($"{Topic}-copy", Topic, registry.Avro<string>()).FirstAsync(Patience);
+            var copy = await Client.ConsumeAsync<string, string>($"{Topic}-copy", Topic, registry.Avro<string>()).FirstAsync(Deadline);
             Assert.Equal("x", copy.Value);
         }
 
@@ -272,7 +273,6 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     {
         // Applications that have failed set it for the process of the tests.
         Environment.ExitCode = 0;
-        _patience.Dispose();
     }
 
     private IHost Build(
@@ -301,7 +301,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     {
         if (creates)
         {
-            await Client.Admin.CreateTopicsAsync([new(Topic, 4)], cancellation: Patience);
+            await Client.Admin.CreateTopicsAsync([new(Topic, 4)], cancellation: Deadline);
         }
 
         await Task.WhenAll(Enumerable.Range(0, Words).Select(async word =>
@@ -313,27 +313,19 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     {
         for (var word = 0; word < Words; word++)
         {
-            await UntilAsync(async () =>
+            await Wait.UntilAsync(async () =>
             {
-                var answer = await app.GetAsync<string, long>("counts", $"word {word}", Patience);
+                var answer = await app.GetAsync<string, long>("counts", $"word {word}", Deadline);
                 Assert.True(answer.Value <= times && (times == 1 || answer.Kind != AnswerKind.Absent), answer.ToString());
                 return answer.Value == times;
             });
         }
     }
 
-    private async Task UntilAsync(Func<Task<bool>> holds)
-    {
-        while (!await holds())
-        {
-            await Task.Delay(10, Patience);
-        }
-    }
-
-    private async Task<long> CommittedAsync() => (await Client.Admin.ListGroupOffsetsAsync(_id, Patience)).Values.Sum(offset => offset.Offset);
+    private async Task<long> CommittedAsync() => (await Client.Admin.ListGroupOffsetsAsync(_id, Deadline)).Values.Sum(offset => offset.Offset);
 
     private async Task<HealthReportEntry> HealthAsync(IHost host) =>
-        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Patience)).Entries["milena-streams"];
+        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline)).Entries["milena-streams"];
 
     private double Metric(string name)
     {

@@ -14,12 +14,12 @@ public sealed class KafkaResetToolTests(BrokerFixture milena) : IClassFixture<Br
         var libraries = Environment.GetEnvironmentVariable("KAFKA_LIBS");
         Skip.IfNot(TestProfile.IsNightly, "It starts a JVM");
         Skip.If(string.IsNullOrEmpty(libraries), "KAFKA_LIBS names no folder of Kafka's jars");
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(5));
+        var deadline = Wait.Token();
         var (client, start) = (milena.Broker.Client, DateTimeOffset.UtcNow.AddHours(-3));
-        await client.Admin.CreateTopicsAsync([new("orders", 2), new("people", 2), new("cities", 2)], cancellation: patience.Token);
+        await client.Admin.CreateTopicsAsync([new("orders", 2), new("people", 2), new("cities", 2)], cancellation: deadline);
         for (var hour = 0; hour < 3; hour++)
         {
-            await client.SendAsync("orders", "alice", "tea", timestamp: start.AddHours(hour), cancellation: patience.Token);
+            await client.SendAsync("orders", "alice", "tea", timestamp: start.AddHours(hour), cancellation: deadline);
         }
 
         var windows = 0;
@@ -33,14 +33,10 @@ public sealed class KafkaResetToolTests(BrokerFixture milena) : IClassFixture<Br
         {
             await using (var app = builder.Start(client, "till", new StreamsOptions { StateDirectory = folder }))
             {
-                await app.WhenRunningAsync(patience.Token);
+                await app.WhenRunningAsync(deadline);
                 var counts = app.KeyValueStore<string, long>("counts");
-                await client.SendAsync("orders", "alice", "tea", timestamp: start.AddHours(2 + run), cancellation: patience.Token);
-                while (Volatile.Read(ref windows) < 3 + run || !counts.TryGet("tea", out var count) || count < 3 + run)
-                {
-                    await Task.Delay(20, patience.Token);
-                }
-
+                await client.SendAsync("orders", "alice", "tea", timestamp: start.AddHours(2 + run), cancellation: deadline);
+                await Wait.UntilAsync(() => Volatile.Read(ref windows) >= 3 + run && counts.TryGet("tea", out var count) && count >= 3 + run);
                 Assert.Equal(3 + run, counts.All().Single().Value);
                 Assert.Empty(app.Dropped);
             }
@@ -48,9 +44,9 @@ public sealed class KafkaResetToolTests(BrokerFixture milena) : IClassFixture<Br
             if (run == 1)
             {
                 windows = 0;
-                await ResetAsync(libraries!, patience.Token);
+                await ResetAsync(libraries!, deadline);
                 Assert.DoesNotContain(
-                    await client.Admin.ListTopicsAsync(cancellation: patience.Token),
+                    await client.Admin.ListTopicsAsync(cancellation: deadline),
                     topic => topic.Name.StartsWith("till-", StringComparison.Ordinal));
             }
         }
@@ -58,7 +54,7 @@ public sealed class KafkaResetToolTests(BrokerFixture milena) : IClassFixture<Br
         Directory.Delete(folder, recursive: true);
     }
 
-    private async Task ResetAsync(string libraries, CancellationToken patience)
+    private async Task ResetAsync(string libraries, CancellationToken deadline)
     {
         string[] arguments =
         [
@@ -66,9 +62,9 @@ public sealed class KafkaResetToolTests(BrokerFixture milena) : IClassFixture<Br
             "--bootstrap-server", milena.Broker.BootstrapServers, "--application-id", "till", "--input-topics", "orders,people,cities",
         ];
         using var tool = Process.Start(new ProcessStartInfo("java", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        await using var killing = patience.Register(tool.Kill);
-        var output = await Task.WhenAll(tool.StandardOutput.ReadToEndAsync(patience), tool.StandardError.ReadToEndAsync(patience));
-        await tool.WaitForExitAsync(patience);
+        await using var killing = deadline.Register(tool.Kill);
+        var output = await Task.WhenAll(tool.StandardOutput.ReadToEndAsync(deadline), tool.StandardError.ReadToEndAsync(deadline));
+        await tool.WaitForExitAsync(deadline);
         Assert.True(tool.ExitCode == 0, string.Concat(output));
     }
 }

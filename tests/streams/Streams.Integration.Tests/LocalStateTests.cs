@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Milena.Client;
 using Milena.Streams.Disk;
+using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
@@ -9,7 +10,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
 {
     private const int Keys = 2000;
 
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
+    private readonly CancellationToken _deadline = Wait.Token();
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-state-").FullName;
     private readonly DateTimeOffset _time = DateTimeOffset.UtcNow;
@@ -55,10 +56,8 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
         if (!tombstonesStay)
         {
             await Client.Admin.AlterConfigAsync(ConfigResource.Topic(Changelog), "delete.retention.ms", "1");
-            while ((await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(Changelog)))["delete.retention.ms"].Value != "1")
-            {
-                await Task.Delay(20, _patience.Token);
-            }
+            await Wait.UntilAsync(
+                async () => (await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(Changelog)))["delete.retention.ms"].Value == "1");
         }
 
         var found = await RunAsync(Here);
@@ -93,7 +92,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
 
         await using (var failing = Build(() => { }).Start(Client, _id, options with { OnRestoring = FailHalfWay }))
         {
-            var error = await Assert.ThrowsAnyAsync<Exception>(() => failing.Completion.WaitAsync(_patience.Token));
+            var error = await Assert.ThrowsAnyAsync<Exception>(() => failing.Completion.WaitAsync(_deadline));
             Assert.Contains("It fails half way.", error.ToString(), StringComparison.Ordinal);
         }
 
@@ -126,18 +125,14 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
         await Client.SendAsync(_id, "tea", "black", timestamp: _time);
         await using (var failing = Build(() => throw new FormatException("It fails behind the stores.")).Start(Client, _id, options))
         {
-            await Assert.ThrowsAsync<StreamsException>(() => failing.Completion.WaitAsync(_patience.Token));
+            await Assert.ThrowsAsync<StreamsException>(() => failing.Completion.WaitAsync(_deadline));
         }
 
         _processed--;
         Assert.Equal(2, (await RunAsync(options)).Counts["tea"]);
     }
 
-    public void Dispose()
-    {
-        _patience.Dispose();
-        Directory.Delete(_folder, recursive: true);
-    }
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     private StreamsBuilder Build(Action processed)
     {
@@ -158,15 +153,22 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
             await Client.Producer.PostAsync(_id, key, value, Serdes.For<string>(), Serdes.For<string>(), timestamp: _time);
         }
 
-        await Client.Producer.FlushAsync(_patience.Token);
+        await Client.Producer.FlushAsync(_deadline);
         _processed -= records.Length;
         var restored = new ConcurrentDictionary<string, RestoreProgress>();
-        await using var app = Build(() => Interlocked.Increment(ref _processed))
+        using var progressed = new SemaphoreSlim(0);
+        void Processed()
+        {
+            Interlocked.Increment(ref _processed);
+            progressed.Release();
+        }
+
+        await using var app = Build(Processed)
             .Start(Client, _id, options with { OnRestoring = progress => restored[progress.Store] = progress });
-        await app.WhenRunningAsync(_patience.Token);
+        await app.WhenRunningAsync(_deadline);
         while (Volatile.Read(ref _processed) < 0)
         {
-            await Task.Delay(20, _patience.Token);
+            await progressed.WaitAsync(_deadline);
         }
 
         return new Found(

@@ -1,6 +1,7 @@
-using System.Collections.Concurrent;
+using System.Threading.Channels;
 using Milena.Client;
 using Milena.Model;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
@@ -11,7 +12,7 @@ public sealed class EagerBroker() : MilenaFixture(new TestBrokerOptions
 });
 
 /// <summary>Windows of events that are older than brokers would keep them.</summary>
-public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroker>, IDisposable
+public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroker>
 {
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
     private static readonly DateTimeOffset LongAgo = new(DateTime.UtcNow.Date.AddDays(-20));
@@ -21,9 +22,9 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
 
     private static readonly Dictionary<string, string> ForGood = new() { ["retention.ms"] = "-1" };
 
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
+    private readonly CancellationToken _deadline = Wait.Token();
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
-    private readonly ConcurrentQueue<long> _counts = new();
+    private readonly Channel<long> _counts = Channel.CreateUnbounded<long>();
 
     private MilenaClient Client => milena.Broker.Client;
 
@@ -76,38 +77,25 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
         }
     }
 
-    public void Dispose() => _patience.Dispose();
-
     private StreamsApplication Start()
     {
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(_id).GroupByKey().WindowedBy(TimeWindows.Tumbling(Day, TimeSpan.Zero)).Count("days")
-            .ToStream().ForEach((_, count) => _counts.Enqueue(count));
+            .ToStream().ForEach((_, count) => _counts.Writer.TryWrite(count));
         return builder.Start(Client, _id, new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(50), PurgeInterval = TimeSpan.Zero });
     }
 
     /// <returns>The count that follows from the last event.</returns>
     private async Task<long> CountAsync(params DateTimeOffset[] events)
     {
-        _counts.Clear();
         foreach (var time in events)
         {
             await Client.SendAsync(_id, "key", "x", timestamp: time);
         }
 
-        while (_counts.Count < events.Length)
-        {
-            await Task.Delay(20, _patience.Token);
-        }
-
-        return _counts.Last();
+        return await _counts.Reader.ReadAllAsync().Take(events.Length).LastAsync(_deadline);
     }
 
-    private async Task UntilDeletedAsync(TopicPartition partition, long records)
-    {
-        while ((await Client.Admin.ListOffsetsAsync(partition.Topic, OffsetSpec.Earliest))[0].Offset < records)
-        {
-            await Task.Delay(20, _patience.Token);
-        }
-    }
+    private Task UntilDeletedAsync(TopicPartition partition, long records) =>
+        Wait.UntilAsync(async () => (await Client.Admin.ListOffsetsAsync(partition.Topic, OffsetSpec.Earliest))[0].Offset >= records);
 }

@@ -1,38 +1,38 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
 /// <summary>Queries with a result and a position for each partition.</summary>
-public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IDisposable
+public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
     private readonly StreamsBuilder _builder = new();
 
     private MilenaClient Client => milena.Broker.Client;
 
-    private CancellationToken Patience => _patience.Token;
+    private CancellationToken Deadline { get; } = Wait.Token();
 
     [Fact]
     public async Task A_partition_answers_only_when_it_has_the_records_of_the_bound_and_knows_its_position_after_a_restart()
     {
-        await Client.Admin.CreateTopicAsync(_id, 2, cancellation: Patience);
+        await Client.Admin.CreateTopicAsync(_id, 2, cancellation: Deadline);
         _builder.Table<string, string>(_id, store: "names");
         var first = new TopicPartition(_id, 0);
         var scope = new QueryScope { Partitions = [0, 1, 7], Bound = new Dictionary<TopicPartition, long> { [first] = 2 } };
         await using (var app = _builder.Start(Client, _id))
         {
-            await app.WhenRunningAsync(Patience);
-            await app.PauseAsync(Patience);
+            await app.WhenRunningAsync(Deadline);
+            await app.PauseAsync(Deadline);
             foreach (var key in new[] { "eu-a", "eu-b", "us-a" })
             {
-                await Client.SendAsync(_id, key, "x", partition: 0, cancellation: Patience);
+                await Client.SendAsync(_id, key, "x", partition: 0, cancellation: Deadline);
             }
 
             Assert.Equal(
                 [PartitionOutcome.NotUpToBound, PartitionOutcome.Answered, PartitionOutcome.NotHere],
-                (await app.QueryAsync<IReadOnlyKeyValueStore<string, string>, string>("names", Keys, scope, Patience))
+                (await app.QueryAsync<IReadOnlyKeyValueStore<string, string>, string>("names", Keys, scope, Deadline))
                     .Partitions.OrderBy(one => one.Key).Select(one => one.Value.Outcome));
             app.Resume();
             var result = await UntilAnsweredAsync<IReadOnlyKeyValueStore<string, string>, string>(app, Keys, scope);
@@ -47,8 +47,8 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
         }
 
         await using var next = _builder.Start(Client, _id);
-        await next.WhenRunningAsync(Patience);
-        Assert.Equal(scope.Bound, (await next.QueryAsync<IReadOnlyKeyValueStore<string, string>, string>("names", Keys, scope, Patience)).Position);
+        await next.WhenRunningAsync(Deadline);
+        Assert.Equal(scope.Bound, (await next.QueryAsync<IReadOnlyKeyValueStore<string, string>, string>("names", Keys, scope, Deadline)).Position);
 
         static string Keys(IReadOnlyKeyValueStore<string, string> store) => string.Join(' ', store.ReverseAll().Select(entry => entry.Key));
     }
@@ -56,13 +56,13 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
     [Fact]
     public async Task A_history_tells_when_its_values_held_and_stays_on_the_local_disk_with_suppressed_changes()
     {
-        await Client.Admin.CreateTopicsAsync([new(_id, 1), new($"{_id}-out", 1)], cancellation: Patience);
+        await Client.Admin.CreateTopicsAsync([new(_id, 1), new($"{_id}-out", 1)], cancellation: Deadline);
         _builder.Table<string, string>(_id, store: new Materialized<string, string> { Name = "names", History = TimeSpan.FromHours(1) })
             .ToStream().ToTable().Suppress(Suppressed.UntilTimeLimit(TimeSpan.FromMinutes(10)), "held").ToStream().To($"{_id}-out");
         var start = DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds());
         foreach (var (value, minute) in new[] { ("a", 0), (null, 1), ("c", 2) })
         {
-            await Client.SendAsync(_id, "key", value, timestamp: start.AddMinutes(minute), cancellation: Patience);
+            await Client.SendAsync(_id, "key", value, timestamp: start.AddMinutes(minute), cancellation: Deadline);
         }
 
         var folder = Directory.CreateTempSubdirectory("milena-state-").FullName;
@@ -72,7 +72,7 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
             var fetched = 0L;
             await using var app = _builder.Start(
                 Client, _id, new StreamsOptions { StateDirectory = folder, OnRestoring = progress => fetched += progress.End - progress.Start });
-            await app.WhenRunningAsync(Patience);
+            await app.WhenRunningAsync(Deadline);
             var (all, late) = (await UntilAnsweredAsync(
                 app, (IReadOnlyVersions<string, string> names) => (names.VersionsOf("key"), names.VersionsOf("key", start.AddMinutes(1))), scope))
                 .Partitions[0].Value;
@@ -81,9 +81,9 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
             Assert.Equal(0, fetched);
             if (run == 1)
             {
-                await Client.SendAsync(_id, "other", "x", timestamp: start.AddMinutes(20), cancellation: Patience);
+                await Client.SendAsync(_id, "other", "x", timestamp: start.AddMinutes(20), cancellation: Deadline);
                 await using var reader = Client.CreateConsumer<string, string>([$"{_id}-out"], group: null);
-                Assert.Equal("c", (await reader.NextAsync(Patience)).Value);
+                Assert.Equal("c", (await reader.NextAsync(Deadline)).Value);
             }
         }
 
@@ -93,8 +93,8 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
     [Fact]
     public async Task The_copy_of_a_key_lies_in_another_zone_and_answers_where_it_is_said_to_be()
     {
-        await Client.Admin.CreateTopicAsync(_id, 1, cancellation: Patience);
-        await Client.SendAsync(_id, "key", "x", Patience);
+        await Client.Admin.CreateTopicAsync(_id, 1, cancellation: Deadline);
+        await Client.SendAsync(_id, "key", "x", Deadline);
         _builder.Table<string, string>(_id, store: "names");
         StreamsApplication Start(string name) => _builder.Start(Client, _id, new StreamsOptions
         {
@@ -105,38 +105,20 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
             Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) },
         });
         await using var active = Start("a1");
-        await active.WhenRunningAsync(Patience);
+        await active.WhenRunningAsync(Deadline);
         await using var near = Start("a2");
         await UntilCopiedAsync(near, "a2");
         await using var far = Start("b1");
         await UntilCopiedAsync(far, "b1");
 
-        async Task UntilCopiedAsync(StreamsApplication app, string name)
-        {
-            while (await app.FindHostsAsync("names", "key", cancellation: Patience) is not { Partition: 0, Active.Address: "a1", Copies: [var copy] }
-                || copy != new StoreHost(name, IsHere: true) || app.State != StreamsState.Running
-                || (await app.QueryAsync("names", (IReadOnlyKeyValueStore<string, string> names) => names.Count, new() { WithCopies = true }))
-                    .Partitions.GetValueOrDefault(0)?.Value != 1)
-            {
-                await Task.Delay(10, Patience);
-            }
-        }
+        Task UntilCopiedAsync(StreamsApplication app, string name) => Wait.UntilAsync(async () =>
+            await app.FindHostsAsync("names", "key", cancellation: Deadline) is { Partition: 0, Active.Address: "a1", Copies: [var copy] }
+            && copy == new StoreHost(name, IsHere: true) && app.State == StreamsState.Running
+            && (await app.QueryAsync("names", (IReadOnlyKeyValueStore<string, string> names) => names.Count, new() { WithCopies = true }))
+                .Partitions.GetValueOrDefault(0)?.Value == 1);
     }
 
-    public void Dispose() => _patience.Dispose();
-
-    private async Task<QueryResult<T>> UntilAnsweredAsync<TStore, T>(StreamsApplication app, Func<TStore, T> query, QueryScope scope)
-        where TStore : class, IStateStore
-    {
-        while (true)
-        {
-            var result = await app.QueryAsync("names", query, scope, Patience);
-            if (result.Partitions[0].Outcome == PartitionOutcome.Answered)
-            {
-                return result;
-            }
-
-            await Task.Delay(10, Patience);
-        }
-    }
+    private Task<QueryResult<T>> UntilAnsweredAsync<TStore, T>(StreamsApplication app, Func<TStore, T> query, QueryScope scope)
+        where TStore : class, IStateStore =>
+        Wait.UntilAsync(() => app.QueryAsync("names", query, scope, Deadline), result => result.Partitions[0].Outcome == PartitionOutcome.Answered);
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Milena.Client;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
@@ -16,8 +17,8 @@ public sealed class PausedInstanceTests
     public async Task An_instance_that_wakes_up_leaves_the_state_alone_that_others_have_gone_on_with()
     {
         Skip.If(OperatingSystem.IsWindows(), "it has no SIGSTOP");
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(4));
-        await using var broker = await MilenaTestBroker.StartAsync(cancellation: patience.Token);
+        var deadline = Wait.Token();
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: deadline);
         var client = broker.Client;
         await client.Admin.CreateTopicAsync("load", 4);
         using var sleeper = Process.Start(new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "bench-streams"),
@@ -26,8 +27,8 @@ public sealed class PausedInstanceTests
         try
         {
             var rounds = 0;
-            while (!(await client.Admin.ListTopicsAsync(cancellation: patience.Token)).Any(topic => topic.Name == Changelog)
-                || (await StateAsync(client, patience.Token)).Count < Keys)
+            while (!(await client.Admin.ListTopicsAsync(cancellation: deadline)).Any(topic => topic.Name == Changelog)
+                || (await StateAsync(client, deadline)).Count < Keys)
             {
                 await SendRoundAsync();
             }
@@ -44,17 +45,13 @@ public sealed class PausedInstanceTests
             await using (builder.Start(client, "still", new StreamsOptions { CommitInterval = TimeSpan.FromSeconds(1) }))
             {
                 await SendRoundAsync();
-                await UntilCountedAsync();
+                await Wait.UntilAsync(() => StateAsync(client, deadline), state => state.Values.All(count => count >= rounds));
             }
 
             Signal(sleeper, "-CONT");
             // It is a member again when it has given up what it had.
-            while ((await client.Admin.DescribeGroupAsync("still", cancellation: patience.Token)).Members.Sum(member => member.Partitions.Count) < 4)
-            {
-                await Task.Delay(50, patience.Token);
-            }
-
-            var least = (await StateAsync(client, patience.Token)).MinBy(count => count.Value);
+            await Wait.UntilAsync(() => client.Admin.DescribeGroupAsync("still"), group => group.Members.Sum(member => member.Partitions.Count) >= 4);
+            var least = (await StateAsync(client, deadline)).MinBy(count => count.Value);
             Assert.True(least.Value >= rounds, $"{least.Key}: {least.Value} of {rounds}");
 
             async Task SendRoundAsync()
@@ -62,18 +59,10 @@ public sealed class PausedInstanceTests
                 rounds++;
                 for (var key = 0; key < Keys; key++)
                 {
-                    await client.PostAsync("load", $"key-{key}", "x", patience.Token);
+                    await client.PostAsync("load", $"key-{key}", "x", deadline);
                 }
 
-                await client.Producer.FlushAsync(patience.Token);
-            }
-
-            async Task UntilCountedAsync()
-            {
-                while ((await StateAsync(client, patience.Token)).Values.Any(count => count < rounds))
-                {
-                    await Task.Delay(100, patience.Token);
-                }
+                await client.Producer.FlushAsync(deadline);
             }
         }
         finally

@@ -1,11 +1,11 @@
 using Milena.Client;
+using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
 /// <summary>Calls of services that have not ended when their task commits, stops or pauses.</summary>
-public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IDisposable
+public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
     private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _answers = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -13,7 +13,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
 
     private MilenaClient Client => milena.Broker.Client;
 
-    private CancellationToken Patience => _patience.Token;
+    private CancellationToken Deadline { get; } = Wait.Token();
 
     private string Input => $"{_id}-in";
 
@@ -41,16 +41,12 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         _answers.SetResult();
         await stopping;
 
-        await Client.SendAsync(Output, "key", "end", Patience);
+        await Client.SendAsync(Output, "key", "end", Deadline);
         await using var reader = Client.CreateConsumer<string, string>([Output], group: null, new ConsumerOptions { ReadCommitted = true });
-        Assert.Equal("order", (await reader.NextAsync(Patience)).Value);
-        Assert.Equal("end", (await reader.NextAsync(Patience)).Value);
+        Assert.Equal("order", (await reader.NextAsync(Deadline)).Value);
+        Assert.Equal("end", (await reader.NextAsync(Deadline)).Value);
         // A transaction's marker may reach the group later than the output topic.
-        while (exactlyOnce && await CommittedAsync() == 0)
-        {
-            await Task.Delay(10, Patience);
-        }
-
+        await Wait.UntilAsync(async () => !exactlyOnce || await CommittedAsync() > 0);
         Assert.Equal(1, await CommittedAsync());
     }
 
@@ -76,7 +72,12 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         var input = _builder.Stream<string, string>(Input);
         (cause == "schedule" ? input.Process(() => new Postponing()) : input.Process(() => new FirstOnly(), ["seen"]))
             .Peek((_, _) => _reached.TrySetResult()).MapValuesAsync(AskAsync).To(Output);
-        var options = new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(commitMs), CacheBytes = cache, Time = new Haste() };
+        var options = new StreamsOptions
+        {
+            CommitInterval = TimeSpan.FromMilliseconds(commitMs),
+            CacheBytes = cache,
+            Time = new RunningClock(speed: 10),
+        };
         await (await StartAsync(options)).DisposeAsync();
         Assert.Equal(0, await CommittedAsync());
         Assert.Equal(0, await LoggedAsync());
@@ -84,7 +85,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         _answers.SetResult();
         await using var app = _builder.Start(Client, _id, options);
         await using var reader = Client.CreateConsumer<string, string>([Output], group: null);
-        Assert.Equal("order", (await reader.NextAsync(Patience)).Value);
+        Assert.Equal("order", (await reader.NextAsync(Deadline)).Value);
         await app.DisposeAsync();
         Assert.Equal(cause == "schedule" ? 0 : 1, await LoggedAsync());
 
@@ -92,7 +93,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         {
             var changelog = new Model.TopicPartition($"{_id}-seen-changelog", 0);
             var wanted = new Dictionary<Model.TopicPartition, OffsetSpec> { [changelog] = OffsetSpec.Latest };
-            return cause == "schedule" ? 0 : (await Client.Admin.ListOffsetsAsync(wanted, cancellation: Patience))[changelog].Offset;
+            return cause == "schedule" ? 0 : (await Client.Admin.ListOffsetsAsync(wanted, cancellation: Deadline))[changelog].Offset;
         }
     }
 
@@ -102,13 +103,10 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         _builder.Stream<string, string>(Input).GroupByKey().Reduce((_, value) => value).ToStream()
             .Peek((_, _) => _reached.TrySetResult()).MapValuesAsync(AskAsync).To(Output);
         await using var app = await StartAsync(new StreamsOptions { CommitInterval = TimeSpan.Zero });
-        await Client.SendAsync(Input, "other", "order", Patience);
+        await Client.SendAsync(Input, "other", "order", Deadline);
         Assert.Equal(0, await CommittedAsync());
         _answers.SetResult();
-        while (await CommittedAsync() < 2)
-        {
-            await Task.Delay(10, Patience);
-        }
+        await Wait.UntilAsync(CommittedAsync, committed => committed >= 2);
     }
 
     [Fact]
@@ -120,12 +118,10 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
                 _reached.TrySetResult() ? throw new IOException(await AskAsync(value, cancellation)) : value)
             .ForEach((_, _) => ended.SetResult());
         await using var app = await StartAsync(new StreamsOptions());
-        await app.PauseAsync(Patience);
+        await app.PauseAsync(Deadline);
         _answers.SetResult();
-        await ended.Task.WaitAsync(Patience);
+        await ended.Task.WaitAsync(Deadline);
     }
-
-    public void Dispose() => _patience.Dispose();
 
     private async Task<string> AskAsync(string value, CancellationToken cancellation)
     {
@@ -135,14 +131,14 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
 
     private async Task<StreamsApplication> StartAsync(StreamsOptions options)
     {
-        await Client.Admin.CreateTopicsAsync([new(Input, 1), new(Output, 1)], cancellation: Patience);
-        await Client.SendAsync(Input, "key", "order", Patience);
+        await Client.Admin.CreateTopicsAsync([new(Input, 1), new(Output, 1)], cancellation: Deadline);
+        await Client.SendAsync(Input, "key", "order", Deadline);
         var app = _builder.Start(Client, _id, options);
-        await _reached.Task.WaitAsync(Patience);
+        await _reached.Task.WaitAsync(Deadline);
         return app;
     }
 
-    private async Task<long> CommittedAsync() => (await Client.Admin.ListGroupOffsetsAsync(_id, Patience)).Values.Sum(offset => offset.Offset);
+    private async Task<long> CommittedAsync() => (await Client.Admin.ListGroupOffsetsAsync(_id, Deadline)).Values.Sum(offset => offset.Offset);
 
     /// <summary>Forwards the first record of each key.</summary>
     private sealed class FirstOnly : Processor<string, string, string, string>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Milena.Client;
+using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
@@ -24,13 +25,13 @@ public sealed class PoisonRecordTests(BrokerFixture milena) : IClassFixture<Brok
         {
             TellsAtOnce = false,
             CommitInterval = TimeSpan.FromSeconds(1),
-            Time = new Haste(),
+            Time = new RunningClock(speed: 10),
             OnFailure = _ => ++failures == 5 && failedOften.TrySetResult() ? FailureResponse.Stop : FailureResponse.Restart,
         };
 
         await using (builder.Start(milena.Broker.Client, "failing", options))
         {
-            await failedOften.Task.WaitAsync(TimeSpan.FromMinutes(3));
+            await failedOften.Task.InTime();
         }
 
         Assert.Equal(["one", "two"], emitted.Distinct());

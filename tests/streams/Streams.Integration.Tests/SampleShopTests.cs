@@ -23,12 +23,12 @@ public sealed class SampleShopTests
     [Fact]
     public async Task Each_instance_answers_for_all_products()
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        await using var broker = await MilenaTestBroker.StartAsync(cancellation: patience.Token);
-        await broker.Client.Admin.CreateTopicsAsync([new("orders", 4)], cancellation: patience.Token);
+        var deadline = Wait.Token();
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: deadline);
+        await broker.Client.Admin.CreateTopicsAsync([new("orders", 4)], cancellation: deadline);
         for (var i = 0; i < 100; i++)
         {
-            await broker.Client.SendAsync("orders", $"customer {i}", $"product {i % 10}", patience.Token);
+            await broker.Client.SendAsync("orders", $"customer {i}", $"product {i % 10}", deadline);
         }
 
         var urls = new[] { $"http://127.0.0.1:{FreePorts.One()}", $"http://127.0.0.1:{FreePorts.One()}" };
@@ -40,12 +40,12 @@ public sealed class SampleShopTests
             {
                 for (var i = 0; i < 10; i++)
                 {
-                    await UntilAnsweredAsync(http, $"{url}/counts/product%20{i}", HttpStatusCode.OK, "10", patience.Token);
+                    await UntilAnsweredAsync(http, $"{url}/counts/product%20{i}", HttpStatusCode.OK, "10");
                 }
             }
 
-            await UntilAnsweredAsync(http, $"{urls[0]}/counts/nothing", HttpStatusCode.NotFound, "", patience.Token);
-            await UntilAnsweredAsync(http, $"{urls[1]}/health", HttpStatusCode.OK, "Healthy", patience.Token);
+            await UntilAnsweredAsync(http, $"{urls[0]}/counts/nothing", HttpStatusCode.NotFound, "");
+            await UntilAnsweredAsync(http, $"{urls[1]}/health", HttpStatusCode.OK, "Healthy");
         }
         finally
         {
@@ -58,25 +58,19 @@ public sealed class SampleShopTests
     }
 
     /// <summary>Asks again while tasks move, and their state is fetched.</summary>
-    private static async Task UntilAnsweredAsync(HttpClient http, string url, HttpStatusCode status, string text, CancellationToken cancellation)
-    {
-        while (true)
-        {
-            cancellation.ThrowIfCancellationRequested();
-            try
-            {
-                using var answer = await http.GetAsync(new Uri(url), cancellation);
-                if (answer.StatusCode == status && await answer.Content.ReadAsStringAsync(cancellation) == text)
-                {
-                    return;
-                }
-            }
-            catch (HttpRequestException)
-            {
-                // It has not started yet.
-            }
+    private static Task UntilAnsweredAsync(HttpClient http, string url, HttpStatusCode status, string text) =>
+        Wait.UntilAsync(() => GetAsync(http, url), response => response == (status, text), expected: $"{url} gives {status} {text}");
 
-            await Task.Delay(50, cancellation);
+    private static async Task<(HttpStatusCode? Status, string Text)> GetAsync(HttpClient http, string url)
+    {
+        try
+        {
+            using var response = await http.GetAsync(new Uri(url));
+            return (response.StatusCode, await response.Content.ReadAsStringAsync());
+        }
+        catch (HttpRequestException notStarted)
+        {
+            return (null, notStarted.Message);
         }
     }
 

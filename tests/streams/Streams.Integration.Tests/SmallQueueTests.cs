@@ -1,6 +1,7 @@
+using System.Collections.Concurrent;
 using Milena.Client;
 using Milena.Streams.Disk;
-using System.Collections.Concurrent;
+using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
@@ -46,9 +47,8 @@ public sealed class SmallQueueTests(BrokerFixture milena) : IClassFixture<Broker
             Disk = new RocksDisk(disk.FullName),
             StateDirectory = state.FullName,
             StateMemoryBytes = 5000,
-            Time = new Haste(),
+            Time = new RunningClock(speed: 10),
         };
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(100));
         for (var half = 1; half <= 2; half++)
         {
             await Task.WhenAll(
@@ -57,10 +57,7 @@ public sealed class SmallQueueTests(BrokerFixture milena) : IClassFixture<Broker
                 from key in Enumerable.Range(0, Keys).Select(number => $"{topic}{number}")
                 select client.SendAsync(topic, key, ValueOf(key, round)).AsTask());
             await using var app = builder.Start(client, "small", options);
-            while (wrong.IsEmpty && last.Count(one => one.Value == half * Rounds / 2) < 2 * Keys)
-            {
-                await Task.Delay(50, patience.Token);
-            }
+            await Wait.UntilAsync(() => !wrong.IsEmpty || last.Count(one => one.Value == half * Rounds / 2) >= 2 * Keys);
         }
 
         disk.Delete(recursive: true);

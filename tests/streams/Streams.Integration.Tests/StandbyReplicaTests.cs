@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Milena.Client;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
@@ -15,22 +16,22 @@ public sealed class StandbyReplicaTests
     [Fact]
     public async Task Tasks_move_to_copies_of_their_state_when_an_instance_joins_and_when_one_is_killed()
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(5));
-        await using var broker = await MilenaTestBroker.StartAsync(cancellation: patience.Token);
+        var deadline = Wait.Token();
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: deadline);
         await broker.Client.Admin.CreateTopicAsync("load", Partitions);
         for (var i = 0; i < 2 * Keys; i++)
         {
-            await broker.Client.PostAsync("load", $"key-{i % Keys}", "x", patience.Token);
+            await broker.Client.PostAsync("load", $"key-{i % Keys}", "x", deadline);
         }
 
-        await broker.Client.Producer.FlushAsync(patience.Token);
+        await broker.Client.Producer.FlushAsync(deadline);
         var program = Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "bench-streams.exe" : "bench-streams");
         using var other = Process.Start(new ProcessStartInfo(program,
             ["run", broker.BootstrapServers, "copied", "count"])
         { RedirectStandardOutput = true })!;
         try
         {
-            await UntilAsync(async () => (await OffsetsOfStateAsync(broker.Client)).Sum() >= Keys, patience.Token);
+            await Wait.UntilAsync(async () => (await OffsetsOfStateAsync(broker.Client)).Sum() >= Keys);
             var restored = new ConcurrentDictionary<int, RestoreProgress>();
             var options = new StreamsOptions
             {
@@ -44,19 +45,17 @@ public sealed class StandbyReplicaTests
             builder.Stream<string, string>("load").GroupByKey().Count("counts");
             await using var app = builder.Start(broker.Client, "copied", options);
             // It takes half of the tasks over when it has copied their state, and goes on copying that of the others.
-            await UntilAsync(
-                () => Task.FromResult(
-                    restored.Count == Partitions / 2 && app is { State: StreamsState.Running, Copies.Count: Partitions / 2 }
-                        && app.Copies.All(copy => copy.IsComplete)),
-                patience.Token);
+            await Wait.UntilAsync(
+                () => restored.Count == Partitions / 2 && app is { State: StreamsState.Running, Copies.Count: Partitions / 2 }
+                    && app.Copies.All(copy => copy.IsComplete));
             Assert.Equal(Enumerable.Range(0, Partitions), restored.Keys.Concat(app.Copies.Select(copy => copy.Partition)).Order());
 
             // Copies answer where they are asked to.
-            await UntilAsync(() => Task.FromResult(IsWhole(app.KeyValueStore<string, long>("counts", withCopies: true))), patience.Token);
+            await Stores.UntilAsync(() => IsWhole(app.KeyValueStore<string, long>("counts", withCopies: true)));
             var counts = app.KeyValueStore<string, long>("counts");
             Assert.InRange(counts.Count, 1, Keys - 1);
             other.Kill();
-            await UntilAsync(() => Task.FromResult(app.State == StreamsState.Running && restored.Count == Partitions), patience.Token);
+            await Wait.UntilAsync(() => app.State == StreamsState.Running && restored.Count == Partitions);
             Assert.Equal(Keys, counts.Count);
             Assert.All(counts.All(), entry => Assert.True(entry.Value >= 2, $"{entry.Key}: {entry.Value}"));
             // Nothing was left to read, and it was not little.
@@ -73,17 +72,8 @@ public sealed class StandbyReplicaTests
         }
     }
 
-    private static bool IsWhole(IReadOnlyKeyValueStore<string, long> counts)
-    {
-        try
-        {
-            return counts.Count == Keys && counts.TryGet("key-0", out _) && !counts.TryGet("another", out _);
-        }
-        catch (StateNotReadyException)
-        {
-            return false;
-        }
-    }
+    private static bool IsWhole(IReadOnlyKeyValueStore<string, long> counts) =>
+        counts.Count == Keys && counts.TryGet("key-0", out _) && !counts.TryGet("another", out _);
 
     private static async Task<IEnumerable<long>> OffsetsOfStateAsync(MilenaClient client)
     {
@@ -95,13 +85,5 @@ public sealed class StandbyReplicaTests
 
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null);
         return (await consumer.EndOffsetsAsync(Enumerable.Range(0, Partitions).Select(partition => new Model.TopicPartition(Topic, partition)))).Values;
-    }
-
-    private static async Task UntilAsync(Func<Task<bool>> condition, CancellationToken patience)
-    {
-        while (!await condition())
-        {
-            await Task.Delay(50, patience);
-        }
     }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
@@ -18,22 +19,22 @@ public sealed class StateFullDiskTests
         Skip.If(
             !OperatingSystem.IsLinux() || (await RunAsync("unshare", [.. smallDisk, "true"], default)).ExitCode != 0,
             "Mounts in a namespace are not permitted here.");
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var deadline = Wait.Token();
         await using var broker = await MilenaTestBroker.StartAsync(
-            new TestBrokerOptions { Topics = ["load", "load-table", "load-out"] }, patience.Token);
+            new TestBrokerOptions { Topics = ["load", "load-table", "load-out"] }, deadline);
         var random = new Random(3);
         var value = new byte[750];
         for (var i = 0; i < Keys; i++)
         {
             // RocksDB compresses what can be.
             random.NextBytes(value);
-            await broker.Client.PostAsync("load-table", $"key-{i}", Convert.ToBase64String(value), patience.Token);
+            await broker.Client.PostAsync("load-table", $"key-{i}", Convert.ToBase64String(value), deadline);
         }
 
-        await broker.Client.Producer.FlushAsync(patience.Token);
+        await broker.Client.Producer.FlushAsync(deadline);
         var program = Path.Combine(AppContext.BaseDirectory, "bench-streams");
         var (exitCode, error) = await RunAsync(
-            "unshare", [.. smallDisk, program, "run", broker.BootstrapServers, "full", "join", folder], patience.Token);
+            "unshare", [.. smallDisk, program, "run", broker.BootstrapServers, "full", "join", folder], deadline);
         Assert.NotEqual(0, exitCode);
         Assert.Contains("The disk fails that keeps the state store load-table", error, StringComparison.Ordinal);
         Assert.Contains("No space left on device", error, StringComparison.Ordinal);
@@ -43,9 +44,9 @@ public sealed class StateFullDiskTests
         var table = Regex.Match(builder.Build().Describe(), @"load-table-STATE-STORE-\d+").Value;
         await using var app = builder.Start(
             broker.Client, "full", new StreamsOptions { Disk = new Disk.RocksDisk(folder), StateMemoryBytes = 1 << 20 });
-        await app.WhenRunningAsync(patience.Token);
+        await app.WhenRunningAsync(deadline);
         await broker.Client.SendAsync("load", $"key-{Keys - 1}", "last ");
-        await foreach (var joined in broker.Client.ConsumeAsync<string, string>("load-out", "reader").WithCancellation(patience.Token))
+        await foreach (var joined in broker.Client.ConsumeAsync<string, string>("load-out", "reader").WithCancellation(deadline))
         {
             Assert.Equal("last " + Convert.ToBase64String(value), joined.Value);
             break;

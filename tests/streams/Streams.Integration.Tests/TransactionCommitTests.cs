@@ -17,28 +17,28 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
     [Fact]
     public async Task Records_that_take_long_are_committed_before_the_last_one_that_lies_ready()
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var deadline = Wait.Token();
         await CreateTopicsAsync();
-        await SendAsync(patience.Token);
+        await SendAsync(deadline);
         using var seen = new ManualResetEventSlim();
-        var (time, processed) = (new SlowTime(), 0);
+        var (time, processed) = (new RunningClock(), 0);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(Name("words"))
             .MapValues(word =>
             {
-                time.Pass(TimeSpan.FromSeconds(1));
+                time.Advance(TimeSpan.FromSeconds(1));
                 if (++processed == Records)
                 {
-                    seen.Wait(patience.Token);
+                    seen.Wait(deadline);
                 }
 
                 return (long)word.Length;
             })
             .To(Name("counts"));
         await using var app = builder.Start(Client, Name("app"), new StreamsOptions { ExactlyOnce = true, Time = time });
-        await ReadAsync(1, patience.Token);
+        await ReadAsync(1, deadline);
         seen.Set();
-        await ReadAsync(Records, patience.Token);
+        await ReadAsync(Records, deadline);
     }
 
     /// <remarks>
@@ -47,9 +47,9 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
     [Fact]
     public async Task All_state_is_written_before_the_group_is_asked_for_its_consent()
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var deadline = Wait.Token();
         await CreateTopicsAsync();
-        await SendAsync(patience.Token);
+        await SendAsync(deadline);
         var late = new LateWrites();
         var carrier = new WatchedCarrier { Asking = (key, _) => late.Note(key) };
         await using var client = MilenaClient.Connect(carrier, milena.Broker.BootstrapServers);
@@ -57,7 +57,7 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
         builder.Stream<string, string>(Name("words")).GroupByKey().Count("totals").ToStream().To(Name("counts"));
         await using (builder.Start(client, Name("app"), new StreamsOptions { ExactlyOnce = true }))
         {
-            await ReadAsync(Records, patience.Token);
+            await ReadAsync(Records, deadline);
         }
 
         Assert.True(late.Consents > 0);
@@ -70,20 +70,20 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
     [InlineData(true)]
     public async Task What_comes_while_an_application_is_away_is_not_left_out_because_it_began_at_the_end(bool exactlyOnce)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var deadline = Wait.Token();
         await CreateTopicsAsync();
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(Name("words")).MapValues(word => (long)word.Length).To(Name("counts"));
         var options = new StreamsOptions { ExactlyOnce = exactlyOnce, OffsetReset = OffsetReset.Latest };
         await using (var app = builder.Start(Client, Name("app"), options))
         {
-            await app.WhenRunningAsync(patience.Token);
+            await app.WhenRunningAsync(deadline);
         }
 
-        await SendAsync(patience.Token);
+        await SendAsync(deadline);
         await using (builder.Start(Client, Name("app"), options))
         {
-            await ReadAsync(Records, patience.Token);
+            await ReadAsync(Records, deadline);
         }
     }
 
@@ -113,16 +113,6 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
         {
             await consumer.NextAsync(cancellation);
         }
-    }
-
-    /// <summary>The system's clock, on which records can take long without doing so.</summary>
-    private sealed class SlowTime : TimeProvider
-    {
-        private long _passed;
-
-        public override long GetTimestamp() => System.GetTimestamp() + Interlocked.Read(ref _passed);
-
-        public void Pass(TimeSpan time) => Interlocked.Add(ref _passed, (long)(time.TotalSeconds * TimestampFrequency));
     }
 
     /// <summary>Counts records that are written between the group's consent to a transaction and the end of that.</summary>

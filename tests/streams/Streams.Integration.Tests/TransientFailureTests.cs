@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
@@ -10,7 +11,7 @@ public sealed class TransientFailureTests(BrokerFixture milena) : IClassFixture<
     [InlineData("processing")]
     public async Task A_good_record_is_tried_again_although_bad_ones_are_left_out(string failing)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var deadline = Wait.Token();
         var client = milena.Broker.Client;
         await client.Admin.CreateTopicAsync(failing, 1);
         await client.Admin.CreateTopicAsync($"{failing}-out", 1);
@@ -41,8 +42,8 @@ public sealed class TransientFailureTests(BrokerFixture milena) : IClassFixture<
         await using var app = builder.Start(
             client, failing, new StreamsOptions { OnUnreadable = _ => ErrorResponse.Continue, OnUnprocessed = _ => ErrorResponse.Continue });
         await using var results = client.CreateConsumer<string, string>([$"{failing}-out"], null);
-        Assert.Equal("large", (await results.NextAsync(patience.Token)).Value);
-        Assert.Equal("last", (await results.NextAsync(patience.Token)).Value);
+        Assert.Equal("large", (await results.NextAsync(deadline)).Value);
+        Assert.Equal("last", (await results.NextAsync(deadline)).Value);
     }
 
     [Fact]
@@ -53,7 +54,7 @@ public sealed class TransientFailureTests(BrokerFixture milena) : IClassFixture<
         builder.Stream<string, string>("cancelled").GroupByKey().Count();
         var timedOut = new TaskCanceledException("As HttpClient tells of a time-out.");
         await using var app = builder.Start(milena.Broker.Client, "cancelled", new StreamsOptions { OnRestoring = _ => throw timedOut });
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => app.Completion.WaitAsync(TimeSpan.FromMinutes(3)));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => app.Completion.InTime());
         Assert.Equal((StreamsState.Failed, timedOut), (app.State, app.Failure));
     }
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Milena.Client;
 using Milena.Streams.Testing;
+using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
@@ -10,7 +11,7 @@ namespace Milena.Streams.Integration.Tests;
 /// empty one. The results are compared with those of the same records in the order of their times.
 /// </summary>
 [Trait("Set", "Full")]
-public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IDisposable
+public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     private const int Many = 9000;
 
@@ -31,7 +32,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
             .WindowedBy(TimeWindows.Tumbling(TimeSpan.FromHours(1), TimeSpan.FromMinutes(1)), EmitStrategy.OnWindowClose).Count()),
     };
 
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
+    private readonly CancellationToken _deadline = Wait.Token();
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
 
     private sealed record Event(int Partition, string Key, string Colour, DateTimeOffset Time);
@@ -78,10 +79,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
             // The windows before the slow partition close, and those up to the end of the fast one are open.
             await AssertResultsAsync(
                 [.. expected.Where(result => DateTimeOffset.Parse(result.Split(' ')[2], CultureInfo.InvariantCulture) < halfway)]);
-            while (first.WindowStore<string, long>("hours").FetchAll(lastHour, lastHour).Count() < Colours.Length)
-            {
-                await Task.Delay(20, _patience.Token);
-            }
+            await Stores.UntilAsync(() => first.WindowStore<string, long>("hours").FetchAll(lastHour, lastHour).Count() >= Colours.Length);
         }
 
         standsStill = false;
@@ -110,12 +108,10 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
             await Client.Producer.PostAsync($"{_id}-colours-repartition", Bytes(one.Colour), Bytes(one.Colour), timestamp: one.Time);
         }
 
-        await Client.Producer.FlushAsync(_patience.Token);
+        await Client.Producer.FlushAsync(_deadline);
         await using var app = Build("hours").Start(Client, _id);
         await AssertResultsAsync(Live("hours", History()));
     }
-
-    public void Dispose() => _patience.Dispose();
 
     private static KGroupedStream<string, string> ByColour(KStream<string, string> events) => events.GroupBy((_, colour) => colour, name: "colours");
 
@@ -159,13 +155,13 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
         await Client.Admin.CreateTopicAsync(_id, 4, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
         await Client.Admin.CreateTopicAsync($"{_id}-out", 1, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = inTransaction ? $"history-{_id}" : null });
-        var transaction = inTransaction ? await producer.BeginTransactionAsync(_patience.Token) : null;
+        var transaction = inTransaction ? await producer.BeginTransactionAsync(_deadline) : null;
         foreach (var one in history)
         {
             await producer.PostAsync(_id, Bytes(one.Key), Bytes(one.Colour), partition: one.Partition, timestamp: one.Time);
         }
 
-        await (transaction?.CommitAsync(_patience.Token) ?? producer.FlushAsync(_patience.Token));
+        await (transaction?.CommitAsync(_deadline) ?? producer.FlushAsync(_deadline));
     }
 
     private async Task AssertResultsAsync(List<string> expected)
@@ -174,7 +170,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
         await using var consumer = Client.CreateConsumer<string, string>([$"{_id}-out"], null, new ConsumerOptions { ReadCommitted = true });
         for (var missing = expected.ToList(); missing.Count > 0;)
         {
-            var record = await consumer.NextAsync(_patience.Token);
+            var record = await consumer.NextAsync(_deadline);
             Assert.Contains($"{record.Key} {record.Value}", missing);
             Assert.Empty(record.Headers);
             missing.Remove($"{record.Key} {record.Value}");

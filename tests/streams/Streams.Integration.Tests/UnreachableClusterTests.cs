@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
@@ -7,8 +8,6 @@ namespace Milena.Streams.Integration.Tests;
 /// <summary>Applications that are there before their cluster.</summary>
 public sealed class UnreachableClusterTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     [Fact]
     public async Task An_application_waits_for_its_cluster()
     {
@@ -23,41 +22,20 @@ public sealed class UnreachableClusterTests
         await using var client = milena.CreateClient(new ClientOptions { Time = milena.Clock });
         using var logs = new FirstWarning();
         await using var app = builder.Start(client, "early", new StreamsOptions { Logs = logs });
-        using (var outage = new CancellationTokenSource(Patience))
+        await Wait.UntilAsync(() =>
         {
-            while (!logs.Text.IsCompleted)
-            {
-                // Its calls are over when the clock says so, and not soon by themselves: they are to have time later.
-                milena.Clock.Advance(TimeSpan.FromMinutes(1));
-                await Task.Delay(50, outage.Token);
-            }
-        }
-
+            // Its calls are over when the clock says so, and not soon by themselves: they are to have time later.
+            milena.Clock.Advance(TimeSpan.FromMinutes(1));
+            return logs.Text.IsCompleted;
+        });
         Assert.Contains("cannot begin yet", await logs.Text, StringComparison.Ordinal);
         Assert.Equal(StreamsState.Starting, app.State);
 
         await milena.RestartAsync();
-        using var patience = new CancellationTokenSource(Patience);
-        await app.WhenRunningAsync(patience.Token);
-        long count;
-        while ((count = CountOf("tea")) == 0)
-        {
-            await Task.Delay(20, patience.Token);
-        }
-
+        await app.WhenRunningAsync(Wait.Token());
+        var count = 0L;
+        await Stores.UntilAsync(() => app.KeyValueStore<string, long>("counts").TryGet("tea", out count));
         Assert.Equal(1, count);
-
-        long CountOf(string word)
-        {
-            try
-            {
-                return app.KeyValueStore<string, long>("counts").TryGet(word, out var found) ? found : 0;
-            }
-            catch (StateNotReadyException e) when (e.State is not StreamsState.Failed)
-            {
-                return 0;
-            }
-        }
     }
 
     private sealed class FirstWarning : ILoggerFactory, ILogger

@@ -18,12 +18,12 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
             .WithActors((system, registry) => registry.Register<Greeter>(system.ActorOf(Props.Create(() => new Greeter()))))
             .WithMilenaClient(Address));
         using var host = builder.Build();
-        await host.StartAsync(Patience);
-        var sender = await host.Services.GetRequiredService<IRequiredActor<Greeter>>().GetAsync(Patience);
-        Assert.Equal(new RecordPosition("given", 0, 0), await sender.Ask<RecordPosition>("hello", Patience));
+        await host.StartAsync(Deadline);
+        var sender = await host.Services.GetRequiredService<IRequiredActor<Greeter>>().GetAsync(Deadline);
+        Assert.Equal(new RecordPosition("given", 0, 0), await sender.Ask<RecordPosition>("hello", Deadline));
         var client = host.Services.GetRequiredService<ActorSystem>().GetMilenaClient();
-        await host.StopAsync(Patience);
-        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await client.SendAsync("given", "key", "value", Patience));
+        await host.StopAsync(Deadline);
+        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await client.SendAsync("given", "key", "value", Deadline));
     }
 
     [Fact]
@@ -33,9 +33,9 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
         builder.Services.AddSingleton(Client);
         builder.Services.AddAkka("found", _ => { });
         using var host = builder.Build();
-        await host.StartAsync(Patience);
+        await host.StartAsync(Deadline);
         Assert.Same(Client, host.Services.GetRequiredService<ActorSystem>().GetMilenaClient());
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
@@ -45,7 +45,7 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
     [Fact]
     public async Task The_configuration_on_the_page_gives_a_client_and_settings()
     {
-        var page = await File.ReadAllTextAsync(Checkout.InProject("Client.Akka", "README.md"), Patience);
+        var page = await File.ReadAllTextAsync(Checkout.InProject("Client.Akka", "README.md"), Deadline);
         // The address lies over the page's, as in a configuration that is merged from several files.
         using var system = ActorSystem.Create("configured", ConfigurationFactory
             .ParseString($"milena.client.kafka-clients {{ \"bootstrap.servers\" = \"{Address}\", max.request.size = 1000 }}")
@@ -55,10 +55,10 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
         Assert.Equal(("audit", true, 100), (audit.Group, audit.Options.ReadCommitted, audit.Options.MaxBatchRecords));
         Assert.Equal(TimeSpan.FromMilliseconds(50), ProducerSettings<string, string>.Create(system).TransactionInterval);
         Assert.Equal(new CommitterSettings { MaxBatch = 200, MaxInterval = TimeSpan.FromSeconds(1) }, CommitterSettings.Create(system));
-        await usual.Client.SendAsync("configured", "key", "value", Patience);
-        await Assert.ThrowsAsync<ClientException>(async () => await usual.Client.SendAsync("configured", "key", new string('x', 2000), Patience));
+        await usual.Client.SendAsync("configured", "key", "value", Deadline);
+        await Assert.ThrowsAsync<ClientException>(async () => await usual.Client.SendAsync("configured", "key", new string('x', 2000), Deadline));
         await system.Terminate();
-        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await usual.Client.SendAsync("configured", "key", "value", Patience));
+        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await usual.Client.SendAsync("configured", "key", "value", Deadline));
     }
 
     [Theory]

@@ -33,7 +33,7 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
             .ToMaterialized(Committer.Sink(), DrainingControl.Create)
             .Run(system.Materializer());
 
-        await _billed.Task.WaitAsync(Patience);
+        await _billed.Task.WaitAsync(Deadline);
 
         await stream.DrainAndShutdownAsync();
 
@@ -55,9 +55,9 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
             .Run(system.Materializer());
 
         await using var reader = Client.CreateConsumer<string, string>(["receipts"], group: null);
-        Assert.Equal("Paid: 1 apples", (await reader.NextAsync(Patience)).Value);
-        await reader.NextAsync(Patience);
-        await reader.NextAsync(Patience);
+        Assert.Equal("Paid: 1 apples", (await reader.NextAsync(Deadline)).Value);
+        await reader.NextAsync(Deadline);
+        await reader.NextAsync(Deadline);
         await stream.DrainAndShutdownAsync();
         Assert.Equal([3L], await CommittedAsync("receipting"));
     }
@@ -76,9 +76,9 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
             .Run(system.Materializer());
 
         await using var reader = Client.CreateConsumer<string, string>(["payments"], group: null, new ConsumerOptions { ReadCommitted = true });
-        Assert.Equal("Charge 1 apples", (await reader.NextAsync(Patience)).Value);
-        await reader.NextAsync(Patience);
-        await reader.NextAsync(Patience);
+        Assert.Equal("Charge 1 apples", (await reader.NextAsync(Deadline)).Value);
+        await reader.NextAsync(Deadline);
+        await reader.NextAsync(Deadline);
         await stream.DrainAndShutdownAsync();
         Assert.Equal([3L], await CommittedAsync("charging"));
     }
@@ -99,7 +99,7 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
             .Run(system.Materializer());
 
         await using var reader = Client.CreateConsumer<string, string>(["mails"], group: null);
-        Assert.Equal("Thank you for 1 apples", (await reader.NextAsync(Patience)).Value);
+        Assert.Equal("Thank you for 1 apples", (await reader.NextAsync(Deadline)).Value);
         await stream.DrainAndShutdownAsync();
     }
 
@@ -120,7 +120,7 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
             .ToMaterialized(Committer.Sink(), DrainingControl.Create)
             .Run(system.Materializer());
 
-        await _billed.Task.WaitAsync(Patience);
+        await _billed.Task.WaitAsync(Deadline);
         await stream.DrainAndShutdownAsync();
         Assert.Equal([3L], await CommittedAsync("billing-3"));
     }
@@ -150,7 +150,7 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
                 RestartSettings.Create(minBackoff: TimeSpan.FromSeconds(1), maxBackoff: TimeSpan.FromMinutes(1), randomFactor: 0.2))
             .RunWith(Sink.Ignore<Done>(), system.Materializer());
 
-        await _billed.Task.WaitAsync(Patience);
+        await _billed.Task.WaitAsync(Deadline);
         await running!.DrainAndShutdownAsync(completion);
         Assert.Equal([3L], await CommittedAsync("billing-4"));
     }
@@ -174,14 +174,14 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
             .ToMaterialized(Committer.Sink(), DrainingControl.Create)
             .Run(system.Materializer());
 
-        await _billed.Task.WaitAsync(Patience);
+        await _billed.Task.WaitAsync(Deadline);
         await stream.DrainAndShutdownAsync();
         Assert.Equal([3L], await CommittedAsync("billing-5"));
     }
 
     private async Task SendOrdersAsync(string topic)
     {
-        for (var apples = 1; apples <= 3; apples++) await Client.SendAsync(topic, "alice", $"{apples} apples", Patience);
+        for (var apples = 1; apples <= 3; apples++) await Client.SendAsync(topic, "alice", $"{apples} apples", Deadline);
     }
 
     private Task BillAsync(ConsumedRecord<string, string> order)

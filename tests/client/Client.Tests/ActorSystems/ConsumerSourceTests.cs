@@ -30,8 +30,8 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
                 return message.CommittableOffset;
             })
             .ToMaterialized(Committer.Sink(), DrainingControl.Create).Run(Materializer);
-        await some.Task.WaitAsync(Patience);
-        await control.DrainAndShutdownAsync().WaitAsync(Patience);
+        await some.Task.WaitAsync(Deadline);
+        await control.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(processed.Count, (await CommittedAsync("drainers")).Sum());
         Assert.Equal(0, await MembersAsync("drainers"));
     }
@@ -57,7 +57,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
                 })
                 .Via(Committer.BatchFlow(new CommitterSettings { MaxInterval = TimeSpan.FromMilliseconds(20) })),
             RestartSettings.Create(TimeSpan.FromMilliseconds(10), TimeSpan.FromSeconds(1), 0.2));
-        await source.TakeWhile(_ => processed.Count < 10).RunWith(Sink.Ignore<ICommittable>(), Materializer).WaitAsync(Patience);
+        await source.TakeWhile(_ => processed.Count < 10).RunWith(Sink.Ignore<ICommittable>(), Materializer).WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, 10), processed);
     }
 
@@ -67,19 +67,19 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         await FillAsync("parts", 4, 100);
         var (first, second) = (new Share(), new Share());
         var drainFirst = RunEachPartition("sharers", "parts", first);
-        await first.UntilAsync(() => first.Sources == 4).WaitAsync(Patience);
+        await first.UntilAsync(() => first.Sources == 4).WaitAsync(Deadline);
         var drainSecond = RunEachPartition("sharers", "parts", second);
-        await second.UntilAsync(() => second.Sources == 2).WaitAsync(Patience);
-        await first.UntilAsync(() => first.Sources == 2).WaitAsync(Patience);
+        await second.UntilAsync(() => second.Sources == 2).WaitAsync(Deadline);
+        await first.UntilAsync(() => first.Sources == 2).WaitAsync(Deadline);
         for (var partition = 0; partition < 4; partition++) await SendAsync("parts", partition, 100, 1);
-        await first.UntilAsync(() => first.Values.Count(value => value == 100) == 2).WaitAsync(Patience);
-        await second.UntilAsync(() => second.Values.Count(value => value == 100) == 2).WaitAsync(Patience);
-        await drainFirst.DrainAndShutdownAsync().WaitAsync(Patience);
-        await second.UntilAsync(() => second.Sources == 4).WaitAsync(Patience);
-        await drainSecond.DrainAndShutdownAsync().WaitAsync(Patience);
+        await first.UntilAsync(() => first.Values.Count(value => value == 100) == 2).WaitAsync(Deadline);
+        await second.UntilAsync(() => second.Values.Count(value => value == 100) == 2).WaitAsync(Deadline);
+        await drainFirst.DrainAndShutdownAsync().WaitAsync(Deadline);
+        await second.UntilAsync(() => second.Sources == 4).WaitAsync(Deadline);
+        await drainSecond.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal([101L, 101, 101, 101], await CommittedAsync("sharers"));
-        await first.UntilAsync(() => first.Sources == 0).WaitAsync(Patience);
-        await second.UntilAsync(() => second.Sources == 0).WaitAsync(Patience);
+        await first.UntilAsync(() => first.Sources == 0).WaitAsync(Deadline);
+        await second.UntilAsync(() => second.Sources == 0).WaitAsync(Deadline);
     }
 
     [Fact]
@@ -99,9 +99,9 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
                 return Task.CompletedTask;
             });
         var values = await source.MergeMany(2, partition => partition.Records).Select(record => record.Value).Take(4)
-            .RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Patience);
+            .RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Deadline);
         Assert.Equal([7, 8, 9, 9], values.Order());
-        Assert.Equal(2, await revoked.Task.WaitAsync(Patience));
+        Assert.Equal(2, await revoked.Task.WaitAsync(Deadline));
         Assert.Empty(await CommittedAsync("keepers"));
     }
 
@@ -111,21 +111,21 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         await FillAsync("still", 2, 3000);
         var slow = MilenaConsumer.CommittableSource(Reading("standers"), Subscriptions.Topics("still"))
             .ToMaterialized(Sink.Queue<CommittableMessage<string, int>>(), Keep.Both).Run(Materializer);
-        var first = (await slow.Item2.PullAsync().WaitAsync(Patience)).Value;
+        var first = (await slow.Item2.PullAsync().WaitAsync(Deadline)).Value;
         // It asks for nothing more, and another member gets its partition all the same.
         await using var other = Client.CreateConsumer<string, int>(["still"], "standers", Reading("standers").Options);
-        var record = await other.NextAsync(Patience);
+        var record = await other.NextAsync(Deadline);
         Assert.Single(other.Assignment);
         Assert.Equal(0, record.Value);
         var own = new List<int>();
         while (own.Count < 2999 || own[^1] != 2999)
         {
-            var next = (await slow.Item2.PullAsync().WaitAsync(Patience)).Value;
+            var next = (await slow.Item2.PullAsync().WaitAsync(Deadline)).Value;
             if (next.Record.Partition != record.Partition) own.Add(next.Record.Value);
         }
 
         Assert.Equal(Enumerable.Range(0, 3000), own.Distinct().Order());
-        await slow.Item1.ShutdownAsync().WaitAsync(Patience);
+        await slow.Item1.ShutdownAsync().WaitAsync(Deadline);
         Assert.NotNull(first);
     }
 
@@ -135,13 +135,13 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     public async Task The_supervision_strategy_decides_about_a_record_that_cannot_be_read(Directive directive)
     {
         var topic = $"odd-{directive}";
-        await Client.Admin.CreateTopicAsync(topic, 1, cancellation: Patience);
-        await Client.SendAsync(topic, "key", 1, Patience);
-        await Client.SendAsync(topic, "key", "no number", Patience);
-        await Client.SendAsync(topic, "key", 3, Patience);
+        await Client.Admin.CreateTopicAsync(topic, 1, cancellation: Deadline);
+        await Client.SendAsync(topic, "key", 1, Deadline);
+        await Client.SendAsync(topic, "key", "no number", Deadline);
+        await Client.SendAsync(topic, "key", 3, Deadline);
         var values = MilenaConsumer.PlainSource(Reading("odds"), Subscriptions.Assignment(new TopicPartition(topic, 0)))
             .WithAttributes(ActorAttributes.CreateSupervisionStrategy(_ => directive))
-            .Select(record => record.Value).Take(2).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Patience);
+            .Select(record => record.Value).Take(2).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Deadline);
         if (directive == Directive.Resume)
         {
             Assert.Equal([1, 3], await values);
@@ -158,9 +158,9 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         await FillAsync("enough", 1, 100);
         var (control, done) = MilenaConsumer.CommittableSource(Reading("modest"), Subscriptions.Topics("enough"))
             .Take(30).Select(message => message.CommittableOffset).ToMaterialized(Committer.Sink(), Keep.Both).Run(Materializer);
-        await done.WaitAsync(Patience);
+        await done.WaitAsync(Deadline);
         // Nothing is under way any more, and so it does not wait for its time-out.
-        await control.IsShutdown.WaitAsync(Patience);
+        await control.IsShutdown.WaitAsync(Deadline);
         Assert.Equal([30L], await CommittedAsync("modest"));
     }
 
@@ -177,8 +177,8 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
                 return message.CommittableOffset;
             })
             .RunWith(Committer.Sink(), system.Materializer());
-        await all.Task.WaitAsync(Patience);
-        await system.Terminate().WaitAsync(Patience);
+        await all.Task.WaitAsync(Deadline);
+        await system.Terminate().WaitAsync(Deadline);
         Assert.Equal([5L], await CommittedAsync("enders"));
         Assert.Equal(0, await MembersAsync("enders"));
     }
@@ -186,7 +186,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     [Fact]
     public async Task Each_record_is_processed_once_while_streams_come_and_go()
     {
-        await Client.Admin.CreateTopicAsync("traffic", 5, cancellation: Patience);
+        await Client.Admin.CreateTopicAsync("traffic", 5, cancellation: Deadline);
         var isOver = false;
         var sending = Task.Run(async () =>
         {
@@ -201,18 +201,18 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             var share = new Share();
             shares.Add(share);
             running.Enqueue(round % 2 == 0 ? RunAllPartitions("travellers", "traffic", share) : RunEachPartition("travellers", "traffic", share));
-            await share.UntilAsync(() => share.Values.Count > 500).WaitAsync(Patience);
-            if (round % 3 > 0) await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Patience);
+            await share.UntilAsync(() => share.Values.Count > 500).WaitAsync(Deadline);
+            if (round % 3 > 0) await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Deadline);
         }
 
         Volatile.Write(ref isOver, true);
-        var count = await sending.WaitAsync(Patience);
+        var count = await sending.WaitAsync(Deadline);
         var last = new Share();
         running.Enqueue(RunAllPartitions("travellers", "traffic", last));
-        while (running.Count > 1) await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Patience);
+        while (running.Count > 1) await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Deadline);
         var before = shares.Sum(share => share.Values.Count);
-        await last.UntilAsync(() => before + last.Values.Count >= count).WaitAsync(Patience);
-        await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Patience);
+        await last.UntilAsync(() => before + last.Values.Count >= count).WaitAsync(Deadline);
+        await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, count), shares.Append(last).SelectMany(share => share.Values).Order());
         Assert.Equal(count, (await CommittedAsync("travellers")).Sum());
     }

@@ -15,18 +15,18 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
     [Fact]
     public async Task Records_are_written_in_the_order_of_the_stream()
     {
-        await Client.Admin.CreateTopicAsync("order", 1, cancellation: Patience);
+        await Client.Admin.CreateTopicAsync("order", 1, cancellation: Deadline);
         await Source.From(Enumerable.Range(0, 5000)).Select(number => new ProducerRecord<string, int>("order", "key", number))
-            .RunWith(MilenaProducer.PlainSink(Writing), Materializer).WaitAsync(Patience);
+            .RunWith(MilenaProducer.PlainSink(Writing), Materializer).WaitAsync(Deadline);
         var values = await MilenaConsumer.PlainSource(new ConsumerSettings<string, int>(Client, Group: null), Subscriptions.Topics("order"))
-            .Select(record => record.Value).Take(5000).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Patience);
+            .Select(record => record.Value).Take(5000).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, 5000), values);
     }
 
     [Fact]
     public async Task What_came_with_records_goes_on_behind_them()
     {
-        await Client.Admin.CreateTopicAsync("pass", 2, cancellation: Patience);
+        await Client.Admin.CreateTopicAsync("pass", 2, cancellation: Deadline);
         ProducerRecord<string, int> To(int partition, int value) => new("pass", "key", value) { Partition = partition };
         var results = await Source.From([
                 ProducerMessage.Single(To(0, 1), "one"),
@@ -34,7 +34,7 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
                 ProducerMessage.PassThrough<string, int, string>("none"),
             ])
             .Via(MilenaProducer.FlexiFlow<string, int, string>(Writing)).RunWith(Sink.Seq<ProducerResult<string, int, string>>(), Materializer)
-            .WaitAsync(Patience);
+            .WaitAsync(Deadline);
         Assert.Equal(["one", "two", "none"], results.Select(result => result.PassThrough));
         Assert.Equal([new("pass", 0, 0), new("pass", 0, 1), new RecordPosition("pass", 1, 0)], results.SelectMany(result => result.Positions));
     }
@@ -43,7 +43,7 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
     public async Task Records_go_from_topic_to_topic_and_are_committed_when_they_have_arrived()
     {
         await FillAsync("from", 2, 200);
-        await Client.Admin.CreateTopicAsync("to", 1, cancellation: Patience);
+        await Client.Admin.CreateTopicAsync("to", 1, cancellation: Deadline);
         var control = MilenaConsumer.CommittableSource(Reading("movers"), Subscriptions.Topics("from"))
             .Select(
                 message => ProducerMessage.Single(
@@ -51,8 +51,8 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
             .ToMaterialized(MilenaProducer.CommittableSink(Writing, new CommitterSettings { MaxBatch = 50 }), DrainingControl.Create)
             .Run(Materializer);
         var arrived = await MilenaConsumer.PlainSource(new ConsumerSettings<string, int>(Client, Group: null), Subscriptions.Topics("to"))
-            .Select(record => record.Value).Take(400).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Patience);
-        await control.DrainAndShutdownAsync().WaitAsync(Patience);
+            .Select(record => record.Value).Take(400).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Deadline);
+        await control.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, 200).SelectMany(number => new[] { number, number }), arrived.Order());
         Assert.Equal([200L, 200], await CommittedAsync("movers"));
     }
@@ -63,12 +63,12 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
     public async Task The_supervision_strategy_decides_about_a_record_that_the_cluster_refuses(Directive directive)
     {
         var topic = $"refuse-{directive}";
-        await Client.Admin.CreateTopicAsync(topic, 1, cancellation: Patience);
+        await Client.Admin.CreateTopicAsync(topic, 1, cancellation: Deadline);
         var results = Source.From(["small", new string('x', 2_000_000), "last"])
             .Select(text => ProducerMessage.Single(new ProducerRecord<string, string>(topic, "key", text), text.Length))
             .Via(MilenaProducer.FlexiFlow<string, string, int>(new ProducerSettings<string, string>(Client)))
             .WithAttributes(ActorAttributes.CreateSupervisionStrategy(_ => directive))
-            .Select(result => result.PassThrough).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Patience);
+            .Select(result => result.PassThrough).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Deadline);
         if (directive == Directive.Resume)
         {
             Assert.Equal([5, 4], await results);

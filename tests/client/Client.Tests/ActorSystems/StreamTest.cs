@@ -20,8 +20,6 @@ public sealed class NodeFixture : IDisposable
 /// <summary>An actor system and a client for one test.</summary>
 public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
-
     protected string Address => node.Address;
 
     protected MilenaClient Client { get; } = MilenaClient.Connect(node.Address);
@@ -31,7 +29,7 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
     protected IMaterializer Materializer => System.Materializer();
 
     /// <summary>Ends what would wait for ever.</summary>
-    protected CancellationToken Patience => _patience.Token;
+    protected CancellationToken Deadline { get; } = Wait.Token();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -39,7 +37,6 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
     {
         await System.Terminate();
         await Client.DisposeAsync();
-        _patience.Dispose();
     }
 
     protected ConsumerSettings<string, int> Reading(string group) =>
@@ -48,7 +45,7 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
     /// <summary>Creates a topic with these numbers in each partition.</summary>
     protected async Task FillAsync(string topic, int partitions, int count)
     {
-        await Client.Admin.CreateTopicAsync(topic, partitions, cancellation: Patience);
+        await Client.Admin.CreateTopicAsync(topic, partitions, cancellation: Deadline);
         for (var partition = 0; partition < partitions; partition++)
         {
             await SendAsync(topic, partition, 0, count);
@@ -58,10 +55,10 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
     protected Task SendAsync(string topic, int partition, int from, int count) =>
         Task.WhenAll(
             Enumerable.Range(from, count)
-                .Select(number => Client.SendAsync(topic, "key", number, partition: partition, cancellation: Patience).AsTask()));
+                .Select(number => Client.SendAsync(topic, "key", number, partition: partition, cancellation: Deadline).AsTask()));
 
     protected async Task<IEnumerable<long>> CommittedAsync(string group) =>
-        (await Client.Admin.ListGroupOffsetsAsync(group, Patience)).OrderBy(one => one.Key.Partition).Select(one => one.Value.Offset);
+        (await Client.Admin.ListGroupOffsetsAsync(group, Deadline)).OrderBy(one => one.Key.Partition).Select(one => one.Value.Offset);
 
-    protected async Task<int> MembersAsync(string group) => (await Client.Admin.DescribeGroupAsync(group, cancellation: Patience)).Members.Count;
+    protected async Task<int> MembersAsync(string group) => (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count;
 }

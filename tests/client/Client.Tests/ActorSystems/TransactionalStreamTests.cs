@@ -4,6 +4,7 @@ using Akka.Streams.Dsl;
 using Akka.Streams.Supervision;
 using Milena.Client.Akka;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Client.Tests.ActorSystems;
 
@@ -32,11 +33,11 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
                 await (++passed > Count / 2 ? moved.Task : Task.CompletedTask);
                 return message;
             }));
-        await allRead.Task.WaitAsync(Patience);
+        await allRead.Task.WaitAsync(Deadline);
         var second = Run(MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name)).Select(message => Note(message, moved)));
 
         await UntilCommittedAsync(4 * Count, first, second);
-        await Task.WhenAll(first.DrainAndShutdownAsync(), second.DrainAndShutdownAsync()).WaitAsync(Patience);
+        await Task.WhenAll(first.DrainAndShutdownAsync(), second.DrainAndShutdownAsync()).WaitAsync(Deadline);
         var written = await WrittenAsync();
         Assert.Equal(4, written.Count);
         Assert.All(written, ofPartition => Assert.Equal(Enumerable.Range(0, Count), ofPartition));
@@ -63,13 +64,13 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
             .Via(restartsFlow ? RestartFlow.OnFailuresWithBackoff(() => flow, RestartSettings.Create(soon, soon, 0)) : flow)
             .ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create)
             .WithAttributes(ActorAttributes.CreateSupervisionStrategy(Deciders.ResumingDecider)).Run(Materializer);
-        await Assert.ThrowsAsync<ClientException>(() => failing.StreamCompletion.WaitAsync(Patience));
-        await failing.Control.IsShutdown.WaitAsync(Patience);
+        await Assert.ThrowsAsync<ClientException>(() => failing.StreamCompletion.WaitAsync(Deadline));
+        await failing.Control.IsShutdown.WaitAsync(Deadline);
         Assert.InRange((await CommittedAsync(_name)).Single(), 16, 25);
 
         var again = Run(source);
         await UntilCommittedAsync(Count, again);
-        await again.DrainAndShutdownAsync().WaitAsync(Patience);
+        await again.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await WrittenAsync()));
     }
 
@@ -92,11 +93,11 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
             _ => source.Where(message => message.Record.Value != 25).Select(Copy).Via(flow),
         }).ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create).Run(Materializer);
         var error = await Assert.ThrowsAsync<InvalidOperationException>(() => UntilCommittedAsync(Count, failing));
-        await failing.Control.IsShutdown.WaitAsync(Patience);
+        await failing.Control.IsShutdown.WaitAsync(Deadline);
 
         var again = Run(source);
         await UntilCommittedAsync(Count, again);
-        await again.DrainAndShutdownAsync().WaitAsync(Patience);
+        await again.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await WrittenAsync()));
         Assert.Contains("ProducerMessage.PassThrough", error.Message, StringComparison.Ordinal);
     }
@@ -117,40 +118,40 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
             await goesOn.Task;
             return message;
         }));
-        await read.Task.WaitAsync(Patience);
-        Assert.Empty((await Client.Admin.RemoveMembersAsync(_name, ["first"], cancellation: Patience)).Errors);
+        await read.Task.WaitAsync(Deadline);
+        Assert.Empty((await Client.Admin.RemoveMembersAsync(_name, ["first"], cancellation: Deadline)).Errors);
         var second = Run(MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name)));
-        await (notices ? lost.Task.WaitAsync(Patience) : UntilCommittedAsync(Count, second));
+        await (notices ? lost.Task.WaitAsync(Deadline) : UntilCommittedAsync(Count, second));
         goesOn.SetResult();
 
         if (notices)
         {
             await UntilCommittedAsync(Count, first, second);
-            await first.DrainAndShutdownAsync().WaitAsync(Patience);
+            await first.DrainAndShutdownAsync().WaitAsync(Deadline);
         }
         else
         {
-            await Assert.ThrowsAnyAsync<ClientException>(() => first.StreamCompletion.WaitAsync(Patience));
+            await Assert.ThrowsAnyAsync<ClientException>(() => first.StreamCompletion.WaitAsync(Deadline));
         }
 
-        await second.DrainAndShutdownAsync().WaitAsync(Patience);
+        await second.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await WrittenAsync()));
     }
 
     [Fact]
     public async Task The_flow_emits_what_is_committed_and_reads_no_aborted_record()
     {
-        await Client.Admin.CreateTopicAsync(_name, 1, cancellation: Patience);
+        await Client.Admin.CreateTopicAsync(_name, 1, cancellation: Deadline);
         await using (var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = _name }))
         {
-            await using var aborted = await producer.BeginTransactionAsync(Patience);
-            await producer.SendAsync(_name, "key", -1, Serdes.For<string>(), Serdes.For<int>(), cancellation: Patience);
+            await using var aborted = await producer.BeginTransactionAsync(Deadline);
+            await producer.SendAsync(_name, "key", -1, Serdes.For<string>(), Serdes.For<int>(), cancellation: Deadline);
         }
 
         await SendAsync(_name, 0, 7, 1);
         var result = await MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name)).Select(Copy)
             .Via(MilenaProducer.TransactionalFlow(new ProducerSettings<string, int>(Client), $"{_name}-copier"))
-            .RunWith(Sink.First<ProducerResult<string, int, PartitionOffset>>(), Materializer).WaitAsync(Patience);
+            .RunWith(Sink.First<ProducerResult<string, int, PartitionOffset>>(), Materializer).WaitAsync(Deadline);
         Assert.Equal((7, new RecordPosition(Output, 0, 0)), (result.Message.Records[0].Value, result.Positions[0]));
         Assert.Equal([7], Assert.Single(await WrittenAsync()));
     }
@@ -164,7 +165,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         var stream = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name))
             .SelectMany(message => new[] { Copy(message), Copy(message) })
             .RunWith(MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client) { Parallelism = ofTransaction }), Materializer);
-        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => stream.WaitAsync(Patience));
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => stream.WaitAsync(Deadline));
         Assert.Contains("ProducerMessage.Multi", error.Message, StringComparison.Ordinal);
     }
 
@@ -188,19 +189,17 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
 
     private async Task UntilCommittedAsync(long count, params DrainingControl<Done>[] streams)
     {
-        while ((await CommittedAsync(_name)).Sum() < count)
-        {
-            await await Task.WhenAny(streams.Select(stream => (Task)stream.StreamCompletion).Append(Task.Delay(20, Patience)));
-        }
+        await Wait.UntilAsync(async () => streams.Any(stream => stream.StreamCompletion.IsFaulted) || (await CommittedAsync(_name)).Sum() >= count);
+        await Task.WhenAll(streams.Select(stream => stream.StreamCompletion).Where(completion => completion.IsFaulted));
     }
 
     /// <summary>The committed values by the partition that they were read from. A last record marks the end.</summary>
     private async Task<ILookup<string?, int>> WrittenAsync()
     {
-        await Client.SendAsync(Output, "end", 0, Patience);
+        await Client.SendAsync(Output, "end", 0, Deadline);
         await using var reader = Client.CreateConsumer<string, int>([Output], group: null, new ConsumerOptions { ReadCommitted = true });
         var records = new List<ConsumedRecord<string, int>>();
-        while (await reader.NextAsync(Patience) is { Key: not "end" } record)
+        while (await reader.NextAsync(Deadline) is { Key: not "end" } record)
         {
             records.Add(record);
         }

@@ -1,5 +1,6 @@
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Administration;
 
@@ -49,14 +50,14 @@ public sealed class AdminRetryTests
         var cluster = new ScriptedCluster { Waits = request => request is CreateTopicsRequest, Script = (_, _) => new DescribeClusterResponse() };
         var admin = cluster.Connect();
         await admin.DescribeClusterAsync();
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        var creating = admin.CreateTopicAsync("orders", cancellation: patience.Token);
+        using var giveUp = new CancellationTokenSource(Wait.Timeout);
+        var creating = admin.CreateTopicAsync("orders", cancellation: giveUp.Token);
         for (var call = 0; call < 40; call++)
         {
-            await admin.DescribeClusterAsync(cancellation: patience.Token);
+            await admin.DescribeClusterAsync(cancellation: giveUp.Token);
         }
 
-        await patience.CancelAsync();
+        await giveUp.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => creating);
     }
 

@@ -1,4 +1,5 @@
 using Milena.Model;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.Client.Tests.Administration;
@@ -43,29 +44,26 @@ public sealed class AdminRoutingTests
         var replicas = described.Partitions[0].Replicas;
         int[] target = [Enumerable.Range(1, 3).Single(id => !replicas.Contains(id)), replicas[0]];
         await admin.ReassignPartitionAsync(partition, target);
-        await UntilAsync(cluster, async () => !(await admin.ListReassignmentsAsync()).ContainsKey(partition), "the partition has moved");
+        await Wait.UntilAsync(async () => !(await admin.ListReassignmentsAsync()).ContainsKey(partition), expected: "the partition has moved");
         (await admin.ElectLeadersAsync([partition])).ThrowIfFailed();
         async Task<bool> HasMoved() =>
             (await admin.DescribeTopicAsync("spread")).Partitions[0] is var moved && moved.Leader == target[0]
                 && moved.Replicas.SequenceEqual(target);
-        await UntilAsync(cluster, HasMoved, "its preferred leader leads");
+        await Wait.UntilAsync(HasMoved, expected: "its preferred leader leads");
 
         // A voter leaves the quorum; the cluster itself sees to it that there are three again.
-        await UntilAsync(cluster, async () => (await admin.DescribeQuorumAsync()).Voters.Count == 3, "all vote");
+        await Wait.UntilAsync(async () => (await admin.DescribeQuorumAsync()).Voters.Count == 3, expected: "all vote");
         var quorum = await admin.DescribeQuorumAsync();
         var voter = quorum.Voters.First(one => one.Id != quorum.Leader);
         await admin.RemoveVoterAsync(voter.Id, voter.DirectoryId);
 
         // A broker that does not come back is forgotten.
         await cluster.StopAsync(voter.Id);
-        await UntilAsync(
-            cluster,
+        await Wait.UntilAsync(
             async () => (await admin.DescribeClusterAsync(includeFenced: true)).Brokers.Any(broker => broker.Id == voter.Id && broker.IsFenced),
-            "the broker is fenced");
+            expected: "the broker is fenced");
         await admin.UnregisterBrokerAsync(voter.Id);
-        await UntilAsync(cluster, async () => (await admin.DescribeClusterAsync(includeFenced: true)).Brokers.Count == 2, "the broker is forgotten");
+        await Wait.UntilAsync(
+            async () => (await admin.DescribeClusterAsync(includeFenced: true)).Brokers.Count == 2, expected: "the broker is forgotten");
     }
-
-    private static Task UntilAsync(InProcessCluster cluster, Func<Task<bool>> condition, string what) =>
-        cluster.UntilAsync(() => condition().GetAwaiter().GetResult(), what);
 }

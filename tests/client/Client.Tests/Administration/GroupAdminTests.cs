@@ -1,4 +1,5 @@
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Administration;
 
@@ -18,7 +19,7 @@ public abstract class GroupAdminTests(IServer server) : AdministrationTest(serve
         await Client.Producer.SendAsync("read", null, [1], partition: 1);
         await using (var consumer = Client.CreateConsumer<string, byte[]>(["read"], "readers"))
         {
-            await consumer.NextAsync(Patient);
+            await consumer.NextAsync(Deadline);
             var described = await Admin.DescribeGroupAsync("readers", includeAuthorizedOperations: true);
             Assert.Equal(
                 ("readers", "Stable", "classic", "consumer", "range"),
@@ -62,7 +63,7 @@ public abstract class GroupAdminTests(IServer server) : AdministrationTest(serve
         await Client.SendAsync("busy", "key", "value");
         var partition = new TopicPartition("busy", 0);
         await using var consumer = Client.CreateConsumer<string, string>(["busy"], "workers");
-        await consumer.NextAsync(Patient);
+        await consumer.NextAsync(Deadline);
         var offsets = new Dictionary<TopicPartition, long> { [partition] = 0 };
         var refused = (await Admin.AlterGroupOffsetsAsync("workers", offsets)).Errors[partition];
         Assert.Equal(ErrorCode.UnknownMemberId, refused.Code);
@@ -72,7 +73,8 @@ public abstract class GroupAdminTests(IServer server) : AdministrationTest(serve
         var unknown = await Admin.RemoveMembersAsync("workers", instanceIds: ["nobody"]);
         Assert.Equal(ErrorCode.UnknownMemberId, unknown.Errors["nobody"].Code);
         // The consumer still runs, and joins again under another id at its next heartbeat.
-        await UntilAsync(async () => !(await Admin.DescribeGroupAsync("workers")).Members.Any(one => one.Id == member), "the member is removed");
+        await Wait.UntilAsync(
+            async () => !(await Admin.DescribeGroupAsync("workers")).Members.Any(one => one.Id == member), expected: "the member is removed");
     }
 
     [SkippableFact]

@@ -57,13 +57,16 @@ public abstract class OlderApiVersionTests(IServer server) : AdministrationTest(
 
         await admin.CreateTopicAsync(topic, partitions: 1, replicationFactor: 1);
         await admin.CreatePartitionsAsync(topic, total: 2);
-        await UntilAsync(
+        await Wait.UntilAsync(
             async () => (await admin.DescribeTopicAsync(topic, includeAuthorizedOperations: true)).Partitions.Count == 2,
-            "the topic has two partitions");
+            expected: "the topic has two partitions");
         Assert.Contains(await admin.ListTopicsAsync(), one => one.Name == topic);
         var broker = Assert.Single((await admin.DescribeClusterAsync(includeAuthorizedOperations: true)).Brokers).Id;
         await admin.AlterConfigAsync(ConfigResource.Topic(topic), "retention.ms", "60000");
-        await UntilAsync(async () => (await admin.DescribeConfigsAsync([ConfigResource.Topic(topic)], includeDocumentation: true)).Values.Single().Value["retention.ms"].Value == "60000", "it is set");
+        await Wait.UntilAsync(
+            async () => (await admin.DescribeConfigsAsync([ConfigResource.Topic(topic)], includeDocumentation: true))
+                .Values.Single().Value["retention.ms"].Value == "60000",
+            expected: "it is set");
         Assert.Equal(0, (await admin.ListOffsetsAsync(topic, OffsetSpec.Latest))[0].Offset);
         Assert.Equal(0, await admin.DeleteRecordsAsync(partition, before: null));
         (await admin.ElectLeadersAsync([partition])).ThrowIfFailed();

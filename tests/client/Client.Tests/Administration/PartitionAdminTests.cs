@@ -1,4 +1,5 @@
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Administration;
 
@@ -69,9 +70,9 @@ public abstract class PartitionAdminTests(IServer server) : AdministrationTest(s
         var elected = await Admin.ElectLeadersAsync([new("led", 0), new("led", 1), new("led", 7)]);
         Assert.Equal([new("led", 0), new TopicPartition("led", 1)], elected.Succeeded.OrderBy(partition => partition.Partition));
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, elected.Errors[new("led", 7)].Code);
-        await UntilAsync(
+        await Wait.UntilAsync(
             async () => (await Admin.ElectLeadersAsync()).Succeeded.Contains(new TopicPartition("led", 1)),
-            "an election of all partitions is about this one too");
+            expected: "an election of all partitions is about this one too");
     }
 
     [SkippableFact]
@@ -109,7 +110,7 @@ public abstract class PartitionAdminTests(IServer server) : AdministrationTest(s
         Assert.True(before.Replicas.Single().SizeBytes > 0 && before.UsableBytes > 0 && before.TotalBytes >= before.UsableBytes);
         var target = Server.Directories.Single(path => path != before.Path);
         await Admin.MoveReplicaAsync(new Replica(partition, broker), target);
-        await UntilAsync(async () => await Homes() is [var home] && home.Path == target, "the replica has moved");
+        await Wait.UntilAsync(async () => await Homes() is [var home] && home.Path == target, expected: "the replica has moved");
 
         var nowhere = await Assert.ThrowsAsync<ClientException>(() => Admin.MoveReplicaAsync(new Replica(partition, broker), "/no/such/directory"));
         Assert.Equal(ErrorCode.LogDirNotFound, nowhere.Code);

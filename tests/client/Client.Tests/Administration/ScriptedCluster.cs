@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Wire;
@@ -48,19 +49,16 @@ internal sealed class ScriptedCluster : ICarrier
         lock (Asked)
         {
             Asked.Add((broker, request));
-            Time.Elapsed += AnswerTime;
+            Time.Advance(AnswerTime);
             return Script(broker, request);
         }
     }
 
     /// <summary>Measures what the script says; the short waits between tries are real.</summary>
-    private sealed class Clock : TimeProvider
+    private sealed class Clock : FakeTimeProvider
     {
-        public TimeSpan Elapsed { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Elapsed.Ticks;
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            System.CreateTimer(callback, state, dueTime, period);
     }
 
     private sealed class Connection(ScriptedCluster cluster, int broker) : IBrokerConnection

@@ -1,4 +1,5 @@
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Administration;
 
@@ -14,10 +15,10 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
         var write = new AclRule(AclResourceType.Topic, "sec", "User:bob", AclOperation.Write, Pattern: AclPattern.Prefixed);
         (await Admin.CreateAclsAsync([read, write])).ThrowIfFailed();
         var matching = new AclFilter(AclResourceType.Topic, "secret", Pattern: AclPattern.Match);
-        await UntilAsync(async () => (await Admin.DescribeAclsAsync(matching)).Count == 2, "both rules are there");
+        await Wait.UntilAsync(async () => (await Admin.DescribeAclsAsync(matching)).Count == 2, expected: "both rules are there");
         Assert.Equal([read], await Admin.DescribeAclsAsync(new AclFilter(Principal: "User:alice")));
         Assert.Equal([write], (await Admin.DeleteAclsAsync([new AclFilter(Principal: "User:bob")])).Values.Single().Value);
-        await UntilAsync(async () => (await Admin.DescribeAclsAsync()).SequenceEqual([read]), "one rule is left");
+        await Wait.UntilAsync(async () => (await Admin.DescribeAclsAsync()).SequenceEqual([read]), expected: "one rule is left");
         var wrong = read with { ResourceName = "" };
         Assert.Equal(ErrorCode.InvalidRequest, (await Admin.CreateAclsAsync([wrong])).Errors[wrong].Code);
     }
@@ -26,10 +27,10 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
     public async Task Users_get_passwords_and_lose_them()
     {
         await Admin.SetScramPasswordAsync("carol", "a long secret", ScramMechanism.Sha256, iterations: 5000);
-        await UntilAsync(async () => (await Admin.DescribeScramUsersAsync()).ContainsKey("carol"), "the user is known");
+        await Wait.UntilAsync(async () => (await Admin.DescribeScramUsersAsync()).ContainsKey("carol"), expected: "the user is known");
         Assert.Equal([new ScramCredential(ScramMechanism.Sha256, 5000)], (await Admin.DescribeScramUsersAsync())["carol"]);
         await Admin.DeleteScramPasswordAsync("carol", ScramMechanism.Sha256);
-        await UntilAsync(async () => !(await Admin.DescribeScramUsersAsync()).ContainsKey("carol"), "the user is gone");
+        await Wait.UntilAsync(async () => !(await Admin.DescribeScramUsersAsync()).ContainsKey("carol"), expected: "the user is gone");
         Assert.Equal(ErrorCode.ResourceNotFound, (await Assert.ThrowsAsync<ClientException>(() => Admin.DeleteScramPasswordAsync("carol"))).Code);
     }
 
@@ -40,14 +41,15 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
         await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["producer_byte_rate"] = 1000, ["consumer_byte_rate"] = 2000 });
         await Admin.AlterQuotasAsync(others, new Dictionary<string, double?> { ["producer_byte_rate"] = 10 });
         await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["consumer_byte_rate"] = null });
-        await UntilAsync(async () => await Admin.DescribeQuotasAsync() is { Count: 2 } all && all[alice].Count == 1, "the quotas are set");
+        await Wait.UntilAsync(
+            async () => await Admin.DescribeQuotasAsync() is { Count: 2 } all && all[alice].Count == 1, expected: "the quotas are set");
         Assert.Equal([KeyValuePair.Create("producer_byte_rate", 1000d)], (await Admin.DescribeQuotasAsync(alice)).Single().Value);
         Assert.Equal([others], (await Admin.DescribeQuotasAsync(others)).Keys);
 
         // The tests that share the broker would be held back by them.
         await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["producer_byte_rate"] = null });
         await Admin.AlterQuotasAsync(others, new Dictionary<string, double?> { ["producer_byte_rate"] = null });
-        await UntilAsync(async () => (await Admin.DescribeQuotasAsync()).Count == 0, "the quotas are gone");
+        await Wait.UntilAsync(async () => (await Admin.DescribeQuotasAsync()).Count == 0, expected: "the quotas are gone");
     }
 
     [SkippableFact]

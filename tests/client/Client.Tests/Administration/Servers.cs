@@ -78,9 +78,6 @@ public sealed class KafkaServers : ICollectionFixture<KafkaServer>;
 /// <summary>A client for each test.</summary>
 public abstract class AdministrationTest(IServer server) : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
-    private readonly CancellationTokenSource _patience = new(Patience);
     private MilenaClient? _client;
 
     protected IServer Server { get; } = server;
@@ -89,7 +86,7 @@ public abstract class AdministrationTest(IServer server) : IAsyncLifetime
 
     protected AdminClient Admin => Client.Admin;
 
-    protected CancellationToken Patient => _patience.Token;
+    protected CancellationToken Deadline { get; } = Wait.Token();
 
     public Task InitializeAsync()
     {
@@ -103,26 +100,6 @@ public abstract class AdministrationTest(IServer server) : IAsyncLifetime
         if (_client is not null)
         {
             await _client.DisposeAsync();
-        }
-
-        _patience.Dispose();
-    }
-
-    /// <summary>Waits for what a broker does by itself after it has answered.</summary>
-    /// <param name="what">What is awaited, for the message.</param>
-    protected async Task UntilAsync(Func<Task<bool>> condition, string what)
-    {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        try
-        {
-            while (!await condition())
-            {
-                await timer.WaitForNextTickAsync(Patient);
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            throw new TimeoutException($"Not within {Patience}: {what}");
         }
     }
 }

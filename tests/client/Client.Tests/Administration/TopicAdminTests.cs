@@ -1,4 +1,5 @@
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Administration;
 
@@ -17,8 +18,9 @@ public abstract class TopicAdminTests(IServer server) : AdministrationTest(serve
         var created = await Admin.CreateTopicAsync("orders", partitions: 3, configs: new Dictionary<string, string> { ["retention.ms"] = "3600000" });
         Assert.Equal(("orders", 3, 1), (created.Name, created.Partitions, created.ReplicationFactor));
         Assert.Equal("3600000", created.Configs!["retention.ms"]);
-        await UntilAsync(
-            async () => (await Admin.ListTopicsAsync()).Contains(new TopicListing("orders", created.Id, IsInternal: false)), "the topic is listed");
+        await Wait.UntilAsync(
+            async () => (await Admin.ListTopicsAsync()).Contains(new TopicListing("orders", created.Id, IsInternal: false)),
+            expected: "the topic is listed");
 
         var described = await Admin.DescribeTopicAsync("orders");
         var broker = (await Admin.DescribeClusterAsync()).Brokers.Single().Id;
@@ -27,7 +29,7 @@ public abstract class TopicAdminTests(IServer server) : AdministrationTest(serve
         Assert.All(described.Partitions, partition => Assert.Equal([broker], partition.Replicas));
 
         await Admin.DeleteTopicAsync("orders");
-        await UntilAsync(async () => (await Admin.ListTopicsAsync()).All(topic => topic.Name != "orders"), "the topic is gone");
+        await Wait.UntilAsync(async () => (await Admin.ListTopicsAsync()).All(topic => topic.Name != "orders"), expected: "the topic is gone");
         var gone = await Assert.ThrowsAsync<ClientException>(() => Admin.DescribeTopicAsync("orders"));
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, gone.Code);
     }
@@ -39,8 +41,9 @@ public abstract class TopicAdminTests(IServer server) : AdministrationTest(serve
         await Admin.DeleteTopicAsync(first.Id);
         var second = await Admin.CreateTopicAsync("again", partitions: 1);
         Assert.Equal(ErrorCode.UnknownTopicId, (await Assert.ThrowsAsync<ClientException>(() => Admin.DeleteTopicAsync(first.Id))).Code);
-        await UntilAsync(
-            async () => (await Admin.ListTopicsAsync()).Contains(new TopicListing("again", second.Id, IsInternal: false)), "the second one is there");
+        await Wait.UntilAsync(
+            async () => (await Admin.ListTopicsAsync()).Contains(new TopicListing("again", second.Id, IsInternal: false)),
+            expected: "the second one is there");
     }
 
     [SkippableFact]
@@ -90,7 +93,8 @@ public abstract class TopicAdminTests(IServer server) : AdministrationTest(serve
         await Admin.CreateTopicsAsync([new NewTopic("placed") { Replicas = [[broker], [broker]] }]);
         await Admin.CreatePartitionsAsync("placed", total: 3);
         (await Admin.CreatePartitionsAsync([new NewPartitions("placed", 4) { Replicas = [[broker]] }])).ThrowIfFailed();
-        await UntilAsync(async () => (await Admin.DescribeTopicAsync("placed")).Partitions.Count == 4, "the topic has four partitions");
+        await Wait.UntilAsync(
+            async () => (await Admin.DescribeTopicAsync("placed")).Partitions.Count == 4, expected: "the topic has four partitions");
         var fewer = await Assert.ThrowsAsync<ClientException>(() => Admin.CreatePartitionsAsync("placed", total: 2));
         Assert.Equal(ErrorCode.InvalidPartitions, fewer.Code);
     }

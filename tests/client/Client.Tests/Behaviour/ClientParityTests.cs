@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using Milena.Client.Tests.Consuming;
 using Milena.Model;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Client.Tests.Behaviour;
@@ -49,13 +51,11 @@ public sealed class ClustersFixture : IAsyncLifetime, IDisposable
 
 /// <summary>What a client does is the same over each carrier, with Apache Kafka, and with Confluent.Kafka.</summary>
 [Trait("Set", "Full")]
-public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<ClustersFixture>, IDisposable
+public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<ClustersFixture>
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
+    private readonly CancellationToken _deadline = Wait.Token();
 
     public static TheoryData<string> Ways => ["TCP", "Akka remoting", "in process", "Apache Kafka", "Confluent.Kafka"];
-
-    public void Dispose() => _patience.Dispose();
 
     [SkippableTheory]
     [MemberData(nameof(Ways))]
@@ -78,7 +78,7 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
         await using var reader = client.Read(Topic("whole", way));
         foreach (var record in records)
         {
-            Assert.Equal(record, await reader.NextAsync(_patience.Token));
+            Assert.Equal(record, await reader.NextAsync(_deadline));
         }
     }
 
@@ -109,13 +109,13 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
         await Task.WhenAll(Enumerable.Range(0, 10).Select(number => client.SendAsync(topic, new TestRecord("key", $"{number}"))));
         await using (var first = client.Read(topic, $"readers-{way}"))
         {
-            for (var i = 0; i < 4; i++) Assert.Equal(i, (await first.NextAsync(_patience.Token)).Offset);
+            for (var i = 0; i < 4; i++) Assert.Equal(i, (await first.NextAsync(_deadline)).Offset);
             await first.CommitAsync();
-            await first.NextAsync(_patience.Token);
+            await first.NextAsync(_deadline);
         }
 
         await using var second = client.Read(topic, $"readers-{way}");
-        Assert.Equal(4, (await second.NextAsync(_patience.Token)).Offset);
+        Assert.Equal(4, (await second.NextAsync(_deadline)).Offset);
     }
 
     [SkippableTheory]
@@ -124,22 +124,19 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
     {
         var topic = Topic("shared", way);
         await using var client = await clusters.ConnectAsync(way, topic);
-        var seen = new HashSet<(int, long)>();
+        var seen = new ConcurrentDictionary<(int, long), bool>();
         await using var first = client.Read(topic, $"sharers-{way}");
         await using var second = client.Read(topic, $"sharers-{way}");
-        using var enough = CancellationTokenSource.CreateLinkedTokenSource(_patience.Token);
-        var (both, one) = (CollectAsync(first, seen, enough.Token), CollectAsync(second, seen, enough.Token));
-        await SendToAllAsync(client, topic, 25);
-        await UntilAsync(() => Count(seen) == 100);
-        await enough.CancelAsync();
-        await Task.WhenAll(both, one);
+        await CollectAsync(100, first, second);
         await second.DisposeAsync();
-        await SendToAllAsync(client, topic, 25);
-        using var rest = CancellationTokenSource.CreateLinkedTokenSource(_patience.Token);
-        both = CollectAsync(first, seen, rest.Token);
-        await UntilAsync(() => Count(seen) == 200);
-        await rest.CancelAsync();
-        await both;
+        await CollectAsync(200, first);
+
+        async Task CollectAsync(int total, params IReaderUnderTest[] readers)
+        {
+            using var enough = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
+            await Task.WhenAll([.. readers.Select(reader => ReadAsync(reader, seen, total, enough)), SendToAllAsync(client, topic, 25)]);
+            Assert.Equal(total, seen.Count);
+        }
     }
 
     [SkippableTheory]
@@ -155,37 +152,27 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
 
     private static string Topic(string name, string way) => $"{name}-{way.Replace(' ', '-')}";
 
-    private static int Count(HashSet<(int, long)> seen)
-    {
-        lock (seen) return seen.Count;
-    }
-
     private static Task SendToAllAsync(IClientUnderTest client, string topic, int each) =>
         Task.WhenAll(Enumerable.Range(0, 4 * each).Select(number => client.SendAsync(topic, new TestRecord("key", $"{number}", number % 4))));
 
-    private static async Task CollectAsync(IReaderUnderTest reader, HashSet<(int, long)> seen, CancellationToken enough)
+    /// <summary>The reader that completes the total ends the others.</summary>
+    private static async Task ReadAsync(
+        IReaderUnderTest reader, ConcurrentDictionary<(int, long), bool> seen, int total, CancellationTokenSource enough)
     {
         try
         {
-            while (true)
+            while (seen.Count < total)
             {
-                var record = await reader.NextAsync(enough);
-                // Not committed: while the partitions are shared out anew, that may be refused. What comes twice counts once.
-                lock (seen) seen.Add((record.Partition, record.Offset));
+                var record = await reader.NextAsync(enough.Token);
+                // Not committed: during a rebalance that may be refused. What comes twice counts once.
+                seen[(record.Partition, record.Offset)] = true;
             }
-        }
-        catch (OperationCanceledException)
-        {
-            // All that was sent has come.
-        }
-    }
 
-    private async Task UntilAsync(Func<bool> condition)
-    {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        while (!condition())
+            await enough.CancelAsync();
+        }
+        catch (OperationCanceledException) when (seen.Count == total)
         {
-            await timer.WaitForNextTickAsync(_patience.Token);
+            // Another reader has got the last record.
         }
     }
 }

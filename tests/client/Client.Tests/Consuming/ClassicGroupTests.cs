@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Consuming;
 
@@ -44,7 +45,7 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         var values = (await ReadUntilAsync(first, () => early.IsCompleted && first.Assignment.Count == 3, "both members"))
             .Select(record => record.Value).ToList();
         values.AddRange((await early).Select(record => record.Value));
-        await first.CommitAsync(Patience);
+        await first.CommitAsync(Deadline);
         await first.DisposeAsync();
         values.AddRange((await ReadUntilAsync(second, () => second.Assignment.Count == 6 && second.Assignment.All(partition => second.Position(partition) == 100), "the rest")).Select(record => record.Value));
         Assert.Equal(Enumerable.Range(0, 600), values.Order());
@@ -98,7 +99,7 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         CreateTopic("leave", 1);
         await SendAsync("leave", 0, 0, 10);
         var consumer = Client.CreateConsumer<string, int>("leavers", Quick with { AutoCommitInterval = TimeSpan.Zero });
-        consumer.Subscribe(["leave"], new RebalanceCallbacks { Revoked = _ => consumer.CommitAsync(Patience) });
+        consumer.Subscribe(["leave"], new RebalanceCallbacks { Revoked = _ => consumer.CommitAsync(Deadline) });
         Assert.Equal([0, 1, 2, 3], await ReadAsync(consumer, 4));
         await consumer.DisposeAsync();
         // The last record was in hand still: it comes again.
@@ -114,17 +115,17 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         await using var slow = Client.CreateConsumer<string, int>(
             "sloths", Quick with { MaxPollInterval = TimeSpan.FromMilliseconds(400), AutoCommitInterval = TimeSpan.Zero });
         slow.Subscribe(["slow"], Noting("slow"));
-        var record = await slow.NextAsync(Patience);
+        var record = await slow.NextAsync(Deadline);
         // It works on the record until another member has it.
         await using (var other = Client.CreateConsumer<string, int>(["slow"], "sloths", Quick))
         {
             Assert.Equal([0, 1], await ReadAsync(other, 2));
-            var failure = await Assert.ThrowsAsync<CommitFailedException>(() => slow.CommitAsync(record, Patience));
+            var failure = await Assert.ThrowsAsync<CommitFailedException>(() => slow.CommitAsync(record, Deadline));
             Assert.False(failure.IsRetriable);
         }
 
         // The group has no members now, and so takes offsets from outside.
-        await Assert.ThrowsAsync<CommitFailedException>(() => slow.CommitAsync(record, Patience));
+        await Assert.ThrowsAsync<CommitFailedException>(() => slow.CommitAsync(record, Deadline));
         Assert.Equal([1], await ReadAsync(slow, 1));
         Assert.Equal(["slow assigned 1", "slow lost 1", "slow assigned 1"], _events);
     }
@@ -155,7 +156,7 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         await ReadUntilAsync(old, () => old.Assignment.Count == 1, "its partition");
         await using var young = Client.CreateConsumer<string, int>(["fence"], "fenced", Quick with { InstanceId = "one" });
         await ReadUntilAsync(young, () => young.Assignment.Count == 1, "its partition");
-        var failure = await Assert.ThrowsAsync<ClientException>(async () => await old.NextAsync(Patience));
+        var failure = await Assert.ThrowsAsync<ClientException>(async () => await old.NextAsync(Deadline));
         Assert.Equal(ErrorCode.FencedInstanceId, failure.Code);
     }
 
@@ -182,13 +183,13 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         var (partition, other) = (new TopicPartition("notes", 0), new TopicPartition("notes", 1));
         await using var consumer = Client.CreateConsumer<string, int>("noters", Quick with { AutoCommitInterval = TimeSpan.Zero });
         consumer.Assign(partition);
-        await consumer.NextAsync(Patience);
-        var second = await consumer.NextAsync(Patience);
-        Assert.Empty(await consumer.CommittedAsync([partition, other], Patience));
-        await consumer.CommitAsync(second, Patience);
-        Assert.Equal(new CommittedOffset(2, "", second.LeaderEpoch), (await consumer.CommittedAsync([partition, other], Patience))[partition]);
-        await consumer.CommitAsync(new Dictionary<TopicPartition, CommittedOffset> { [other] = new(0, "begun") }, Patience);
-        Assert.Equal(new CommittedOffset(0, "begun"), (await consumer.CommittedAsync([other], Patience))[other]);
+        await consumer.NextAsync(Deadline);
+        var second = await consumer.NextAsync(Deadline);
+        Assert.Empty(await consumer.CommittedAsync([partition, other], Deadline));
+        await consumer.CommitAsync(second, Deadline);
+        Assert.Equal(new CommittedOffset(2, "", second.LeaderEpoch), (await consumer.CommittedAsync([partition, other], Deadline))[partition]);
+        await consumer.CommitAsync(new Dictionary<TopicPartition, CommittedOffset> { [other] = new(0, "begun") }, Deadline);
+        Assert.Equal(new CommittedOffset(0, "begun"), (await consumer.CommittedAsync([other], Deadline))[other]);
         await using var next = Client.CreateConsumer<string, int>("noters", Quick);
         next.Assign(partition);
         Assert.Equal([2], await ReadAsync(next, 1));
@@ -204,13 +205,10 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         Assert.Equal([0, 1, 2], await ReadAsync(consumer, 3));
         var partition = new TopicPartition("auto", 0);
         await using var observer = Client.CreateConsumer<string, int>("autos");
-        CommittedOffset committed = default;
-        var asking = Task.Run(async () =>
-        {
-            while (committed.Offset < 3) committed = (await observer.CommittedAsync([partition], Patience)).GetValueOrDefault(partition);
-        });
+        var asking = Wait.UntilAsync(
+            async () => (await observer.CommittedAsync([partition], Deadline)).GetValueOrDefault(partition), committed => committed.Offset >= 3);
         await ReadUntilAsync(consumer, () => asking.IsCompleted, "the commit");
-        Assert.Equal(3, committed.Offset);
+        Assert.Equal(3, (await asking).Offset);
     }
 
     [SkippableFact]
@@ -220,7 +218,7 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         await using var first = Client.CreateConsumer<string, int>(["odd"], "odds", Quick with { Assignors = [Assignor.RoundRobin] });
         await ReadUntilAsync(first, () => first.Assignment.Count == 1, "its partition");
         await using var second = Client.CreateConsumer<string, int>(["odd"], "odds", Quick with { Assignors = [Assignor.Sticky] });
-        var failure = await Assert.ThrowsAsync<ClientException>(async () => await second.NextAsync(Patience));
+        var failure = await Assert.ThrowsAsync<ClientException>(async () => await second.NextAsync(Deadline));
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, failure.Code);
     }
 
@@ -230,7 +228,7 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         CreateTopic("end", 1);
         var consumer = Client.CreateConsumer<string, int>(["end"], "enders", Quick);
         await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 1, "its partition");
-        var waiting = consumer.NextAsync(Patience).AsTask();
+        var waiting = consumer.NextAsync(Deadline).AsTask();
         await consumer.DisposeAsync();
         await Assert.ThrowsAsync<ObjectDisposedException>(() => waiting);
     }
@@ -246,16 +244,11 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         await using var consumer = Client.CreateConsumer<string, int>(
             [kept, dropped], group, Cooperative with { GroupProtocol = protocol, MaxPollInterval = TimeSpan.FromSeconds(2) });
         await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 2, "both partitions");
-        using var reading = CancellationTokenSource.CreateLinkedTokenSource(Patience);
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(Deadline);
         consumer.Subscribe([kept], new RebalanceCallbacks
         {
-            Revoked = async _ =>
-            {
-                while (_events.IsEmpty && (await Client.Admin.DescribeGroupAsync(group, cancellation: Patience)).Members.Count > 0)
-                {
-                    await Task.Delay(50, Patience);
-                }
-            },
+            Revoked = _ => Wait.UntilAsync(
+                async () => !_events.IsEmpty || (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count == 0),
             Lost = partitions => Note($"lost {partitions.Count(partition => partition.Topic == kept)}"),
             Shared = () => Task.WhenAll(Note("shared"), reading.CancelAsync()),
         });

@@ -1,11 +1,12 @@
 using Milena.Client.Tests.Producing;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Consuming;
 
 /// <summary>A member begins to join while its commit is on the way, and hears the group's refusal before it hears of its new generation.</summary>
-public sealed class CommitDuringRebalanceTests : IDisposable
+public sealed class CommitDuringRebalanceTests
 {
     private static readonly TopicPartition Partition = new(ModelBrokers.Topic, 0);
     private static readonly ConsumerOptions Options = new()
@@ -15,7 +16,7 @@ public sealed class CommitDuringRebalanceTests : IDisposable
         AutoCommitInterval = TimeSpan.Zero,
     };
 
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
+    private readonly CancellationToken _deadline = Wait.Token();
     private readonly TaskCompletionSource _reads = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _joinsAgain = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _commits = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -27,8 +28,6 @@ public sealed class CommitDuringRebalanceTests : IDisposable
     private volatile bool _isRebalancing;
     private volatile int _committedIn;
 
-    public void Dispose() => _patience.Dispose();
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -37,16 +36,16 @@ public sealed class CommitDuringRebalanceTests : IDisposable
         await using var client = MilenaClient.Connect(new ModelBrokers(partitions: 1) { Other = Answer, Pause = Pause }, "model:1");
         await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id" });
         await using var consumer = client.CreateConsumer<string, int>([ModelBrokers.Topic], "group", Options);
-        using var reading = CancellationTokenSource.CreateLinkedTokenSource(_patience.Token);
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
         var next = consumer.NextBatchAsync(reading.Token).AsTask();
-        await _reads.Task.WaitAsync(_patience.Token);
+        await _reads.Task.WaitAsync(_deadline);
 
         var offsets = new Dictionary<TopicPartition, CommittedOffset> { [Partition] = new(5) };
-        await using var transaction = await producer.BeginTransactionAsync(_patience.Token);
+        await using var transaction = await producer.BeginTransactionAsync(_deadline);
         var committing = inTransaction
-            ? transaction.AddPositionsAsync(consumer, offsets, _patience.Token)
-            : consumer.CommitAsync(offsets, _patience.Token);
-        await _joinsAgain.Task.WaitAsync(_patience.Token);
+            ? transaction.AddPositionsAsync(consumer, offsets, _deadline)
+            : consumer.CommitAsync(offsets, _deadline);
+        await _joinsAgain.Task.WaitAsync(_deadline);
         await AnswerBothAsync();
         await committing;
         Assert.Equal(2, _committedIn);
@@ -63,16 +62,16 @@ public sealed class CommitDuringRebalanceTests : IDisposable
         {
             Revoked = _ => consumer.CommitAsync(new Dictionary<TopicPartition, CommittedOffset> { [Partition] = new(5) }),
         });
-        using var reading = CancellationTokenSource.CreateLinkedTokenSource(_patience.Token);
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
         var next = consumer.NextBatchAsync(reading.Token).AsTask();
-        await _reads.Task.WaitAsync(_patience.Token);
+        await _reads.Task.WaitAsync(_deadline);
         _isRebalancing = true;
-        await _joinsAgain.Task.WaitAsync(_patience.Token);
+        await _joinsAgain.Task.WaitAsync(_deadline);
         await reading.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
 
         var closing = consumer.DisposeAsync();
-        await _commits.Task.WaitAsync(_patience.Token);
+        await _commits.Task.WaitAsync(_deadline);
         await AnswerBothAsync();
         await closing;
         Assert.Equal(2, _committedIn);

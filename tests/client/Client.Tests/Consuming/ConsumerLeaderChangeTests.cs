@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 using Milena.Wire;
 
 namespace Milena.Client.Tests.Consuming;
@@ -17,18 +18,14 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
 
     private readonly TwoBrokers _brokers = new();
     private readonly ClusterLink _cluster;
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(1));
+    private readonly CancellationToken _deadline = Wait.Token();
 
     public ConsumerLeaderChangeTests() =>
         _cluster = new ClusterLink(_brokers, [new BrokerView(-1, "one", 1)], new ClientOptions { MetadataMaxAge = TimeSpan.FromMinutes(5) });
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
-    {
-        await _cluster.DisposeAsync();
-        _patience.Dispose();
-    }
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task A_replica_in_the_clients_rack_is_read_from_until_it_lacks_the_offset()
@@ -42,8 +39,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         };
         await using var consumer = Consumer(new ConsumerOptions { Rack = "near" });
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
-        Assert.Equal(0, (await consumer.NextAsync(_patience.Token)).Value);
-        Assert.Equal(1, (await consumer.NextAsync(_patience.Token)).Value);
+        Assert.Equal(0, (await consumer.NextAsync(_deadline)).Value);
+        Assert.Equal(1, (await consumer.NextAsync(_deadline)).Value);
         Assert.Equal(["broker 1 from 0", "broker 2 from 0", "broker 2 from 1", "broker 1 from 1"], _brokers.Fetches.Take(4));
     }
 
@@ -58,9 +55,9 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         _brokers.EndOf = asked => asked == 1 ? 2 : -1;
         await using var consumer = Consumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
-        for (var offset = 0; offset < 3; offset++) Assert.Equal(offset, (await consumer.NextAsync(_patience.Token)).Offset);
+        for (var offset = 0; offset < 3; offset++) Assert.Equal(offset, (await consumer.NextAsync(_deadline)).Offset);
         epoch = 2;
-        var next = await consumer.NextAsync(_patience.Token);
+        var next = await consumer.NextAsync(_deadline);
         Assert.Equal((2L, 2), (next.Offset, next.LeaderEpoch));
     }
 
@@ -83,10 +80,10 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         };
         await using var consumer = Consumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
-        Assert.Equal(0, (await consumer.NextAsync(_patience.Token)).Offset);
+        Assert.Equal(0, (await consumer.NextAsync(_deadline)).Offset);
         Volatile.Write(ref epoch, 2);
-        await isCut.Task.WaitAsync(_patience.Token);
-        for (var offset = 1; offset < 5; offset++) Assert.Equal(offset, (await consumer.NextAsync(_patience.Token)).Offset);
+        await isCut.Task.WaitAsync(_deadline);
+        for (var offset = 1; offset < 5; offset++) Assert.Equal(offset, (await consumer.NextAsync(_deadline)).Offset);
     }
 
     [Fact]
@@ -102,10 +99,10 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
             hasMoved = true;
             return 5;
         };
-        await _cluster.TopicAsync(Partition.Topic, _patience.Token);
+        await _cluster.TopicAsync(Partition.Topic, _deadline);
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 7 });
         consumer.Seek(Partition, 7, leaderEpoch: 1);
-        Assert.Equal(1, (await consumer.NextAsync(_patience.Token)).Offset);
+        Assert.Equal(1, (await consumer.NextAsync(_deadline)).Offset);
     }
 
     [Fact]
@@ -124,11 +121,11 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         });
         using var impatient = new CancellationTokenSource();
         var first = consumer.NextAsync(impatient.Token).AsTask();
-        await called.Task.WaitAsync(_patience.Token);
-        await _brokers.Asked(offset: 1).WaitAsync(_patience.Token);
+        await called.Task.WaitAsync(_deadline);
+        await _brokers.Asked(offset: 1).WaitAsync(_deadline);
         await impatient.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
-        var second = consumer.NextAsync(_patience.Token).AsTask();
+        var second = consumer.NextAsync(_deadline).AsTask();
         Assert.False(second.IsCompleted);
         end.SetResult();
         Assert.Equal(0, (await second).Offset);
@@ -140,10 +137,10 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         _brokers.OnFetch = (_, offset, _) => offset == 0 ? new() { Records = All(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
         await using var consumer = Consumer(new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero }, group: "g");
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
-        Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_patience.Token)).Offset);
-        await consumer.CommitAsync(_patience.Token);
-        await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(_patience.Token));
-        await consumer.CommitAsync(_patience.Token);
+        Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_deadline)).Offset);
+        await consumer.CommitAsync(_deadline);
+        await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(_deadline));
+        await consumer.CommitAsync(_deadline);
         Assert.Equal([1, 2], _brokers.Commits);
     }
 
@@ -171,20 +168,20 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         await using var cluster = new ClusterLink(_brokers, [new BrokerView(-1, "one", 1)], new ClientOptions { MetadataMaxAge = TimeSpan.Zero });
         await using var consumer = new Consumer<string, int>(cluster, null, new ConsumerOptions(), Serdes.For<string>(), Serdes.For<int>());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
-        Assert.Equal(0, (await consumer.NextAsync(_patience.Token)).Value);
+        Assert.Equal(0, (await consumer.NextAsync(_deadline)).Value);
         Volatile.Write(ref isRead, true);
-        await isNoted.Task.WaitAsync(_patience.Token);
-        Assert.Equal([1, 2], (await consumer.NextBatchAsync(_patience.Token)).Select(record => record.Value));
+        await isNoted.Task.WaitAsync(_deadline);
+        Assert.Equal([1, 2], (await consumer.NextBatchAsync(_deadline)).Select(record => record.Value));
         if (isLeft)
         {
             // The partition can be read again: another refusal would be no old one.
             Volatile.Write(ref isRead, false);
             consumer.Seek(Partition, 0);
-            Assert.Equal(0, (await consumer.NextBatchAsync(_patience.Token))[0].Value);
+            Assert.Equal(0, (await consumer.NextBatchAsync(_deadline))[0].Value);
             return;
         }
 
-        var refused = await Assert.ThrowsAsync<ClientException>(async () => await consumer.NextBatchAsync(_patience.Token));
+        var refused = await Assert.ThrowsAsync<ClientException>(async () => await consumer.NextBatchAsync(_deadline));
         Assert.Equal(ErrorCode.TopicAuthorizationFailed, refused.Code);
     }
 
@@ -209,9 +206,9 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         _brokers.OnFetch = (_, offset, _) => offset == 0 ? new() { Records = All(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
         await using var consumer = Consumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
-        Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_patience.Token)).Offset);
+        Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_deadline)).Offset);
         consumer.Seek(Partition, 0);
-        Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_patience.Token)).Offset);
+        Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_deadline)).Offset);
     }
 
     [Fact]
@@ -225,7 +222,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         };
         var consumer = Consumer(new ConsumerOptions(), group: "g");
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
-        Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_patience.Token)).Offset);
+        Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_deadline)).Offset);
         await consumer.DisposeAsync();
         Assert.DoesNotContain(_brokers.Commits, offset => offset > 0);
     }
@@ -236,10 +233,10 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         _brokers.Epoch = () => 2;
         _brokers.EndOf = _ => 5;
         await using var consumer = Consumer(new ConsumerOptions { OffsetReset = OffsetReset.None });
-        await _cluster.TopicAsync(Partition.Topic, _patience.Token);
+        await _cluster.TopicAsync(Partition.Topic, _deadline);
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 7 });
         consumer.Seek(Partition, 7, leaderEpoch: 1);
-        var lost = await Assert.ThrowsAsync<OffsetLostException>(async () => await consumer.NextAsync(_patience.Token));
+        var lost = await Assert.ThrowsAsync<OffsetLostException>(async () => await consumer.NextAsync(_deadline));
         Assert.Equal((7L, 5L), (lost.Offset, lost.EndOffset));
     }
 
@@ -249,11 +246,11 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         _brokers.OnFetch = (_, offset, _) => new() { Records = Numbers(offset, epoch: 1, isDamaged: offset == 0), HighWatermark = 2 };
         await using var consumer = Consumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
-        await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_patience.Token));
-        var damaged = await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_patience.Token));
+        await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline));
+        var damaged = await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline));
         Assert.Equal((ErrorCode.CorruptMessage, Partition, 0L, 1L), (damaged.Code, damaged.Partition, damaged.Offset, damaged.NextOffset));
         consumer.Seek(damaged.Partition, damaged.NextOffset);
-        Assert.Equal(1, (await consumer.NextAsync(_patience.Token)).Offset);
+        Assert.Equal(1, (await consumer.NextAsync(_deadline)).Offset);
     }
 
     /// <summary>A batch of one record, whose value is its offset.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Client.Tests.Consuming;
@@ -10,7 +11,7 @@ public sealed class ConsumerOutOfMemoryTests(MilenaFixture milena) : IClassFixtu
     [InlineData(2)]
     public async Task A_record_that_finds_no_memory_is_read_again(int unlucky)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var deadline = Wait.Token();
         var (client, topic) = (milena.Broker.Client, $"memory-{unlucky}");
         await Task.WhenAll(Enumerable.Range(1, 3).Select(number => client.SendAsync(topic, "key", number).AsTask()));
         await using var consumer = client.CreateConsumer([topic], group: null, keys: Serdes.For<string>(), values: new Numbers(unlucky));
@@ -20,7 +21,7 @@ public sealed class ConsumerOutOfMemoryTests(MilenaFixture milena) : IClassFixtu
         {
             try
             {
-                read.AddRange((await consumer.NextBatchAsync(patience.Token)).Select(record => record.Value));
+                read.AddRange((await consumer.NextBatchAsync(deadline)).Select(record => record.Value));
             }
             catch (InsufficientMemoryException)
             {

@@ -10,18 +10,18 @@ public sealed class ConsumerOutageTests
     {
         string[] settings = ["--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4"];
         using var node = new NodeProcess().Start(settings);
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var deadline = Wait.Token();
         await using var client = MilenaClient.Connect(node.Address);
-        await client.SendAsync("outage", "key", 1, patience.Token);
+        await client.SendAsync("outage", "key", 1, deadline);
         await using var consumer = client.CreateConsumer<string, int>(
             ["outage"], "survivors", new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(200) });
-        Assert.Equal(1, (await consumer.NextAsync(patience.Token)).Value);
-        var next = consumer.NextAsync(patience.Token).AsTask();
+        Assert.Equal(1, (await consumer.NextAsync(deadline)).Value);
+        var next = consumer.NextAsync(deadline).AsTask();
         node.Kill();
         node.Start(settings);
-        await client.SendAsync("outage", "key", 2, patience.Token);
+        await client.SendAsync("outage", "key", 2, deadline);
         Assert.Equal(2, (await next).Value);
-        await consumer.CommitAsync(patience.Token);
+        await consumer.CommitAsync(deadline);
     }
 
     [Fact]
@@ -41,7 +41,7 @@ public sealed class ConsumerOutageTests
         var consumer = client.CreateConsumer<string, int>(["nowhere"], "nobodies");
         using var cancelled = new CancellationTokenSource(TimeSpan.FromMilliseconds(50));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await consumer.NextAsync(cancelled.Token));
-        await consumer.DisposeAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(1));
+        await consumer.DisposeAsync().AsTask().InTime();
         await Assert.ThrowsAsync<ObjectDisposedException>(async () => await consumer.NextAsync());
     }
 }

@@ -21,7 +21,7 @@ public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
         var partition = new TopicPartition("seek", 0);
         CreateTopic("seek", 1, ("retention.ms", "-1"));
         for (var hour = 0; hour < 5; hour++) await Client.SendAsync<string, int>(
-            "seek", null, hour, timestamp: Noon.AddHours(hour), cancellation: Patience);
+            "seek", null, hour, timestamp: Noon.AddHours(hour), cancellation: Deadline);
         await using var consumer = Client.CreateConsumer<string, int>();
         consumer.Assign(partition);
         Assert.Equal([0, 1], await ReadAsync(consumer, 2));
@@ -64,7 +64,7 @@ public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
         var topic = $"early-{group}";
         CreateTopic(topic, 1, ("retention.ms", "-1"));
         for (var hour = 0; hour < 5; hour++) await Client.SendAsync<string, int>(
-            topic, null, hour, timestamp: Noon.AddHours(hour), cancellation: Patience);
+            topic, null, hour, timestamp: Noon.AddHours(hour), cancellation: Deadline);
         await using var consumer = Client.CreateConsumer<string, int>([topic], group);
         consumer.SeekToTime(Noon.AddHours(3));
         Assert.Equal([3], await ReadAsync(consumer, 1));
@@ -82,12 +82,12 @@ public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
         var partitions = new[] { new TopicPartition("ask", 0), new TopicPartition("ask", 1) };
         CreateTopic("ask", 2, ("retention.ms", "-1"));
         for (var hour = 0; hour < 3; hour++) await Client.Producer.SendAsync(
-            "ask", null, [1], partition: 0, timestamp: Noon.AddHours(hour), cancellation: Patience);
+            "ask", null, [1], partition: 0, timestamp: Noon.AddHours(hour), cancellation: Deadline);
         await using var consumer = Client.CreateConsumer<string, int>();
         Assert.Equal(
-            [0L, 0L], (await consumer.BeginningOffsetsAsync(partitions, Patience)).OrderBy(one => one.Key.Partition).Select(one => one.Value));
-        Assert.Equal([3L, 0L], (await consumer.EndOffsetsAsync(partitions, Patience)).OrderBy(one => one.Key.Partition).Select(one => one.Value));
-        var found = await consumer.OffsetsForTimesAsync(partitions.ToDictionary(partition => partition, _ => Noon.AddMinutes(30)), Patience);
+            [0L, 0L], (await consumer.BeginningOffsetsAsync(partitions, Deadline)).OrderBy(one => one.Key.Partition).Select(one => one.Value));
+        Assert.Equal([3L, 0L], (await consumer.EndOffsetsAsync(partitions, Deadline)).OrderBy(one => one.Key.Partition).Select(one => one.Value));
+        var found = await consumer.OffsetsForTimesAsync(partitions.ToDictionary(partition => partition, _ => Noon.AddMinutes(30)), Deadline);
         Assert.Equal(new TimedOffset(1, Noon.AddHours(1)), Assert.Single(found).Value);
     }
 
@@ -98,7 +98,7 @@ public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
         var partition = new TopicPartition("reset", 0);
         var now = DateTimeOffset.UtcNow;
         for (var hours = 3; hours > 0; hours--) await Client.SendAsync<string, int>(
-            "reset", null, hours, timestamp: now.AddHours(-hours), cancellation: Patience);
+            "reset", null, hours, timestamp: now.AddHours(-hours), cancellation: Deadline);
         Assert.Equal(3, await FirstAsync(OffsetReset.Earliest));
         Assert.Equal(2, await FirstAsync(OffsetReset.ByDuration(TimeSpan.FromMinutes(150))));
         var lost = await Assert.ThrowsAsync<OffsetLostException>(() => FirstAsync(OffsetReset.None));
@@ -163,13 +163,13 @@ public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
     {
         CreateTopic("text", 1, ("retention.ms", "-1"));
         await SendAsync("text", 0, 1, 1);
-        await Client.Producer.SendAsync("text", null, "seven"u8.ToArray(), headers: [new("trace", [7])], timestamp: Noon, cancellation: Patience);
+        await Client.Producer.SendAsync("text", null, "seven"u8.ToArray(), headers: [new("trace", [7])], timestamp: Noon, cancellation: Deadline);
         await SendAsync("text", 0, 2, 2);
         await using var consumer = Client.CreateConsumer<string, int>(["text"], group: null);
         var batch = new List<ConsumedRecord<string, int>>();
-        while (batch.Count == 0) batch.AddRange(await consumer.NextBatchAsync(Patience));
+        while (batch.Count == 0) batch.AddRange(await consumer.NextBatchAsync(Deadline));
         Assert.Equal([1], batch.Select(record => record.Value));
-        var unreadable = await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(Patience));
+        var unreadable = await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(Deadline));
         Assert.Equal(
             (new TopicPartition("text", 0), 1L, "seven"), (unreadable.Partition, unreadable.Offset, Encoding.UTF8.GetString(unreadable.Value!)));
         Assert.Equal(("trace", Noon), (Assert.Single(unreadable.Headers).Key, unreadable.Timestamp));
@@ -180,13 +180,13 @@ public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
     public async Task Records_larger_than_the_limits_arrive_and_batches_have_a_size()
     {
         CreateTopic("large", 2);
-        for (var i = 0; i < 4; i++) await Client.Producer.SendAsync("large", null, new byte[50_000], partition: i % 2, cancellation: Patience);
+        for (var i = 0; i < 4; i++) await Client.Producer.SendAsync("large", null, new byte[50_000], partition: i % 2, cancellation: Deadline);
         await using var consumer = Client.CreateConsumer<string, byte[]>(
             ["large"], group: null, new ConsumerOptions { MaxPartitionBytes = 1000, MaxBytes = 2000, MaxWaitingBytes = 1000, MaxBatchRecords = 3 });
         var sizes = new List<int>();
         while (sizes.Sum() < 4)
         {
-            sizes.Add((await consumer.NextBatchAsync(Patience)).Count);
+            sizes.Add((await consumer.NextBatchAsync(Deadline)).Count);
         }
 
         Assert.Equal(4, sizes.Sum());
@@ -200,10 +200,10 @@ public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
         Transaction("money", "aborted", commit: false);
         Transaction("money", "committed", commit: true);
         await using var committed = Client.CreateConsumer<byte[], string>(["money"], group: null, new ConsumerOptions { ReadCommitted = true });
-        Assert.Equal("committed", (await committed.NextAsync(Patience)).Value);
+        Assert.Equal("committed", (await committed.NextAsync(Deadline)).Value);
         await using var all = Client.CreateConsumer<byte[], string>(["money"], group: null);
-        Assert.Equal("aborted", (await all.NextAsync(Patience)).Value);
-        Assert.Equal("committed", (await all.NextAsync(Patience)).Value);
+        Assert.Equal("aborted", (await all.NextAsync(Deadline)).Value);
+        Assert.Equal("committed", (await all.NextAsync(Deadline)).Value);
     }
 
     private void Transaction(string topic, string value, bool commit)
@@ -213,7 +213,6 @@ public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
         InitProducerIdResponse producer = null!;
         Wait.Until(
             () => (producer = Ask<InitProducerIdResponse>(ApiKey.InitProducerId, 4, new InitProducerIdRequest { TransactionalId = "payer", TransactionTimeoutMs = 60_000 })).ErrorCode == ErrorCode.None,
-            TimeSpan.FromMinutes(2),
             () => $"a producer id: {producer.ErrorCode}, coordinator {find.Coordinators[0].ErrorCode}");
         var added = Ask<AddPartitionsToTxnResponse>(ApiKey.AddPartitionsToTxn, 3, new AddPartitionsToTxnRequest
         {

@@ -29,7 +29,7 @@ public abstract class ConsumerProtocolTests(int port) : ConsumerTest(port)
         Assert.Equal(["revoked 2"], events);
         for (var partition = 0; partition < 4; partition++) await SendAsync("newer", partition, partition, 1);
         var values = await ReadAsync(first, 2);
-        await first.CommitAsync(Patience);
+        await first.CommitAsync(Deadline);
         await first.DisposeAsync();
         values.AddRange(await ReadAsync(second, 2));
         Assert.Equal([0, 1, 2, 3], values.Order());

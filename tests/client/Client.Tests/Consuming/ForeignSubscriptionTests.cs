@@ -1,6 +1,7 @@
 using Milena.Client.Tests.Producing;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Consuming;
 
@@ -14,7 +15,7 @@ public sealed class ForeignSubscriptionTests
     [Fact]
     public async Task A_leader_gives_partitions_to_a_member_that_leaves_fields_out_and_none_to_one_that_it_cannot_read()
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        using var stopping = new CancellationTokenSource(Wait.Timeout);
         var shared = new TaskCompletionSource<SyncGroupRequest>(TaskCreationOptions.RunContinuationsAsynchronously);
         var joined = 0;
         var brokers = new ModelBrokers(partitions: 2)
@@ -54,12 +55,12 @@ public sealed class ForeignSubscriptionTests
         };
         await using var client = MilenaClient.Connect(brokers, "model:1");
         await using var consumer = client.CreateConsumer<string, int>([ModelBrokers.Topic], "group");
-        var reading = consumer.NextBatchAsync(patience.Token).AsTask();
-        var shares = (await shared.Task.WaitAsync(patience.Token)).Assignments.ToDictionary(
+        var reading = consumer.NextBatchAsync(stopping.Token).AsTask();
+        var shares = (await shared.Task.WaitAsync(stopping.Token)).Assignments.ToDictionary(
             one => one.MemberId, one => GroupMessages.PartitionsOf(one.Assignment).Count);
         Assert.Equal((1, 1, 0), (shares["leader"], shares["incomplete"], shares.GetValueOrDefault("damaged")));
         Assert.Equal(1, joined);
-        await patience.CancelAsync();
+        await stopping.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);
     }
 }

@@ -2,18 +2,17 @@ using System.Diagnostics;
 using Milena.Client.Tests.Producing;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Consuming;
 
 /// <summary>A group whose coordinator is scripted, and a member that is not called after it has joined.</summary>
-public sealed class GroupMembershipTests : IDisposable
+public sealed class GroupMembershipTests
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
+    private readonly CancellationToken _deadline = Wait.Token();
     private int _heartbeats;
     private int _goodbyes;
     private bool _isForgotten;
-
-    public void Dispose() => _patience.Dispose();
 
     [Fact]
     public async Task Heartbeats_go_on_while_the_application_works()
@@ -21,7 +20,7 @@ public sealed class GroupMembershipTests : IDisposable
         await using var client = Connect();
         await using var consumer = await JoinAsync(client);
         var (place, before) = (consumer.GroupMetadata, Volatile.Read(ref _heartbeats));
-        await UntilAsync(() => Volatile.Read(ref _heartbeats) > before + 5);
+        await Wait.UntilAsync(() => Volatile.Read(ref _heartbeats) > before + 5);
         Assert.Equal(place, consumer.GroupMetadata);
     }
 
@@ -32,7 +31,7 @@ public sealed class GroupMembershipTests : IDisposable
         await using var consumer = await JoinAsync(client);
         Assert.Equal(3, consumer.GroupMetadata!.Generation);
         Volatile.Write(ref _isForgotten, true);
-        await UntilAsync(() => consumer.GroupMetadata?.MemberId == "");
+        await Wait.UntilAsync(() => consumer.GroupMetadata?.MemberId == "");
         Assert.InRange(consumer.GroupMetadata!.Generation, 0, int.MaxValue);
     }
 
@@ -65,11 +64,11 @@ public sealed class GroupMembershipTests : IDisposable
             return answered.Task;
         });
         var consumer = client.CreateConsumer<string, int>([ModelBrokers.Topic], "group", new ConsumerOptions { GroupProtocol = protocol });
-        var next = consumer.NextBatchAsync(_patience.Token).AsTask();
-        await asked.Task.WaitAsync(_patience.Token);
+        var next = consumer.NextBatchAsync(_deadline).AsTask();
+        await asked.Task.WaitAsync(_deadline);
         var began = Stopwatch.StartNew();
         var closing = consumer.DisposeAsync().AsTask();
-        await UntilAsync(() => consumer.GroupMetadata!.Generation < 0);
+        await Wait.UntilAsync(() => consumer.GroupMetadata!.Generation < 0);
         answered.SetResult();
         await closing;
         await Assert.ThrowsAnyAsync<Exception>(() => next);
@@ -82,7 +81,7 @@ public sealed class GroupMembershipTests : IDisposable
     {
         await using var client = Connect();
         var consumer = client.CreateShareConsumer<string, int>([ModelBrokers.Topic], "group");
-        await Assert.ThrowsAsync<NotSupportedException>(async () => await consumer.NextAsync(_patience.Token));
+        await Assert.ThrowsAsync<NotSupportedException>(async () => await consumer.NextAsync(_deadline));
         await consumer.DisposeAsync();
     }
 
@@ -90,9 +89,9 @@ public sealed class GroupMembershipTests : IDisposable
     {
         var consumer = client.CreateConsumer<string, int>(
             [ModelBrokers.Topic], "group", new ConsumerOptions { GroupProtocol = protocol, HeartbeatInterval = TimeSpan.FromMilliseconds(20) });
-        using var reading = CancellationTokenSource.CreateLinkedTokenSource(_patience.Token);
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
         var next = consumer.NextBatchAsync(reading.Token).AsTask();
-        await UntilAsync(() => consumer.GroupMetadata?.MemberId == "member");
+        await Wait.UntilAsync(() => consumer.GroupMetadata?.MemberId == "member");
         await reading.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
         return consumer;
@@ -129,14 +128,6 @@ public sealed class GroupMembershipTests : IDisposable
                 return new LeaveGroupResponse();
             default:
                 return null;
-        }
-    }
-
-    private async Task UntilAsync(Func<bool> condition)
-    {
-        while (!condition())
-        {
-            await Task.Delay(5, _patience.Token);
         }
     }
 }

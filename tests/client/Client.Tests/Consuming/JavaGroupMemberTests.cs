@@ -25,10 +25,10 @@ public sealed class JavaGroupMemberTests(ShortSessionsFixture node) : ConsumerTe
         {
             await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 2, "the Java consumer");
             for (var partition = 0; partition < 4; partition++) await Client.Producer.SendAsync(
-                topic, null, "1234"u8.ToArray(), partition: partition, cancellation: Patience);
+                topic, null, "1234"u8.ToArray(), partition: partition, cancellation: Deadline);
             await ReadAsync(consumer, 2);
             Assert.Equal(
-                ["1234", "1234"], [await java.StandardOutput.ReadLineAsync(Patience) ?? "", await java.StandardOutput.ReadLineAsync(Patience) ?? ""]);
+                ["1234", "1234"], [await java.StandardOutput.ReadLineAsync(Deadline) ?? "", await java.StandardOutput.ReadLineAsync(Deadline) ?? ""]);
             // Then it leaves the group; after a kill, its session would have to end first.
             using var ending = Process.Start("kill", ["-TERM", $"{java.Id}"]);
             await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 4, "the partitions of the Java consumer");

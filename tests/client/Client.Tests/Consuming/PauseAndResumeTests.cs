@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 using Milena.Wire;
 
 namespace Milena.Client.Tests.Consuming;
@@ -17,7 +18,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
     private readonly Broker _broker = new();
     private readonly ClusterLink _cluster;
     private readonly Consumer<string, string> _consumer;
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(30));
+    private readonly CancellationToken _deadline = Wait.Token();
 
     public PauseAndResumeTests()
     {
@@ -27,7 +28,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        await _cluster.TopicAsync(Idle.Topic, _patience.Token);
+        await _cluster.TopicAsync(Idle.Topic, _deadline);
         _consumer.Assign(new Dictionary<TopicPartition, long> { [Idle] = 0, [Busy] = 0 });
     }
 
@@ -35,7 +36,6 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
     {
         await _consumer.DisposeAsync();
         await _cluster.DisposeAsync();
-        _patience.Dispose();
     }
 
     [Fact]
@@ -48,7 +48,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
             var next = await NextAsync(Busy);
             Assert.NotSame(held.Connection, next.Connection);
             next.Answer(Busy, offset);
-            Assert.Equal(offset, (await _consumer.NextAsync(_patience.Token)).Offset);
+            Assert.Equal(offset, (await _consumer.NextAsync(_deadline)).Offset);
         }
     }
 
@@ -58,7 +58,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
         await NextAsync(Idle, Busy);
         _consumer.Seek(Busy, 7);
         (await NextAsync(Busy)).Answer(Busy, 7);
-        Assert.Equal(7, (await _consumer.NextAsync(_patience.Token)).Offset);
+        Assert.Equal(7, (await _consumer.NextAsync(_deadline)).Offset);
     }
 
     [Theory]
@@ -73,7 +73,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
         if (isHeldAnsweredFirst)
         {
             held.Answer(Idle, 0);
-            await _consumer.NextAsync(_patience.Token);
+            await _consumer.NextAsync(_deadline);
             extra.Answer();
         }
         else
@@ -85,11 +85,11 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
         }
 
         // The client may see the two answers in either order, so more short fetches may come first.
-        var next = await _broker.Fetches.Reader.ReadAsync(_patience.Token);
+        var next = await _broker.Fetches.Reader.ReadAsync(_deadline);
         while (next.Request.MaxWaitMs < MaxWaitMs)
         {
             next.Answer();
-            next = await _broker.Fetches.Reader.ReadAsync(_patience.Token);
+            next = await _broker.Fetches.Reader.ReadAsync(_deadline);
         }
 
         Assert.Equal([Idle.Partition, Busy.Partition], next.Partitions);
@@ -108,7 +108,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
 
     private async Task<Fetch> NextAsync(params TopicPartition[] expected)
     {
-        var fetch = await _broker.Fetches.Reader.ReadAsync(_patience.Token);
+        var fetch = await _broker.Fetches.Reader.ReadAsync(_deadline);
         Assert.Equal(expected.Select(partition => partition.Partition), fetch.Partitions);
         return fetch;
     }

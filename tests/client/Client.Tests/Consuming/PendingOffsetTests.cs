@@ -1,6 +1,7 @@
 using Milena.Client.Tests.Producing;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Consuming;
 
@@ -11,7 +12,7 @@ public sealed class PendingOffsetTests
     [InlineData(true)]
     public async Task A_consumer_waits_for_them(bool readCommitted)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var deadline = Wait.Token();
         var asked = 0;
         var brokers = new ModelBrokers(partitions: 1)
         {
@@ -27,7 +28,7 @@ public sealed class PendingOffsetTests
         await using var client = MilenaClient.Connect(brokers, "model:1", new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1) });
         await using var consumer = client.CreateConsumer<string, int>("group", new ConsumerOptions { ReadCommitted = readCommitted });
         var partition = new TopicPartition(ModelBrokers.Topic, 0);
-        Assert.Equal(5, (await consumer.CommittedAsync([partition], patience.Token))[partition].Offset);
+        Assert.Equal(5, (await consumer.CommittedAsync([partition], deadline))[partition].Offset);
 
         static OffsetFetchResponse Answer((long Offset, ErrorCode Error) partition) => new()
         {

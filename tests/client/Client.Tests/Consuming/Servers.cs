@@ -30,13 +30,12 @@ public sealed class ShortSessionsFixture : IDisposable
 /// <summary>A client for one test, and what the test needs done to its server.</summary>
 public abstract class ConsumerTest(int port) : IAsyncLifetime
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
     private readonly List<MilenaClient> _clients = [];
 
     protected string Address => $"127.0.0.1:{port}";
 
     /// <summary>Ends what would wait for ever.</summary>
-    protected CancellationToken Patience => _patience.Token;
+    protected CancellationToken Deadline { get; } = Wait.Token();
 
     protected MilenaClient Client => _clients[0];
 
@@ -53,8 +52,6 @@ public abstract class ConsumerTest(int port) : IAsyncLifetime
         {
             await client.DisposeAsync();
         }
-
-        _patience.Dispose();
     }
 
     protected MilenaClient Connect(ClientOptions options)
@@ -114,8 +111,7 @@ public abstract class ConsumerTest(int port) : IAsyncLifetime
         Wait.Until(
             () =>
                 Ask<ListOffsetsResponse>(ApiKey.ListOffsets, 7, request).Topics[0].Partitions.All(partition => partition.ErrorCode == ErrorCode.None),
-            TimeSpan.FromMinutes(2),
-            () => $"the partitions of {topic}");
+            expected: $"the partitions of {topic}");
     }
 
     protected T Ask<T>(ApiKey key, short version, IRequestMessage request)
@@ -128,7 +124,7 @@ public abstract class ConsumerTest(int port) : IAsyncLifetime
     /// <summary>Sends numbers from <paramref name="from"/> on to one partition.</summary>
     protected async Task SendAsync(string topic, int partition, int from, int count) => await Task.WhenAll(
         Enumerable.Range(from, count)
-            .Select(number => Client.SendAsync<string, int>(topic, null, number, partition: partition, cancellation: Patience).AsTask()));
+            .Select(number => Client.SendAsync<string, int>(topic, null, number, partition: partition, cancellation: Deadline).AsTask()));
 
     /// <summary>Reads until the condition holds, so that the group can go on meanwhile.</summary>
     protected async Task<List<ConsumedRecord<string, int>>> ReadUntilAsync(Consumer<string, int> consumer, Func<bool> condition, string what)
@@ -136,7 +132,7 @@ public abstract class ConsumerTest(int port) : IAsyncLifetime
         var records = new List<ConsumedRecord<string, int>>();
         while (!condition())
         {
-            using var moment = CancellationTokenSource.CreateLinkedTokenSource(Patience);
+            using var moment = CancellationTokenSource.CreateLinkedTokenSource(Deadline);
             moment.CancelAfter(TimeSpan.FromMilliseconds(50));
             try
             {
@@ -144,7 +140,7 @@ public abstract class ConsumerTest(int port) : IAsyncLifetime
             }
             catch (OperationCanceledException)
             {
-                Assert.False(Patience.IsCancellationRequested, $"waited in vain: {what}");
+                Assert.False(Deadline.IsCancellationRequested, $"waited in vain: {what}");
             }
         }
 
@@ -156,7 +152,7 @@ public abstract class ConsumerTest(int port) : IAsyncLifetime
         var values = new List<int>();
         while (values.Count < count)
         {
-            values.Add((await consumer.NextAsync(Patience)).Value);
+            values.Add((await consumer.NextAsync(Deadline)).Value);
         }
 
         return values;

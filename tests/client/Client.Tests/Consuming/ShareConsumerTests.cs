@@ -13,7 +13,7 @@ public abstract class ShareConsumerTests(int port) : ConsumerTest(port)
         await PrepareAsync("shared", 1);
         await using var first = Client.CreateShareConsumer<string, int>(["shared"], "shared", ByHand);
         await using var second = Client.CreateShareConsumer<string, int>(["shared"], "shared", ByHand);
-        var (mine, theirs) = (first.NextAsync(Patience).AsTask(), second.NextAsync(Patience).AsTask());
+        var (mine, theirs) = (first.NextAsync(Deadline).AsTask(), second.NextAsync(Deadline).AsTask());
         for (var number = 0; !mine.IsCompleted || !theirs.IsCompleted; number++)
         {
             // A producer's batch goes to one member as a whole, whichever asks first.
@@ -43,16 +43,16 @@ public abstract class ShareConsumerTests(int port) : ConsumerTest(port)
                 }
             }
 
-            await first.CommitAsync(Patience);
-            var again = await first.NextAsync(Patience);
+            await first.CommitAsync(Deadline);
+            var again = await first.NextAsync(Deadline);
             Assert.Equal((2, 2), (again.Value, again.DeliveryCount));
-            await first.RenewAsync(again, Patience);
+            await first.RenewAsync(again, Deadline);
         }
 
         // The first member has left with two records in hand.
         await using var second = Client.CreateShareConsumer<string, int>(["answered"], "answered");
         Assert.Equal([(2, 3), (3, 2)], (await ReadAsync(second, 2)).Select(record => (record.Value, record.DeliveryCount)).Order());
-        await second.CommitAsync(Patience);
+        await second.CommitAsync(Deadline);
     }
 
     [SkippableFact]
@@ -60,18 +60,18 @@ public abstract class ShareConsumerTests(int port) : ConsumerTest(port)
     {
         await PrepareAsync("text-shared", 1);
         await using var producer = Client.CreateProducer(new ProducerOptions { Linger = TimeSpan.FromMinutes(1) });
-        await producer.PostAsync("text-shared", null, [0, 0, 0, 7], cancellation: Patience);
-        await producer.PostAsync("text-shared", null, "seven"u8.ToArray(), cancellation: Patience);
-        await producer.FlushAsync(Patience);
+        await producer.PostAsync("text-shared", null, [0, 0, 0, 7], cancellation: Deadline);
+        await producer.PostAsync("text-shared", null, "seven"u8.ToArray(), cancellation: Deadline);
+        await producer.FlushAsync(Deadline);
         await using var consumer = Client.CreateShareConsumer<string, int>(["text-shared"], "text-shared");
-        Assert.Equal([7], (await consumer.NextBatchAsync(Patience)).Select(record => record.Value));
-        Assert.Equal(1, (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(Patience))).Offset);
+        Assert.Equal([7], (await consumer.NextBatchAsync(Deadline)).Select(record => record.Value));
+        Assert.Equal(1, (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(Deadline))).Offset);
     }
 
     /// <summary>A group that begins at the first record.</summary>
     protected async Task PrepareAsync(string name, int partitions)
     {
-        await Client.Admin.AlterConfigAsync(ConfigResource.Group(name), "share.auto.offset.reset", "earliest", Patience);
+        await Client.Admin.AlterConfigAsync(ConfigResource.Group(name), "share.auto.offset.reset", "earliest", Deadline);
         // Later, so that a broker that knows the topic knows where the group begins.
         CreateTopic(name, partitions);
     }
@@ -81,7 +81,7 @@ public abstract class ShareConsumerTests(int port) : ConsumerTest(port)
         var records = new List<ConsumedRecord<string, int>>();
         while (records.Count < count)
         {
-            records.AddRange(await consumer.NextBatchAsync(Patience));
+            records.AddRange(await consumer.NextBatchAsync(Deadline));
         }
 
         return records;
@@ -97,8 +97,8 @@ public sealed class ShareConsumerOnMilenaTests(ShortSessionsFixture node) : Shar
     {
         await PrepareAsync("bad", 1);
         CreateTopic("dlq.bad", 1, ("errors.deadletterqueue.group.enable", "true"));
-        await Client.Admin.AlterConfigAsync(ConfigResource.Group("bad"), "errors.deadletterqueue.topic.name", "dlq.bad", Patience);
-        await Client.Admin.AlterConfigAsync(ConfigResource.Group("bad"), "errors.deadletterqueue.copy.record.enable", "true", Patience);
+        await Client.Admin.AlterConfigAsync(ConfigResource.Group("bad"), "errors.deadletterqueue.topic.name", "dlq.bad", Deadline);
+        await Client.Admin.AlterConfigAsync(ConfigResource.Group("bad"), "errors.deadletterqueue.copy.record.enable", "true", Deadline);
         await SendAsync("bad", 0, 0, 6);
         await using var consumer = Client.CreateShareConsumer<string, int>(["bad"], "bad", ByHand);
         foreach (var record in await ReadAsync(consumer, 6))
@@ -106,11 +106,11 @@ public sealed class ShareConsumerOnMilenaTests(ShortSessionsFixture node) : Shar
             consumer.Acknowledge(record, record.Value % 2 == 0 ? Acknowledgement.Reject : Acknowledgement.Accept);
         }
 
-        await consumer.CommitAsync(Patience);
+        await consumer.CommitAsync(Deadline);
         await using var reader = Client.CreateConsumer<string, int>(["dlq.bad"], group: null);
         foreach (var number in (int[])[0, 2, 4])
         {
-            var letter = await reader.NextAsync(Patience);
+            var letter = await reader.NextAsync(Deadline);
             var headers = letter.Headers.ToDictionary(header => header.Key, header => System.Text.Encoding.UTF8.GetString(header.Value!));
             Assert.Equal(
                 (number, "bad", "bad", "1"),
@@ -122,10 +122,10 @@ public sealed class ShareConsumerOnMilenaTests(ShortSessionsFixture node) : Shar
     public async Task Records_of_one_key_are_in_one_members_hands_at_a_time()
     {
         await PrepareAsync("ordered", 1);
-        await Client.Admin.AlterConfigAsync(ConfigResource.Group("ordered"), "share.ordering", "key", Patience);
+        await Client.Admin.AlterConfigAsync(ConfigResource.Group("ordered"), "share.ordering", "key", Deadline);
         for (var number = 0; number < 6; number++)
         {
-            await Client.SendAsync("ordered", number % 2 == 0 ? "even" : "odd", number, cancellation: Patience);
+            await Client.SendAsync("ordered", number % 2 == 0 ? "even" : "odd", number, cancellation: Deadline);
         }
 
         await using var consumer = Client.CreateShareConsumer<string, int>(["ordered"], "ordered", ByHand);
@@ -134,7 +134,7 @@ public sealed class ShareConsumerOnMilenaTests(ShortSessionsFixture node) : Shar
             var records = await ReadAsync(consumer, 2);
             Assert.Equal([first, first + 1], records.Select(record => record.Value).Order());
             records.ForEach(record => consumer.Acknowledge(record));
-            await consumer.CommitAsync(Patience);
+            await consumer.CommitAsync(Deadline);
         }
     }
 }

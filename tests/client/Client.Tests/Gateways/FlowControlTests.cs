@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using Milena.Remoting;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Gateways;
 
@@ -51,7 +52,7 @@ public sealed class FlowControlTests
             Assert.InRange(_sent.Sum(piece => (long)piece.Body.Length) - taken, 1, window);
             var before = _sent.Count;
             outgoing.Taken(taken + _sent[^1].Body.Length);
-            Assert.True(SpinWait.SpinUntil(() => _sent.Count > before || writing.IsCompleted, TimeSpan.FromMinutes(1)), "the sender goes on");
+            await Wait.UntilAsync(() => _sent.Count > before || writing.IsCompleted);
         }
 
         await writing;

@@ -5,6 +5,7 @@ using Milena.Network;
 using Milena.Protocol;
 using Milena.Remoting;
 using Milena.Remoting.Server;
+using Milena.Support;
 using Milena.Support.Nodes;
 using Milena.Wire;
 
@@ -13,9 +14,6 @@ namespace Milena.Client.Tests.Gateways;
 /// <summary>A gateway in an actor system of its own, in front of handlers that the test gives, and a client that reaches it over loopback.</summary>
 internal sealed class GatewayInTest : IAsyncDisposable
 {
-    /// <summary>Not reached where things go well.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     private readonly RemotingCarrier _carrier;
 
     /// <param name="gateway">What stands at the gateway's address; null for nothing.</param>
@@ -23,7 +21,7 @@ internal sealed class GatewayInTest : IAsyncDisposable
     {
         System = ActorSystem.Create("milena", QuietSystem.With("akka.actor.provider = remote").WithFallback(SessionSerializer.Settings));
         Gateway = gateway is null ? ActorRefs.Nobody : System.ActorOf(gateway, SessionSettings.GatewayName);
-        _carrier = new RemotingCarrier(settings: client ?? new SessionSettings { OpenTimeout = Patience, MaxSilence = Patience });
+        _carrier = new RemotingCarrier(settings: client ?? new SessionSettings { OpenTimeout = Wait.Timeout, MaxSilence = Wait.Timeout });
     }
 
     public ActorSystem System { get; }
@@ -47,7 +45,7 @@ internal sealed class GatewayInTest : IAsyncDisposable
     }
 
     public Task<IBrokerConnection> ConnectAsync(string host = "127.0.0.1") =>
-        _carrier.ConnectAsync(host, Port, "test", Patience, CancellationToken.None);
+        _carrier.ConnectAsync(host, Port, "test", Wait.Timeout, CancellationToken.None);
 
     public async ValueTask DisposeAsync()
     {

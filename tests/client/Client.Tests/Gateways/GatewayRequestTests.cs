@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
+using Milena.Support;
 using Milena.Wire;
 
 namespace Milena.Client.Tests.Gateways;
@@ -9,8 +10,6 @@ namespace Milena.Client.Tests.Gateways;
 /// <summary>How a gateway treats the requests of a client, whatever they mean.</summary>
 public sealed class GatewayRequestTests
 {
-    private static readonly TimeSpan Patience = GatewayInTest.Patience;
-
     private readonly TaskCompletionSource<CancellationToken> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -20,7 +19,7 @@ public sealed class GatewayRequestTests
         await using var gateway = GatewayInTest.With(HandleAsync);
         await using var connection = await gateway.ConnectAsync();
         var fetch = AskAsync<FetchResponse>(connection, ApiKey.Fetch, new FetchRequest());
-        await _started.Task.WaitAsync(Patience);
+        await _started.Task.InTime();
         using (await AskAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest()))
         {
             Assert.False(fetch.IsCompleted);
@@ -69,7 +68,7 @@ public sealed class GatewayRequestTests
         var partitions = answer.Message.Responses[0].Partitions;
         Assert.Equal([7, 8], partitions.Select(partition => partition.PartitionIndex));
         Assert.Equal(Enumerable.Range(0, 300_000).Select(position => (byte)(position * 7)), partitions[0].Records.Memory.ToArray());
-        await records.Disposed.Task.WaitAsync(Patience);
+        await records.Disposed.Task.InTime();
     }
 
     [Fact]
@@ -127,7 +126,7 @@ public sealed class GatewayRequestTests
         await using var connection = await gateway.ConnectAsync();
         await connection.TellAsync(ApiKey.Produce, new ProduceRequest { Acks = 0 }, CancellationToken.None);
         using var answer = await AskAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest());
-        Assert.Equal(0, await told.Task.WaitAsync(Patience));
+        Assert.Equal(0, await told.Task.InTime());
     }
 
     [Fact]
@@ -136,11 +135,11 @@ public sealed class GatewayRequestTests
         await using var gateway = GatewayInTest.With(HandleAsync);
         var connection = await gateway.ConnectAsync();
         var fetch = AskAsync<FetchResponse>(connection, ApiKey.Fetch, new FetchRequest());
-        var closed = await _started.Task.WaitAsync(Patience);
+        var closed = await _started.Task.InTime();
         var noticed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var registration = closed.Register(noticed.SetResult);
         await connection.DisposeAsync();
-        await noticed.Task.WaitAsync(Patience);
+        await noticed.Task.InTime();
         await Assert.ThrowsAsync<IOException>(() => fetch);
     }
 
@@ -150,8 +149,8 @@ public sealed class GatewayRequestTests
         await using var gateway = GatewayInTest.With(HandleAsync);
         await using var connection = await gateway.ConnectAsync();
         using var cancelling = new CancellationTokenSource();
-        var fetch = connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), Patience, cancelling.Token);
-        await _started.Task.WaitAsync(Patience);
+        var fetch = connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), Wait.Timeout, cancelling.Token);
+        await _started.Task.InTime();
         await cancelling.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => fetch);
         _end.SetResult();
@@ -178,7 +177,7 @@ public sealed class GatewayRequestTests
     }
 
     private static Task<Answer<T>> AskAsync<T>(IBrokerConnection connection, ApiKey key, IRequestMessage request)
-        where T : IResponseMessage => connection.AskAsync<T>(key, request, Patience, CancellationToken.None);
+        where T : IResponseMessage => connection.AskAsync<T>(key, request, Wait.Timeout, CancellationToken.None);
 
     /// <summary>Fetches wait until the test ends them, or their client is gone; others are answered at once.</summary>
     private async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, IRequestMessage request)

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Remoting;
+using Milena.Support;
 using Milena.Support.Nodes;
 using Milena.Wire;
 
@@ -25,22 +26,18 @@ public sealed class ClusterFixture : IAsyncLifetime
 public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<ClusterFixture>, IAsyncLifetime
 {
     private readonly MilenaClient _client = MilenaClient.Connect(nodes.Address);
-    private readonly CancellationTokenSource _patience = new(InProcessCluster.Patience);
+    private readonly CancellationToken _deadline = Wait.Token();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
-    {
-        await _client.DisposeAsync();
-        _patience.Dispose();
-    }
+    public async Task DisposeAsync() => await _client.DisposeAsync();
 
     [Fact]
     public async Task A_record_that_was_sent_is_read_by_a_group()
     {
-        var position = await _client.SendAsync("orders", "alice", "2 apples", _patience.Token);
+        var position = await _client.SendAsync("orders", "alice", "2 apples", _deadline);
         Assert.Equal(new RecordPosition("orders", 0, 0), position);
-        await foreach (var record in _client.ConsumeAsync<string, string>("orders", group: "billing", _patience.Token))
+        await foreach (var record in _client.ConsumeAsync<string, string>("orders", group: "billing", _deadline))
         {
             Assert.Equal(("alice", "2 apples", 0L), (record.Key, record.Value, record.Offset));
             break;
@@ -51,10 +48,10 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
     public async Task Records_that_are_sent_without_waiting_come_in_their_order()
     {
         const int count = 20_000;
-        var sent = Enumerable.Range(0, count).Select(number => _client.SendAsync("numbers", "key", number, _patience.Token).AsTask()).ToList();
+        var sent = Enumerable.Range(0, count).Select(number => _client.SendAsync("numbers", "key", number, _deadline).AsTask()).ToList();
         Assert.Equal(Enumerable.Range(0, count).Select(number => (long)number), (await Task.WhenAll(sent)).Select(position => position.Offset));
         await using var consumer = _client.CreateConsumer<string, int>(["numbers"], group: null);
-        for (var number = 0; number < count; number++) Assert.Equal(number, (await consumer.NextAsync(_patience.Token)).Value);
+        for (var number = 0; number < count; number++) Assert.Equal(number, (await consumer.NextAsync(_deadline)).Value);
     }
 
     [Fact]
@@ -63,18 +60,18 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
         var random = new Random(1);
         var values = Enumerable.Range(0, 20).Select(_ => new byte[500_000]).ToList();
         values.ForEach(random.NextBytes);
-        foreach (var value in values) await _client.SendAsync("images", "key", value, _patience.Token);
+        foreach (var value in values) await _client.SendAsync("images", "key", value, _deadline);
         await using var consumer = _client.CreateConsumer<string, byte[]>(["images"], group: null);
-        foreach (var value in values) Assert.Equal(value, (await consumer.NextAsync(_patience.Token)).Value);
+        foreach (var value in values) Assert.Equal(value, (await consumer.NextAsync(_deadline)).Value);
     }
 
     [Fact]
     public async Task What_the_cluster_refuses_says_why_and_the_next_record_is_written()
     {
         var tooLarge = await Assert.ThrowsAsync<ClientException>(
-            async () => await _client.SendAsync("refusals", "key", new byte[2_000_000], _patience.Token));
+            async () => await _client.SendAsync("refusals", "key", new byte[2_000_000], _deadline));
         Assert.Equal((ErrorCode.MessageTooLarge, false), (tooLarge.Code, tooLarge.IsRetriable));
-        Assert.Equal(0, (await _client.SendAsync("refusals", "key", "value", _patience.Token)).Offset);
+        Assert.Equal(0, (await _client.SendAsync("refusals", "key", "value", _deadline)).Offset);
     }
 
     [Fact]
@@ -82,32 +79,32 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
     {
         var ports = Enumerable.Range(1, 3).Select(nodes.Cluster.ClusterPortOf).ToList();
         await using var carrier = new RemotingCarrier();
-        await using var connection = await carrier.ConnectAsync("localhost", ports[0], "test", InProcessCluster.Patience, _patience.Token);
+        await using var connection = await carrier.ConnectAsync("localhost", ports[0], "test", Wait.Timeout, _deadline);
         using var metadata = await AskAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest { Topics = [] });
         Assert.Equal(ports, metadata.Message.Brokers.OrderBy(broker => broker.NodeId).Select(broker => broker.Port));
         using var cluster = await AskAsync<DescribeClusterResponse>(ApiKey.DescribeCluster, new DescribeClusterRequest());
         Assert.Equal(ports, cluster.Message.Brokers.OrderBy(broker => broker.BrokerId).Select(broker => broker.Port));
-        FindCoordinatorResponse.Coordinator coordinator;
-        do
-        {
-            using var found = await AskAsync<FindCoordinatorResponse>(
-                ApiKey.FindCoordinator, new FindCoordinatorRequest { CoordinatorKeys = ["group"] });
-            coordinator = found.Message.Coordinators[0];
-        }
-        while (coordinator.ErrorCode == ErrorCode.CoordinatorNotAvailable);
+        var coordinator = await Wait.UntilAsync(
+            async () =>
+            {
+                using var found = await AskAsync<FindCoordinatorResponse>(
+                    ApiKey.FindCoordinator, new FindCoordinatorRequest { CoordinatorKeys = ["group"] });
+                return found.Message.Coordinators[0];
+            },
+            found => found.ErrorCode != ErrorCode.CoordinatorNotAvailable);
         Assert.Equal(ports[coordinator.NodeId - 1], coordinator.Port);
 
         Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request)
-            where T : IResponseMessage => connection.AskAsync<T>(key, request, InProcessCluster.Patience, _patience.Token);
+            where T : IResponseMessage => connection.AskAsync<T>(key, request, Wait.Timeout, _deadline);
     }
 
     [Fact]
     public async Task A_disposed_client_takes_no_more_calls()
     {
         var client = MilenaClient.Connect(nodes.Address);
-        await client.SendAsync("orders-2", "key", "value", _patience.Token);
+        await client.SendAsync("orders-2", "key", "value", _deadline);
         await client.DisposeAsync();
-        await Assert.ThrowsAnyAsync<ObjectDisposedException>(async () => await client.SendAsync("orders-2", "key", "value", _patience.Token));
+        await Assert.ThrowsAnyAsync<ObjectDisposedException>(async () => await client.SendAsync("orders-2", "key", "value", _deadline));
     }
 
     [Fact]
@@ -117,7 +114,7 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
             "application", QuietSystem.With("akka.actor.provider = remote").WithFallback(SessionSerializer.Settings));
         await using (var client = MilenaClient.Connect(new RemotingCarrier(system), $"127.0.0.1:{nodes.Cluster.ClusterPortOf(2)}"))
         {
-            Assert.Equal(0, (await client.SendAsync("orders-3", "key", "value", _patience.Token)).Offset);
+            Assert.Equal(0, (await client.SendAsync("orders-3", "key", "value", _deadline)).Offset);
         }
 
         Assert.False(system.WhenTerminated.IsCompleted);

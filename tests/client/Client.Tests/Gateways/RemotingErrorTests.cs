@@ -17,7 +17,7 @@ public sealed class RemotingErrorTests
     {
         await using var carrier = new RemotingCarrier();
         await Assert.ThrowsAsync<IOException>(
-            () => carrier.ConnectAsync("127.0.0.1", FreePorts.One(), "test", GatewayInTest.Patience, CancellationToken.None));
+            () => carrier.ConnectAsync("127.0.0.1", FreePorts.One(), "test", Wait.Timeout, CancellationToken.None));
     }
 
     [Fact]
@@ -26,7 +26,7 @@ public sealed class RemotingErrorTests
         await using var node = new GatewayInTest(gateway: null);
         await using var carrier = new RemotingCarrier("other", Hasty);
         var error = await Assert.ThrowsAsync<IOException>(
-            () => carrier.ConnectAsync("127.0.0.1", node.Port, "test", GatewayInTest.Patience, CancellationToken.None));
+            () => carrier.ConnectAsync("127.0.0.1", node.Port, "test", Wait.Timeout, CancellationToken.None));
         Assert.Contains("The name before the @", error.Message, StringComparison.Ordinal);
     }
 
@@ -63,12 +63,12 @@ public sealed class RemotingErrorTests
         {
             Assert.Contains(
                 "version",
-                (await node.Gateway.Ask<SessionEnded>(new OpenSession(min, max, 1000), GatewayInTest.Patience)).Reason,
+                (await node.Gateway.Ask<SessionEnded>(new OpenSession(min, max, 1000), Wait.Timeout)).Reason,
                 StringComparison.Ordinal);
         }
 
         Assert.Equal(
-            SessionSettings.MaxVersion, (await node.Gateway.Ask<SessionOpened>(new OpenSession(1, 99, 1000), GatewayInTest.Patience)).Version);
+            SessionSettings.MaxVersion, (await node.Gateway.Ask<SessionOpened>(new OpenSession(1, 99, 1000), Wait.Timeout)).Version);
     }
 
     [Fact]
@@ -101,15 +101,15 @@ public sealed class RemotingErrorTests
         });
         await using var node = new GatewayInTest(props);
         await using var connection = await node.ConnectAsync();
-        var fetch = connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), GatewayInTest.Patience, CancellationToken.None);
-        await started.Task.WaitAsync(GatewayInTest.Patience);
-        Assert.True(await node.Gateway.GracefulStop(GatewayInTest.Patience));
+        var fetch = connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), Wait.Timeout, CancellationToken.None);
+        await started.Task.InTime();
+        Assert.True(await node.Gateway.GracefulStop(Wait.Timeout));
         await Assert.ThrowsAsync<IOException>(() => fetch);
         Assert.True(connection.IsClosed);
-        Wait.Until(() => TryStart(node.System, props), GatewayInTest.Patience, () => "the gateway's name is free");
+        await Wait.UntilAsync(() => TryStart(node.System, props), expected: "the gateway's name is free");
         await using var next = await node.ConnectAsync();
         using var answer = await next.AskAsync<MetadataResponse>(
-            ApiKey.Metadata, new MetadataRequest(), GatewayInTest.Patience, CancellationToken.None);
+            ApiKey.Metadata, new MetadataRequest(), Wait.Timeout, CancellationToken.None);
     }
 
     /// <returns>False while the name of one that has ended is still taken, which its watchers hear of first.</returns>

@@ -9,17 +9,16 @@ namespace Milena.Client.Tests.Gateways;
 [Trait("Set", "Full")]
 public sealed class RemotingFailoverTests
 {
-    private static readonly TimeSpan Patience = InProcessCluster.Patience;
-
     [Fact]
     public async Task A_request_under_way_to_a_node_that_is_killed_fails_at_once()
     {
         var port = FreePorts.InARow(2);
         using var node = new NodeProcess().Start("--cluster-listen", $"127.0.0.1:{port}");
         // Silence is never the reason here: what is noticed is the lost association.
-        await using var carrier = new RemotingCarrier(settings: new SessionSettings { OpenTimeout = Patience, MaxSilence = TimeSpan.FromHours(1) });
-        await using var connection = await carrier.ConnectAsync("127.0.0.1", port, "test", Patience, CancellationToken.None);
-        var join = connection.AskAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest(), Patience, CancellationToken.None);
+        await using var carrier = new RemotingCarrier(
+            settings: new SessionSettings { OpenTimeout = Wait.Timeout, MaxSilence = TimeSpan.FromHours(1) });
+        await using var connection = await carrier.ConnectAsync("127.0.0.1", port, "test", Wait.Timeout, CancellationToken.None);
+        var join = connection.AskAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest(), Wait.Timeout, CancellationToken.None);
         using (await join)
         {
             node.Pause(true);
@@ -28,7 +27,7 @@ public sealed class RemotingFailoverTests
         var underWay = connection.AskAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest(), TimeSpan.FromHours(1), CancellationToken.None);
         Assert.False(underWay.IsCompleted);
         node.Kill();
-        await Assert.ThrowsAsync<IOException>(() => underWay.WaitAsync(Patience));
+        await Assert.ThrowsAsync<IOException>(() => underWay.InTime());
         Assert.True(connection.IsClosed);
     }
 
@@ -42,7 +41,7 @@ public sealed class RemotingFailoverTests
         node.Kill();
         var next = client.SendAsync("orders", "key", 1).AsTask();
         node.Start(listen);
-        Assert.Equal(1, (await next.WaitAsync(Patience)).Offset);
+        Assert.Equal(1, (await next.InTime()).Offset);
     }
 
     [Fact]
@@ -58,15 +57,16 @@ public sealed class RemotingFailoverTests
             await using var client = MilenaClient.Connect(string.Join(',', nodes.Select(node => $"akka.tcp://milena@{node.Address}")));
             Assert.Equal(0, (await client.SendAsync("orders", "key", 0)).Offset);
             await using var carrier = new RemotingCarrier();
-            await using (var connection = await carrier.ConnectAsync("127.0.0.1", PortOf(nodes[0].Address), "test", Patience, CancellationToken.None))
+            await using (var connection = await carrier.ConnectAsync(
+                "127.0.0.1", PortOf(nodes[0].Address), "test", Wait.Timeout, CancellationToken.None))
             {
                 using var metadata = await connection.AskAsync<MetadataResponse>(
-                    ApiKey.Metadata, new MetadataRequest { Topics = [new() { Name = "orders" }] }, Patience, CancellationToken.None);
+                    ApiKey.Metadata, new MetadataRequest { Topics = [new() { Name = "orders" }] }, Wait.Timeout, CancellationToken.None);
                 nodes.Single(node => node.Id == metadata.Message.Topics[0].Partitions[0].LeaderId).Node.Kill();
             }
 
             for (var number = 1; number <= 100; number++) Assert.Equal(
-                number, (await client.SendAsync("orders", "key", number).AsTask().WaitAsync(Patience)).Offset);
+                number, (await client.SendAsync("orders", "key", number).AsTask().InTime()).Offset);
         }
         finally
         {

@@ -18,38 +18,26 @@ public sealed class NodeFixture : IDisposable
 /// <summary>A host that is started by its test, with a client that looks on from outside.</summary>
 public abstract class HostTest(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(60));
-
     protected string Address => node.Address;
 
     protected MilenaClient Observer { get; } = MilenaClient.Connect(node.Address);
 
     /// <summary>Ends what would wait for ever.</summary>
-    protected CancellationToken Patience => _patience.Token;
+    protected CancellationToken Deadline { get; } = Wait.Token();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
-    {
-        await Observer.DisposeAsync();
-        _patience.Dispose();
-    }
+    public async Task DisposeAsync() => await Observer.DisposeAsync();
 
     protected async Task<IHost> StartAsync(Action<IServiceCollection> configure)
     {
         var builder = Host.CreateApplicationBuilder();
         configure(builder.Services);
         var host = builder.Build();
-        await host.StartAsync(Patience);
+        await host.StartAsync(Deadline);
         return host;
     }
 
-    /// <summary>Waits for a state that only asking can tell.</summary>
-    protected async Task UntilAsync(Func<Task<bool>> holds)
-    {
-        while (!await holds()) await Task.Delay(10, Patience);
-    }
-
     protected async Task<IEnumerable<long>> CommittedAsync(string group) =>
-        (await Observer.Admin.ListGroupOffsetsAsync(group, Patience)).Values.Select(offset => offset.Offset);
+        (await Observer.Admin.ListGroupOffsetsAsync(group, Deadline)).Values.Select(offset => offset.Offset);
 }

@@ -24,16 +24,16 @@ public sealed partial class HostedConsumerTests
                 await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             },
             new() { Consumer = paused with { AutoCommitInterval = TimeSpan.FromHours(1) } }));
-        await begun.Task.WaitAsync(Patience);
-        await Observer.Admin.DeleteTopicAsync("reborn", Patience);
-        await Observer.Admin.CreateTopicAsync("reborn", partitions: 1, cancellation: Patience);
+        await begun.Task.WaitAsync(Deadline);
+        await Observer.Admin.DeleteTopicAsync("reborn", Deadline);
+        await Observer.Admin.CreateTopicAsync("reborn", partitions: 1, cancellation: Deadline);
         await using (var sender = MilenaClient.Connect(Address))
         {
-            await sender.SendAsync("reborn", "key", 2, Patience);
-            await sender.SendAsync("reborn", "key", 3, Patience);
+            await sender.SendAsync("reborn", "key", 2, Deadline);
+            await sender.SendAsync("reborn", "key", 3, Deadline);
         }
 
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
         Assert.Equal(["2", "3"], await RunAsync("reborn", "reborn", new() { Consumer = Quick }, committed: 2));
     }
 
@@ -41,11 +41,11 @@ public sealed partial class HostedConsumerTests
     public async Task A_refused_dead_letter_is_not_committed_even_if_the_application_awaits_no_acks()
     {
         await Observer.Admin.CreateTopicAsync(
-            "narrow-dead", configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" }, cancellation: Patience);
+            "narrow-dead", configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" }, cancellation: Deadline);
         await SendAsync("narrow", 1);
         using var host = await StartFailingAsync("narrow", new ProducerOptions { Acks = 0, Idempotent = false });
-        await UntilAsync(async () => _events.Count > 2 || (await CommittedAsync("narrow")).Sum() > 0);
-        await host.StopAsync(Patience);
+        await Wait.UntilAsync(async () => _events.Count > 2 || (await CommittedAsync("narrow")).Sum() > 0);
+        await host.StopAsync(Deadline);
         Assert.Equal(0, (await CommittedAsync("narrow")).Sum());
     }
 
@@ -54,14 +54,14 @@ public sealed partial class HostedConsumerTests
     {
         await SendAsync("apart", 1);
         using var host = await StartFailingAsync("apart", new ProducerOptions { TransactionalId = "apart" });
-        await using (await host.Services.GetRequiredService<MilenaClient>().Producer.BeginTransactionAsync(Patience))
+        await using (await host.Services.GetRequiredService<MilenaClient>().Producer.BeginTransactionAsync(Deadline))
         {
-            await UntilAsync(async () => (await CommittedAsync("apart")).Sum() == 1);
+            await Wait.UntilAsync(async () => (await CommittedAsync("apart")).Sum() == 1);
         }
 
         await using var dead = Observer.CreateConsumer<string, int>(["apart-dead"], group: null, new() { ReadCommitted = true });
-        Assert.Equal(1, (await dead.NextAsync(Patience)).Value);
-        await host.StopAsync(Patience);
+        Assert.Equal(1, (await dead.NextAsync(Deadline)).Value);
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
@@ -83,20 +83,20 @@ public sealed partial class HostedConsumerTests
             },
             new() { MaxAttempts = 1, DeadLetterTopic = "cut-dead" })))
         {
-            await begun.Task.WaitAsync(Patience);
-            await host.StopAsync(Patience);
+            await begun.Task.WaitAsync(Deadline);
+            await host.StopAsync(Deadline);
         }
 
         Assert.Equal([1L], await CommittedAsync("cut"));
-        Assert.Equal(1, (await Observer.SendAsync("cut-dead", "key", 0, Patience)).Offset);
+        Assert.Equal(1, (await Observer.SendAsync("cut-dead", "key", 0, Deadline)).Offset);
     }
 
     [Fact]
     public async Task Records_that_are_always_due_for_another_attempt_starve_no_other_partition()
     {
-        await Observer.Admin.CreateTopicAsync("hungry", partitions: 3, cancellation: Patience);
-        await Observer.SendAsync("hungry", "key", 0, partition: 0, cancellation: Patience);
-        await Observer.SendAsync("hungry", "key", 1, partition: 1, cancellation: Patience);
+        await Observer.Admin.CreateTopicAsync("hungry", partitions: 3, cancellation: Deadline);
+        await Observer.SendAsync("hungry", "key", 0, partition: 0, cancellation: Deadline);
+        await Observer.SendAsync("hungry", "key", 1, partition: 1, cancellation: Deadline);
         var (failing, fed, backoff) = (Signal(), Signal(), TimeSpan.FromMilliseconds(1));
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "hungry",
@@ -108,10 +108,10 @@ public sealed partial class HostedConsumerTests
                 ArgumentOutOfRangeException.ThrowIfLessThan(record.Value, 2);
             },
             new() { RetryBackoff = backoff, RetryBackoffMax = backoff }));
-        await failing.Task.WaitAsync(Patience);
-        await Observer.SendAsync("hungry", "key", 2, partition: 2, cancellation: Patience);
-        await fed.Task.WaitAsync(Patience);
-        await host.StopAsync(Patience);
+        await failing.Task.WaitAsync(Deadline);
+        await Observer.SendAsync("hungry", "key", 2, partition: 2, cancellation: Deadline);
+        await fed.Task.WaitAsync(Deadline);
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
@@ -124,10 +124,10 @@ public sealed partial class HostedConsumerTests
             (record, _, _) => Task.Run(() => _events.Enqueue($"{record.Value}"), CancellationToken.None),
             new() { Consumer = Quick with { AutoCommitInterval = TimeSpan.Zero } });
         using var first = await StartAsync(AddMember);
-        await UntilAsync(() => Task.FromResult(!_events.IsEmpty));
+        await Wait.UntilAsync(() => !_events.IsEmpty);
         using var second = await StartAsync(AddMember);
-        await UntilAsync(async () => _events.Count > 1 || (await CommittedAsync("manual")).Any());
-        await Task.WhenAll(first.StopAsync(Patience), second.StopAsync(Patience));
+        await Wait.UntilAsync(async () => _events.Count > 1 || (await CommittedAsync("manual")).Any());
+        await Task.WhenAll(first.StopAsync(Deadline), second.StopAsync(Deadline));
         Assert.Equal(["1"], _events);
     }
 
@@ -136,11 +136,11 @@ public sealed partial class HostedConsumerTests
     {
         await SendAsync("gone", 1);
         using var host = await StartWatchedAsync("gone");
-        await UntilAsync(async () => (await CommittedAsync("gone")).Sum() == 1);
+        await Wait.UntilAsync(async () => (await CommittedAsync("gone")).Sum() == 1);
         await UntilAsync(host, HealthStatus.Healthy);
-        await Observer.Admin.DeleteTopicAsync("gone", Patience);
+        await Observer.Admin.DeleteTopicAsync("gone", Deadline);
         await UntilAsync(host, HealthStatus.Degraded, "'gone' does not exist");
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
@@ -152,14 +152,14 @@ public sealed partial class HostedConsumerTests
         // This member reads once and then works, so it never joins again.
         await using (var busy = Observer.CreateConsumer<string, int>(["held-other"], "held", Quick))
         {
-            await busy.NextAsync(Patience);
+            await busy.NextAsync(Deadline);
             await UntilAsync(host, HealthStatus.Healthy);
-            await Observer.Admin.CreatePartitionsAsync("held", 2, Patience);
+            await Observer.Admin.CreatePartitionsAsync("held", 2, Deadline);
             await UntilAsync(host, HealthStatus.Degraded, "rebalance");
         }
 
         await UntilAsync(host, HealthStatus.Healthy);
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
@@ -170,15 +170,15 @@ public sealed partial class HostedConsumerTests
         await using var other = MilenaClient.Connect(Address, new() { Producer = new() { TransactionalId = "pending" } });
         await using var reader = other.CreateConsumer<string, int>("pending", new() { AutoCommitInterval = TimeSpan.Zero });
         reader.Assign(new TopicPartition("pending", 0));
-        await reader.NextAsync(Patience);
-        await using var transaction = await other.Producer.BeginTransactionAsync(Patience);
-        await transaction.AddPositionsAsync(reader, Patience);
+        await reader.NextAsync(Deadline);
+        await using var transaction = await other.Producer.BeginTransactionAsync(Deadline);
+        await transaction.AddPositionsAsync(reader, Deadline);
 
         using var host = await StartWatchedAsync("pending");
         await UntilAsync(host, HealthStatus.Degraded, "pending-0 cannot be fetched");
-        await transaction.CommitAsync(Patience);
+        await transaction.CommitAsync(Deadline);
         await UntilAsync(host, HealthStatus.Healthy);
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
@@ -194,7 +194,7 @@ public sealed partial class HostedConsumerTests
                 begun[index].TrySetResult();
                 await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 cancelled[index].TrySetResult();
-                await cancelled[1 - index].Task.WaitAsync(Patience);
+                await cancelled[1 - index].Task.WaitAsync(Deadline);
             });
         using var host = await StartAsync(services =>
         {
@@ -202,8 +202,8 @@ public sealed partial class HostedConsumerTests
             Add(services, 0);
             Add(services, 1);
         });
-        await Task.WhenAll(begun.Select(one => one.Task)).WaitAsync(Patience);
-        await host.StopAsync(Patience);
+        await Task.WhenAll(begun.Select(one => one.Task)).WaitAsync(Deadline);
+        await host.StopAsync(Deadline);
         Assert.Equal([1L], await CommittedAsync("abreast-0"));
         Assert.Equal([1L], await CommittedAsync("abreast-1"));
     }
@@ -233,12 +233,12 @@ public sealed partial class HostedConsumerTests
                 },
                 new() { MaxAttempts = 1, DeadLetterTopic = "orphan-dead", Consumer = Quick with { AutoCommitInterval = endless } }));
         var client = host.Services.GetRequiredService<MilenaClient>();
-        await client.SendAsync("orphan", "key", 1, Patience);
-        await client.SendAsync("orphan", "key", 2, Patience);
+        await client.SendAsync("orphan", "key", 1, Deadline);
+        await client.SendAsync("orphan", "key", 2, Deadline);
         sent.SetResult();
-        await killed.Task.WaitAsync(Patience);
+        await killed.Task.WaitAsync(Deadline);
 
-        await host.StopAsync(CancellationToken.None).WaitAsync(Patience);
+        await host.StopAsync(CancellationToken.None).WaitAsync(Deadline);
 
         await host.Services.GetServices<IHostedService>().OfType<BackgroundService>().Single().ExecuteTask!;
     }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Milena.Client.Hosting;
+using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices;
 
@@ -23,9 +24,9 @@ public sealed partial class HostedConsumerTests
             },
             new() { Consumer = Quick, RetryTopics = [new("tiers-1", TimeSpan.Zero), new("tiers-2", delay)], DeadLetterTopic = "tiers-dead" }));
         await using var dead = Observer.CreateConsumer<string, byte[]>(["tiers-dead"], group: null);
-        var letter = await dead.NextAsync(Patience);
-        await UntilAsync(async () => (await CommittedAsync("tiers")).Sum() == 4);
-        await host.StopAsync(Patience);
+        var letter = await dead.NextAsync(Deadline);
+        await Wait.UntilAsync(async () => (await CommittedAsync("tiers")).Sum() == 4);
+        await host.StopAsync(Deadline);
         Assert.Equal([1, 2, 1, 1], attempts.Select(attempt => attempt.Record.Value));
         var ofFirst = attempts.Where(attempt => attempt.Record.Value == 1).ToList();
         Assert.Single(ofFirst.DistinctBy(one => (one.Record.TopicPartition, one.Record.Offset, one.Record.Timestamp, one.Record.Headers.Count)));
@@ -44,7 +45,7 @@ public sealed partial class HostedConsumerTests
         Assert.Equal(["1", "2"], await RunAsync("waiting", "strangers", now, committed: 3));
 
         // Not even a group that begins at the end, and has no offset in the retry topic, may skip the record.
-        await Observer.Admin.DeleteGroupAsync("waiters", Patience);
+        await Observer.Admin.DeleteGroupAsync("waiters", Deadline);
         Assert.Equal(["1"], await RunAsync("waiting", "waiters", now with { Consumer = Quick with { OffsetReset = OffsetReset.Latest } }, 3));
     }
 
@@ -54,7 +55,7 @@ public sealed partial class HostedConsumerTests
         var start = DateTimeOffset.UtcNow.AddHours(-1);
         async Task SendAtAsync(params int[] minutes)
         {
-            foreach (var at in minutes) await Observer.SendAsync("past", "key", at, timestamp: start.AddMinutes(at), cancellation: Patience);
+            foreach (var at in minutes) await Observer.SendAsync("past", "key", at, timestamp: start.AddMinutes(at), cancellation: Deadline);
         }
 
         var options = new HostedConsumerOptions { Consumer = Quick };
@@ -74,7 +75,7 @@ public sealed partial class HostedConsumerTests
     public async Task A_replay_commits_its_start_before_any_record_is_handled()
     {
         var from = DateTimeOffset.UtcNow.AddMinutes(-1);
-        await Observer.SendAsync("quiet", "key", 1, timestamp: from.AddMinutes(-1), cancellation: Patience);
+        await Observer.SendAsync("quiet", "key", 1, timestamp: from.AddMinutes(-1), cancellation: Deadline);
         Assert.Empty(await RunAsync("quiet", "quiet", new() { Consumer = Quick, ReplayFrom = from }, committed: 1));
     }
 
@@ -97,8 +98,8 @@ public sealed partial class HostedConsumerTests
                 return record.Value == failing ? throw new InvalidOperationException("not now") : Task.CompletedTask;
             },
             options));
-        await UntilAsync(async () => (await CommittedAsync(group)).Sum() == committed);
-        await host.StopAsync(Patience);
+        await Wait.UntilAsync(async () => (await CommittedAsync(group)).Sum() == committed);
+        await host.StopAsync(Deadline);
         return [.. _events];
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Milena.Client.Hosting;
+using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices;
 
@@ -25,11 +26,8 @@ public sealed partial class HostedConsumerTests
             if (record.Value == 2) done.TrySetResult();
             else if (begun.TrySetResult())
             {
-                while ((await Observer.Admin.DescribeGroupAsync(name, cancellation: Patience)).Members.Count < 2 && _events.Count == 1)
-                {
-                    await Task.Delay(interval / 4, stopping);
-                }
-
+                await Wait.UntilAsync(
+                    async () => (await Observer.Admin.DescribeGroupAsync(name, cancellation: stopping)).Members.Count >= 2 || _events.Count != 1);
                 // The work that outlasts the interval. A slow machine only makes it longer.
                 await Task.Delay(interval * 4, stopping);
             }
@@ -39,11 +37,11 @@ public sealed partial class HostedConsumerTests
             services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(name, name, HandleAsync, options);
 
         using var first = await StartAsync(AddMember);
-        await begun.Task.WaitAsync(Patience);
+        await begun.Task.WaitAsync(Deadline);
         using var second = await StartAsync(AddMember);
-        await done.Task.WaitAsync(Patience);
+        await done.Task.WaitAsync(Deadline);
         Assert.Equal(["1", "2"], _events.Take(2));
-        await Task.WhenAll(first.StopAsync(Patience), second.StopAsync(Patience));
+        await Task.WhenAll(first.StopAsync(Deadline), second.StopAsync(Deadline));
     }
 
     [Theory]
@@ -60,16 +58,16 @@ public sealed partial class HostedConsumerTests
             (_, _, token) =>
             {
                 attempts.Add(token, CancellationToken.None);
-                if (how == "blocks") end.Task.Wait(Patience);
+                if (how == "blocks") end.Task.Wait(Deadline);
                 return Task.Delay(Timeout.Infinite, token);
             },
             Impatient with { HandlerTimeout = TimeSpan.FromMilliseconds(50), MaxAttempts = 2, DeadLetterTopic = $"{how}-late" }));
         await using var dead = Observer.CreateConsumer<string, byte[]>([$"{how}-late"], group: null);
-        var letter = await dead.NextAsync(Patience);
+        var letter = await dead.NextAsync(Deadline);
         end.SetResult();
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
         Assert.StartsWith("System.TimeoutException: The handler has not ended", Header(letter, "dead-letter.error"), StringComparison.Ordinal);
-        Assert.All([attempts.Take(Patience), attempts.Take(Patience)], token => Assert.True(token.IsCancellationRequested));
+        Assert.All([attempts.Take(Deadline), attempts.Take(Deadline)], token => Assert.True(token.IsCancellationRequested));
     }
 
     private static TaskCompletionSource Signal() => new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -34,8 +34,8 @@ public sealed partial class HostedConsumerTests
                 ? services.AddMilenaBatchConsumer<string, int, FailsOnce>([name], name, Impatient with { Consumer = Quick })
                 : services.AddMilenaConsumer<string, int, FailsOnce>([name], name, Impatient with { Consumer = Quick });
         });
-        await UntilAsync(async () => (await CommittedAsync(name)).Sum() == 1);
-        await host.StopAsync(Patience);
+        await Wait.UntilAsync(async () => (await CommittedAsync(name)).Sum() == 1);
+        await host.StopAsync(Deadline);
         Assert.Equal([$"{name} 7, attempt 1", "inner", $"{name} 7, attempt 2", "inner", "handled", "after"], _events);
         Assert.Equal([ActivityStatusCode.Error, ActivityStatusCode.Unset], spans.Select(span => span.Status));
         Assert.All(spans, span => Assert.Equal(trace, $"{(name == "traced-batch" ? span.Links.Single().Context.TraceId : span.TraceId)}"));
@@ -53,7 +53,7 @@ public sealed partial class HostedConsumerTests
         await UntilAsync(host, HealthStatus.Degraded, "Group sick: sick-0, offset 0");
         cured.SetResult();
         await UntilAsync(host, HealthStatus.Healthy);
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
         await UntilAsync(host, HealthStatus.Unhealthy, "stopped");
     }
 
@@ -73,13 +73,13 @@ public sealed partial class HostedConsumerTests
             if (reason.StartsWith("No", StringComparison.Ordinal)) own.Kill();
         }
 
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
         var told = logs.Messages.Where(message => message.EndsWith("goes on trying", StringComparison.Ordinal) || message.Contains("answers, after"));
         Assert.Matches("^No broker answers.*\nThe broker at.*(\nBroker .*\nThe broker at.*){1,2}$", string.Join('\n', told));
     }
 
-    private Task UntilAsync(IHost host, HealthStatus status, string reason = "") => UntilAsync(async () =>
-        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Patience)).Entries["milena-consumers"] is var entry
+    private Task UntilAsync(IHost host, HealthStatus status, string reason = "") => Wait.UntilAsync(async () =>
+        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline)).Entries["milena-consumers"] is var entry
         && entry.Status == status && entry.Description!.Contains(reason, StringComparison.Ordinal));
 
     private sealed class Outer(ConcurrentQueue<string> events) : IConsumerMiddleware

@@ -11,7 +11,7 @@ public sealed partial class HostedConsumerTests
     [InlineData("handed-over")]
     public async Task An_unreadable_record_holds_nothing_up(string topic)
     {
-        await Observer.SendAsync(topic, "key", "no number", Patience);
+        await Observer.SendAsync(topic, "key", "no number", Deadline);
         await SendAsync(topic, 2);
         var done = Signal();
         var options = new HostedConsumerOptions { RetryBackoff = TimeSpan.FromHours(1), RetryBackoffMax = TimeSpan.FromHours(1) };
@@ -22,13 +22,13 @@ public sealed partial class HostedConsumerTests
             topic == "set-aside"
                 ? options with { DeadLetterTopic = "unreadable" }
                 : options with { OnUnreadable = (error, _, _) => NoteAsync(error) }));
-        await done.Task.WaitAsync(Patience);
-        await host.StopAsync(Patience);
+        await done.Task.WaitAsync(Deadline);
+        await host.StopAsync(Deadline);
         Assert.Equal([2L], await CommittedAsync(topic));
         if (topic == "set-aside")
         {
             await using var dead = Observer.CreateConsumer<string, string>(["unreadable"], group: null);
-            _events.Enqueue((await dead.NextAsync(Patience)).Value!);
+            _events.Enqueue((await dead.NextAsync(Deadline)).Value!);
         }
 
         Assert.Equal(["no number"], _events);
@@ -43,20 +43,20 @@ public sealed partial class HostedConsumerTests
             "fetching", group: "fetchers", (_, _, _) => Task.FromResult(done.TrySetResult()),
             Impatient with { OnUnreadable = (error, _, _) => NoteAsync(error) },
             values: new FailsToFetchOnce()));
-        await done.Task.WaitAsync(Patience);
-        await host.StopAsync(Patience);
+        await done.Task.WaitAsync(Deadline);
+        await host.StopAsync(Deadline);
         Assert.Empty(_events);
     }
 
     [Fact]
     public async Task A_plain_loop_says_how_to_skip_an_unreadable_record_and_that_works()
     {
-        await Observer.SendAsync("loop", "key", "no number", Patience);
+        await Observer.SendAsync("loop", "key", "no number", Deadline);
         await SendAsync("loop", 2);
         var error = await Assert.ThrowsAsync<UnreadableRecordException>(
-            async () => await Observer.ConsumeAsync<string, int>("loop", "loopers").FirstAsync(Patience));
+            async () => await Observer.ConsumeAsync<string, int>("loop", "loopers").FirstAsync(Deadline));
         Assert.Contains("onUnreadable", error.Message, StringComparison.Ordinal);
-        Assert.Equal(2, (await Observer.ConsumeAsync<string, int>("loop", "loopers", onUnreadable: NoteAsync).FirstAsync(Patience)).Value);
+        Assert.Equal(2, (await Observer.ConsumeAsync<string, int>("loop", "loopers", onUnreadable: NoteAsync).FirstAsync(Deadline)).Value);
         Assert.Equal(["no number"], _events);
         Assert.Equal([1L], await CommittedAsync("loopers"));
     }

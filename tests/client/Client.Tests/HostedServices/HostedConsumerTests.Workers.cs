@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Milena.Client.Hosting;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices;
 
@@ -28,9 +29,9 @@ public sealed partial class HostedConsumerTests
                 if (record.Value == 4) done.SetResult();
             },
             new HostedConsumerOptions { Workers = 4, Consumer = Quick }));
-        await done.Task.WaitAsync(Patience);
-        await UntilAsync(async () => (await CommittedAsync("keys")).Any(offset => offset > 0) && _events.Contains("1"));
-        await host.StopAsync(Patience);
+        await done.Task.WaitAsync(Deadline);
+        await Wait.UntilAsync(async () => (await CommittedAsync("keys")).Any(offset => offset > 0) && _events.Contains("1"));
+        await host.StopAsync(Deadline);
         Assert.Equal(["0", "1", "3", "4"], _events.Order());
         Assert.Equal([1L], await CommittedAsync("keys"));
     }
@@ -52,15 +53,15 @@ public sealed partial class HostedConsumerTests
             new HostedConsumerOptions { Workers = 2, Consumer = Quick with { AutoCommitInterval = TimeSpan.FromHours(1) } });
 
         using var first = await StartAsync(AddMember);
-        await passed.Task.WaitAsync(Patience);
+        await passed.Task.WaitAsync(Deadline);
         using var second = await StartAsync(AddMember);
-        await UntilAsync(async () => (await Observer.Admin.DescribeGroupAsync("gaps", cancellation: Patience)).Members.Count == 2);
+        await Wait.UntilAsync(async () => (await Observer.Admin.DescribeGroupAsync("gaps", cancellation: Deadline)).Members.Count == 2);
         // Time for the first member to hear of the rebalance. If it is later than that, the test only proves less.
-        await Task.Delay(Quick.HeartbeatInterval * 4, Patience);
+        await Task.Delay(Quick.HeartbeatInterval * 4, Deadline);
         release.SetResult();
-        await UntilAsync(async () => (await CommittedAsync("gaps")).Any());
-        await UntilAsync(() => Task.FromResult(_events.Count >= 3));
-        await Task.WhenAll(first.StopAsync(Patience), second.StopAsync(Patience));
+        await Wait.UntilAsync(async () => (await CommittedAsync("gaps")).Any());
+        await Wait.UntilAsync(() => _events.Count >= 3);
+        await Task.WhenAll(first.StopAsync(Deadline), second.StopAsync(Deadline));
         Assert.Equal(["2", "0", "1"], _events);
     }
 
@@ -74,9 +75,9 @@ public sealed partial class HostedConsumerTests
     {
         const int count = 6000;
         var name = $"churn-{protocol}-{byPartition}";
-        await Observer.Admin.CreateTopicAsync(name, partitions: 3, cancellation: Patience);
-        for (var value = 0; value < count; value++) await Observer.PostAsync(name, $"key-{value % 40}", value, Patience);
-        await Observer.Producer.FlushAsync(Patience);
+        await Observer.Admin.CreateTopicAsync(name, partitions: 3, cancellation: Deadline);
+        for (var value = 0; value < count; value++) await Observer.PostAsync(name, $"key-{value % 40}", value, Deadline);
+        await Observer.Producer.FlushAsync(Deadline);
         var (handled, failed, busy) = (new ConcurrentQueue<(string, long)>(), new ConcurrentDictionary<int, bool>(), new HashSet<string>());
         var (values, allowed) = (new ConcurrentDictionary<int, bool>(), count / 4);
         string SequenceOf(ConsumedRecord<string, int> record) => byPartition ? $"{record.Partition}" : record.Key!;
@@ -112,14 +113,14 @@ public sealed partial class HostedConsumerTests
             services.AddMilenaClient(Address).AddMilenaBatchConsumer<string, int>([name], name, HandleAsync, options);
 
         using var first = await StartAsync(AddMember);
-        await UntilAsync(() => Task.FromResult(values.Count >= count / 4));
+        await Wait.UntilAsync(() => values.Count >= count / 4);
         using var second = await StartAsync(AddMember);
-        await UntilAsync(async () =>
-            (await Observer.Admin.DescribeGroupAsync(name, cancellation: Patience)).Members.Count(member => member.Partitions.Count > 0) == 2);
-        await first.StopAsync(Patience);
+        await Wait.UntilAsync(async () =>
+            (await Observer.Admin.DescribeGroupAsync(name, cancellation: Deadline)).Members.Count(member => member.Partitions.Count > 0) == 2);
+        await first.StopAsync(Deadline);
         Volatile.Write(ref allowed, count);
-        await UntilAsync(async () => (await CommittedAsync(name)).Sum() == count);
-        await second.StopAsync(Patience);
+        await Wait.UntilAsync(async () => (await CommittedAsync(name)).Sum() == count);
+        await second.StopAsync(Deadline);
         Assert.Equal(count, values.Count);
         Assert.Empty(_events);
         Assert.All(handled.Distinct().GroupBy(one => one.Item1, one => one.Item2), offsets => Assert.Equal(offsets.Order(), offsets));
@@ -140,13 +141,13 @@ public sealed partial class HostedConsumerTests
             },
             options with { Consumer = Quick }));
         await SendAsync("batch-b", 3, 4);
-        await UntilAsync(async () => (await CommittedAsync("batches")).Sum() == 4);
-        await Observer.SendAsync("batch-b", "key", "no number", Patience);
+        await Wait.UntilAsync(async () => (await CommittedAsync("batches")).Sum() == 4);
+        await Observer.SendAsync("batch-b", "key", "no number", Deadline);
         await SendAsync("batch-b", 5, 6, 7, 8);
         await using var dead = Observer.CreateConsumer<string, byte[]>(["batch-dead"], group: null);
-        var letters = new[] { await dead.NextAsync(Patience), await dead.NextAsync(Patience) };
-        await UntilAsync(async () => (await CommittedAsync("batches")).Sum() == 9);
-        await host.StopAsync(Patience);
+        var letters = new[] { await dead.NextAsync(Deadline), await dead.NextAsync(Deadline) };
+        await Wait.UntilAsync(async () => (await CommittedAsync("batches")).Sum() == 9);
+        await host.StopAsync(Deadline);
         Assert.Equal(["1", "1+2+3+4", "2", "3", "4", "5+6+7+8"], _events.Order(StringComparer.Ordinal));
         Assert.Equal(
             ["batch-a 1", "batch-b 2"],
@@ -160,16 +161,16 @@ public sealed partial class HostedConsumerTests
         var done = Signal();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaBatchConsumer<string, int>(
             ["thin"], "thin", (_, _, _) => Task.FromResult(done.TrySetResult()), new() { BatchWait = TimeSpan.FromMilliseconds(50) }));
-        await done.Task.WaitAsync(Patience);
-        await host.StopAsync(Patience);
+        await done.Task.WaitAsync(Deadline);
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
     public async Task A_partition_behind_a_failing_record_is_not_read_to_its_end_and_others_continue()
     {
-        await Observer.Admin.CreateTopicAsync("bounded", partitions: 2, cancellation: Patience);
-        for (var value = 0; value < 5000; value++) await Observer.PostAsync("bounded", "key", value, partition: 0, cancellation: Patience);
-        await Observer.Producer.FlushAsync(Patience);
+        await Observer.Admin.CreateTopicAsync("bounded", partitions: 2, cancellation: Deadline);
+        for (var value = 0; value < 5000; value++) await Observer.PostAsync("bounded", "key", value, partition: 0, cancellation: Deadline);
+        await Observer.Producer.FlushAsync(Deadline);
         var (failing, other) = (Signal(), Signal());
         using var meters = new Meters("bounded");
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
@@ -180,15 +181,15 @@ public sealed partial class HostedConsumerTests
                 (record.TopicPartition == new TopicPartition("bounded", 0) ? failing : other).TrySetResult();
                 return record.Partition == 0 ? throw new InvalidOperationException("never") : Task.CompletedTask;
             }));
-        await failing.Task.WaitAsync(Patience);
-        await Observer.SendAsync("bounded", "key", 1, partition: 1, cancellation: Patience);
-        await other.Task.WaitAsync(Patience);
+        await failing.Task.WaitAsync(Deadline);
+        await Observer.SendAsync("bounded", "key", 1, partition: 1, cancellation: Deadline);
+        await other.Task.WaitAsync(Deadline);
         Assert.InRange(meters.Lag(), 3000, 4999);
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
     }
 
     private async Task SendKeysAsync(string topic, params string[] keys)
     {
-        foreach (var (value, key) in keys.Index()) await Observer.SendAsync(topic, key, value, Patience);
+        foreach (var (value, key) in keys.Index()) await Observer.SendAsync(topic, key, value, Deadline);
     }
 }

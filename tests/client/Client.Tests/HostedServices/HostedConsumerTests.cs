@@ -24,11 +24,11 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
                 if (record.Value == 3) done.SetResult();
                 return Task.CompletedTask;
             }));
-        await done.Task.WaitAsync(Patience);
-        await host.StopAsync(Patience);
+        await done.Task.WaitAsync(Deadline);
+        await host.StopAsync(Deadline);
         Assert.Equal(["1", "disposed", "2", "disposed", "3", "disposed"], _events);
         Assert.Equal([3L], await CommittedAsync("scopers"));
-        Assert.Empty((await Observer.Admin.DescribeGroupAsync("scopers", cancellation: Patience)).Members);
+        Assert.Empty((await Observer.Admin.DescribeGroupAsync("scopers", cancellation: Deadline)).Members);
     }
 
     [Fact]
@@ -48,8 +48,8 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
                 return Task.CompletedTask;
             },
             Impatient));
-        await done.Task.WaitAsync(Patience);
-        await host.StopAsync(Patience);
+        await done.Task.WaitAsync(Deadline);
+        await host.StopAsync(Deadline);
         Assert.Equal(["1", "2", "2", "2", "2", "2", "3"], _events);
         Assert.Equal([3L], await CommittedAsync("triers"));
     }
@@ -58,7 +58,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
     public async Task Records_that_cannot_be_processed_or_read_go_to_the_dead_letter_topic()
     {
         await SendAsync("letters", 1, 2);
-        await Observer.SendAsync("letters", "key", "no number", [new("trace", [7])], cancellation: Patience);
+        await Observer.SendAsync("letters", "key", "no number", [new("trace", [7])], cancellation: Deadline);
         await SendAsync("letters", 4);
         var done = new TaskCompletionSource();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
@@ -72,11 +72,11 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
                 return Task.CompletedTask;
             },
             Impatient with { DeadLetterTopic = "dead-letters" }));
-        await done.Task.WaitAsync(Patience);
-        await host.StopAsync(Patience);
+        await done.Task.WaitAsync(Deadline);
+        await host.StopAsync(Deadline);
         Assert.Equal(["1", "2", "2", "2", "4"], _events);
         await using var dead = Observer.CreateConsumer<string, byte[]>(["dead-letters"], group: null);
-        var (failed, unreadable) = (await dead.NextAsync(Patience), await dead.NextAsync(Patience));
+        var (failed, unreadable) = (await dead.NextAsync(Deadline), await dead.NextAsync(Deadline));
         Assert.Equal(("key", 2), (failed.Key, Serdes.For<int>().Read(failed.Value)));
         Assert.Equal(
             ("letters", "1", "System.InvalidOperationException: never"),
@@ -102,8 +102,8 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
                 return Task.CompletedTask;
             },
             Impatient with { DeadLetterTopic = "too-heavy" }));
-        await done.Task.WaitAsync(Patience);
-        await host.StopAsync(Patience);
+        await done.Task.WaitAsync(Deadline);
+        await host.StopAsync(Deadline);
         Assert.Equal(["1", "1", "1", "1", "1", "2"], _events);
     }
 
@@ -120,8 +120,8 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
                 await Task.Delay(Timeout.Infinite, stopping);
             }
         }));
-        await begun.Task.WaitAsync(Patience);
-        await host.StopAsync(Patience);
+        await begun.Task.WaitAsync(Deadline);
+        await host.StopAsync(Deadline);
         Assert.Equal([1L], await CommittedAsync("halters"));
     }
 
@@ -138,9 +138,9 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
                 right.TrySetResult(record.Value);
                 return Task.CompletedTask;
             }));
-        var seen = await Task.WhenAll(left.Task, right.Task).WaitAsync(Patience);
+        var seen = await Task.WhenAll(left.Task, right.Task).WaitAsync(Deadline);
         Assert.Equal([1, 2], seen);
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
@@ -149,13 +149,13 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
         using var host = await StartAsync(
             services =>
                 services.AddMilenaClient(Address).AddMilenaConsumer<string, int>("no such topic!", group: "lost", (_, _, _) => Task.CompletedTask));
-        await host.WaitForShutdownAsync(Patience);
-        Assert.False(Patience.IsCancellationRequested, "The host goes on without its consumer.");
+        await host.WaitForShutdownAsync(Deadline);
+        Assert.False(Deadline.IsCancellationRequested, "The host goes on without its consumer.");
     }
 
     private async Task SendAsync(string topic, params int[] values)
     {
-        foreach (var value in values) await Observer.SendAsync(topic, "key", value, Patience);
+        foreach (var value in values) await Observer.SendAsync(topic, "key", value, Deadline);
     }
 
     private static string Header(ConsumedRecord<string, byte[]> record, string name) =>

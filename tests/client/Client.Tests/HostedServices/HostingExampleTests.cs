@@ -26,10 +26,10 @@ public sealed class HostingExampleTests(NodeFixture node) : HostTest(node)
         builder.Services.AddMilenaConsumer<string, string, BillingHandler>("orders", group: "billing");
 
         using var host = builder.Build();
-        await host.StartAsync(Patience);
-        await Observer.SendAsync("orders", "alice", "2 apples", Patience);
-        Assert.Equal("2 apples", await Billed.Task.WaitAsync(Patience));
-        await host.StopAsync(Patience);
+        await host.StartAsync(Deadline);
+        await Observer.SendAsync("orders", "alice", "2 apples", Deadline);
+        Assert.Equal("2 apples", await Billed.Task.WaitAsync(Deadline));
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
@@ -47,11 +47,11 @@ public sealed class HostingExampleTests(NodeFixture node) : HostTest(node)
             new HostedConsumerOptions { RetryBackoff = TimeSpan.FromMilliseconds(100), MaxAttempts = 3, DeadLetterTopic = "returns-failed" });
 
         using var host = builder.Build();
-        await host.StartAsync(Patience);
-        await Observer.SendAsync("returns", "alice", "half an apple", Patience);
+        await host.StartAsync(Deadline);
+        await Observer.SendAsync("returns", "alice", "half an apple", Deadline);
         await using var failed = Observer.CreateConsumer<string, string>(["returns-failed"], group: null);
-        Assert.Equal("half an apple", (await failed.NextAsync(Patience)).Value);
-        await host.StopAsync(Patience);
+        Assert.Equal("half an apple", (await failed.NextAsync(Deadline)).Value);
+        await host.StopAsync(Deadline);
     }
 
     private sealed class Shop

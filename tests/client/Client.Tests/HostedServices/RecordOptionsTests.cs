@@ -12,26 +12,26 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
     [Fact]
     public async Task A_missing_key_and_a_tombstone_differ_from_zero_for_consumers_handlers_and_middleware()
     {
-        await Observer.SendAsync("zeros", 0, 0, Patience);
-        await Observer.SendAsync<int, string>("zeros", 0, null, Patience);
-        await Observer.SendAsync<string, int>("zeros", null, 0, Patience);
+        await Observer.SendAsync("zeros", 0, 0, Deadline);
+        await Observer.SendAsync<int, string>("zeros", 0, null, Deadline);
+        await Observer.SendAsync<string, int>("zeros", null, 0, Deadline);
         (bool HasKey, bool HasValue)[] expected = [(true, true), (true, false), (false, true)];
 
-        var read = await Observer.ConsumeAsync<int, int>("zeros", "readers").Take(3).ToListAsync(Patience);
+        var read = await Observer.ConsumeAsync<int, int>("zeros", "readers").Take(3).ToListAsync(Deadline);
         Assert.Equal(expected, read.Select(record => (record.HasKey, record.HasValue)));
         Assert.All(read, record => Assert.Equal((0, 0), (record.Key, record.Value)));
 
-        await Observer.Admin.AlterConfigAsync(ConfigResource.Group("sharers"), "share.auto.offset.reset", "earliest", Patience);
+        await Observer.Admin.AlterConfigAsync(ConfigResource.Group("sharers"), "share.auto.offset.reset", "earliest", Deadline);
         await using var sharer = Observer.CreateShareConsumer<int, int>(["zeros"], "sharers");
-        Assert.Equal(expected, await sharer.Take(3).Select(record => (record.HasKey, record.HasValue)).ToListAsync(Patience));
+        Assert.Equal(expected, await sharer.Take(3).Select(record => (record.HasKey, record.HasValue)).ToListAsync(Deadline));
 
         var (handled, middleware) = (Channel.CreateUnbounded<(bool, bool)>(), new PresenceMiddleware());
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddSingleton<IConsumerMiddleware>(middleware)
             .AddMilenaConsumer<int, int>(
                 "zeros", "handlers", (record, _, stopping) => handled.Writer.WriteAsync((record.HasKey, record.HasValue), stopping).AsTask()));
-        Assert.Equal(expected, await handled.Reader.ReadAllAsync(Patience).Take(3).ToListAsync(Patience));
+        Assert.Equal(expected, await handled.Reader.ReadAllAsync(Deadline).Take(3).ToListAsync(Deadline));
         Assert.Equal(expected, middleware.Seen);
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
@@ -50,25 +50,25 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
     [Fact]
     public async Task The_interfaces_pass_on_partition_timestamp_serdes_headers_and_consumer_options()
     {
-        await Observer.Admin.CreateTopicAsync("chosen", partitions: 5, cancellation: Patience);
+        await Observer.Admin.CreateTopicAsync("chosen", partitions: 5, cancellation: Deadline);
         await using var services = new ServiceCollection().AddMilenaClient(Address).BuildServiceProvider();
         var (producer, consumer) = (services.GetRequiredService<IMilenaProducer>(), services.GetRequiredService<IMilenaConsumer>());
         var (time, json) = (DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds() - 3600), Serdes.Json<int>());
         for (var partition = 0; partition < 5; partition++)
         {
             await producer.ProduceAsync(
-                "chosen", 7, 42, new() { Partition = partition, Timestamp = time, Keys = json, Values = json, Headers = Headers }, Patience);
+                "chosen", 7, 42, new() { Partition = partition, Timestamp = time, Keys = json, Values = json, Headers = Headers }, Deadline);
         }
 
-        var read = await consumer.ConsumeAsync("chosen", "json", new ConsumerOptions(), json, json).Take(5).ToListAsync(Patience);
+        var read = await consumer.ConsumeAsync("chosen", "json", new ConsumerOptions(), json, json).Take(5).ToListAsync(Deadline);
         Assert.Equal([0, 1, 2, 3, 4], read.Select(record => record.Partition).Order());
         Assert.All(read, record => Assert.Equal((7, 42, time, Headers[0]), (record.Key, record.Value, record.Timestamp, record.Headers[0])));
 
         var options = new ConsumerOptions { Assignors = [Assignor.RoundRobin] };
-        await using var texts = consumer.ConsumeAsync<string, string>("chosen", "texts", options).GetAsyncEnumerator(Patience);
+        await using var texts = consumer.ConsumeAsync<string, string>("chosen", "texts", options).GetAsyncEnumerator(Deadline);
         Assert.True(await texts.MoveNextAsync());
         Assert.Equal(("7", "42"), (texts.Current.Key, texts.Current.Value));
-        Assert.Equal("roundrobin", (await Observer.Admin.DescribeGroupAsync("texts", cancellation: Patience)).Assignor);
+        Assert.Equal("roundrobin", (await Observer.Admin.DescribeGroupAsync("texts", cancellation: Deadline)).Assignor);
     }
 
     [Fact]
@@ -76,11 +76,11 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
     {
         var fake = new MinimalFake();
         var (producer, consumer) = ((IMilenaProducer)fake, (IMilenaConsumer)fake);
-        await producer.SendAsync("t", 1, 2, null, Patience);
+        await producer.SendAsync("t", 1, 2, null, Deadline);
         await producer.SendAsync("t", 1, 2, default);
         await producer.ProduceAsync("t", 1, 2, new SendOptions<int, int> { Headers = Headers });
         Assert.Equal([null, null, Headers], fake.Sent);
-        Assert.Empty(await consumer.ConsumeAsync<int, int>("t", "g", default).ToListAsync(Patience));
+        Assert.Empty(await consumer.ConsumeAsync<int, int>("t", "g", default).ToListAsync(Deadline));
 
         SendOptions<int, int>[] unsupported =
         [

@@ -20,9 +20,9 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         builder.AddMilenaClient("reports", key: "reports");
         using var host = builder.Build();
 
-        Assert.Single((await host.Services.GetRequiredService<MilenaClient>().Admin.DescribeClusterAsync(cancellation: Patience)).Brokers);
+        Assert.Single((await host.Services.GetRequiredService<MilenaClient>().Admin.DescribeClusterAsync(cancellation: Deadline)).Brokers);
         Assert.Equal("billing", host.Services.GetRequiredService<IOptions<MilenaOptions>>().Value.Client.ClientId);
-        var missing = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync(Patience));
+        var missing = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync(Deadline));
         Assert.Contains("ConnectionStrings:reports", missing.Message, StringComparison.Ordinal);
     }
 
@@ -32,7 +32,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         var host = await StartAsync(services => services.AddMilenaClient(Address).AddSingleton<Sender>());
         var sender = host.Services.GetRequiredService<Sender>();
         Assert.Equal(new RecordPosition("services", 0, 0), await sender.SendAsync("first"));
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
         await ((IAsyncDisposable)host).DisposeAsync();
         Assert.Equal(new RecordPosition("services", 0, 1), sender.Last);
         await Assert.ThrowsAsync<ObjectDisposedException>(async () => await sender.SendAsync("too late"));
@@ -85,9 +85,9 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         builder.Services.AddMilenaClient(builder.Configuration.GetSection("Milena"));
         builder.Configuration.AddInMemoryCollection([KeyValuePair.Create("Milena:Addresses", (string?)Address)]);
         using var host = builder.Build();
-        await host.StartAsync(Patience);
-        Assert.Equal(0, (await host.Services.GetRequiredService<MilenaClient>().SendAsync("late", "key", "value", Patience)).Offset);
-        await host.StopAsync(Patience);
+        await host.StartAsync(Deadline);
+        Assert.Equal(0, (await host.Services.GetRequiredService<MilenaClient>().SendAsync("late", "key", "value", Deadline)).Offset);
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
@@ -103,7 +103,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         var all = services.GetRequiredService<IOptionsMonitor<MilenaOptions>>();
         Assert.Equal(new ClientOptions { ClientId = "last" }, all.CurrentValue.Client);
         Assert.Equal(("127.0.0.1:1", "reporter"), (all.Get("reports").Addresses, all.Get("reports").Client.ClientId));
-        Assert.Equal(0, (await services.GetRequiredService<MilenaClient>().SendAsync("configured", "key", "value", Patience)).Offset);
+        Assert.Equal(0, (await services.GetRequiredService<MilenaClient>().SendAsync("configured", "key", "value", Deadline)).Offset);
     }
 
     [Fact]
@@ -124,7 +124,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     [Fact]
     public async Task Missing_topics_are_created_before_consumers_start_and_others_stay()
     {
-        await Observer.Admin.CreateTopicAsync("old", partitions: 2, cancellation: Patience);
+        await Observer.Admin.CreateTopicAsync("old", partitions: 2, cancellation: Deadline);
         var logs = new KeptLogs();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddSingleton<ILoggerFactory>(logs)
             .AddMilenaConsumer<string, string>("new", "new", (_, _, _) => Task.CompletedTask).AddMilenaTopics([new("old", 5), new("new", 3)]));
@@ -133,8 +133,8 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
             Assert.Single(logs.Messages, message => message.Contains("AddMilenaTopics", StringComparison.Ordinal)));
         Assert.Equal((2, 3), (await Observer.Producer.CountPartitionsAsync("old"), await Observer.Producer.CountPartitionsAsync("new")));
         var admin = host.Services.GetRequiredService<IMilenaAdmin>();
-        await Assert.ThrowsAsync<ClientException>(() => admin.EnsureTopicsAsync([new("wide", ReplicationFactor: 9)], Patience));
-        await host.StopAsync(Patience);
+        await Assert.ThrowsAsync<ClientException>(() => admin.EnsureTopicsAsync([new("wide", ReplicationFactor: 9)], Deadline));
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
@@ -144,12 +144,12 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddSingleton(Serdes.Json())
             .AddMilenaConsumer<int, Basket>("baskets", "till", (record, _, _) => Task.FromResult(handled.TrySetResult(record.Value))));
         var (producer, basket) = (host.Services.GetRequiredService<IMilenaProducer>(), new Basket("apples", 2));
-        await producer.SendAsync("baskets", 7, basket, cancellation: Patience);
-        Assert.Equal(basket, await handled.Task.WaitAsync(Patience));
-        var read = await host.Services.GetRequiredService<IMilenaConsumer>().ConsumeAsync<int, string>("baskets", "plain").FirstAsync(Patience);
+        await producer.SendAsync("baskets", 7, basket, cancellation: Deadline);
+        Assert.Equal(basket, await handled.Task.WaitAsync(Deadline));
+        var read = await host.Services.GetRequiredService<IMilenaConsumer>().ConsumeAsync<int, string>("baskets", "plain").FirstAsync(Deadline);
         Assert.Equal((7, """{"article":"apples","count":2}"""), (read.Key, read.Value));
         await Assert.ThrowsAsync<NotSupportedException>(() => producer.SendAsync<int?, Basket>("baskets", 7, basket));
-        await host.StopAsync(Patience);
+        await host.StopAsync(Deadline);
     }
 
     [Fact]
@@ -160,7 +160,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         var here = services.GetRequiredKeyedService<MilenaClient>("here");
         Assert.NotSame(here, services.GetRequiredKeyedService<MilenaClient>("elsewhere"));
         Assert.Null(services.GetService<MilenaClient>());
-        Assert.Equal(0, (await here.SendAsync("keyed", "key", "value", Patience)).Offset);
+        Assert.Equal(0, (await here.SendAsync("keyed", "key", "value", Deadline)).Offset);
     }
 
     [Fact]
@@ -170,7 +170,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         await using var services = new ServiceCollection().AddLogging().AddMilenaClient(Address).AddMilenaClient(closed, key: "closed")
             .AddHealthChecks().AddMilenaClient(timeout: TimeSpan.FromMinutes(2))
             .AddMilenaClient("closed", TimeSpan.FromSeconds(1), key: "closed").Services.BuildServiceProvider();
-        var report = await services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Patience);
+        var report = await services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline);
         Assert.Equal((HealthStatus.Healthy, HealthStatus.Unhealthy), (report.Entries["milena"].Status, report.Entries["closed"].Status));
         Assert.Contains(closed, report.Entries["closed"].Description, StringComparison.Ordinal);
     }

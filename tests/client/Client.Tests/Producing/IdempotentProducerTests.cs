@@ -1,15 +1,15 @@
 using Milena.Model;
+using Milena.Support;
+using Milena.Testing;
 using Xunit.Abstractions;
 
 namespace Milena.Client.Tests.Producing;
 
 /// <summary>A producer on a network that loses requests and answers, with brokers that check sequences.</summary>
 [Trait("Set", "Full")]
-public sealed class IdempotentProducerTests(ITestOutputHelper output) : IDisposable
+public sealed class IdempotentProducerTests(ITestOutputHelper output)
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
-
-    public void Dispose() => _patience.Dispose();
+    private readonly CancellationToken _deadline = Wait.Token();
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 40)];
 
@@ -54,9 +54,9 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output) : IDisposa
             }
         }
 
-        await ((Task)Task.WhenAll(sent.Select(one => one.Sending))).WaitAsync(_patience.Token)
+        await ((Task)Task.WhenAll(sent.Select(one => one.Sending))).WaitAsync(_deadline)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        _patience.Token.ThrowIfCancellationRequested();
+        _deadline.ThrowIfCancellationRequested();
         Assert.All(
             sent,
             one =>
@@ -89,7 +89,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output) : IDisposa
         };
         await using var client = Connect(brokers, new ProducerOptions { Linger = TimeSpan.FromMinutes(1) });
         var sent = Enumerable.Range(0, 8).Select(number => SendAsync(client, number, partition: 0)).ToList();
-        await client.Producer.FlushAsync(_patience.Token);
+        await client.Producer.FlushAsync(_deadline);
         Assert.Equal([0, 2, 3, 5, 6], brokers.Written(0));
         foreach (var (number, offset) in new[] { (0, 0), (2, 1), (3, 2), (5, 3), (6, 4) })
         {
@@ -118,7 +118,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output) : IDisposa
         await using var client = Connect(
             brokers, new ProducerOptions { BatchBytes = 900, Linger = TimeSpan.Zero, Idempotent = false, MaxInFlight = 1 });
         await Task.WhenAll(Enumerable.Range(0, count).Select(number => client.SendAsync(ModelBrokers.Topic, (string?)null, number).AsTask()))
-            .WaitAsync(_patience.Token);
+            .WaitAsync(_deadline);
         Assert.Equal(Enumerable.Range(0, count), brokers.Written(0));
     }
 
@@ -165,7 +165,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output) : IDisposa
         };
         await using var client = Connect(brokers, new ProducerOptions { Linger = TimeSpan.Zero });
         var lost = SendAsync(client, 1, partition: 1);
-        await isLost.Task.WaitAsync(_patience.Token);
+        await isLost.Task.WaitAsync(_deadline);
         await Assert.ThrowsAsync<ClientException>(() => SendAsync(client, 2, partition: 0));
         await SendAsync(client, 3, partition: 0);
         Volatile.Write(ref isRefused, true);
@@ -176,7 +176,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output) : IDisposa
     [Fact]
     public async Task A_batch_that_may_be_written_is_recognised_after_the_one_before_it_came_too_late()
     {
-        var time = new JumpingTime();
+        var time = new TestClock();
         var brokers = new ModelBrokers(partitions: 1);
         var (isCut, written, lost) = (false, new TaskCompletionSource(), new TaskCompletionSource());
         brokers.Network = numbers =>
@@ -195,16 +195,16 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output) : IDisposa
         var never = new TaskCompletionSource();
         brokers.Latency = () => never.Task;
         var first = SendAsync(client, 1, partition: 0);
-        await written.Task.WaitAsync(_patience.Token);
-        time.Jump(TimeSpan.FromSeconds(40));
+        await written.Task.WaitAsync(_deadline);
+        time.Advance(TimeSpan.FromSeconds(40));
         Volatile.Write(ref isCut, true);
         var second = SendAsync(client, 2, partition: 0);
-        await lost.Task.WaitAsync(_patience.Token);
-        time.Jump(TimeSpan.FromSeconds(40));
-        Assert.Equal(ErrorCode.RequestTimedOut, (await Assert.ThrowsAsync<ClientException>(() => first.WaitAsync(_patience.Token))).Code);
+        await lost.Task.WaitAsync(_deadline);
+        time.Advance(TimeSpan.FromSeconds(40));
+        Assert.Equal(ErrorCode.RequestTimedOut, (await Assert.ThrowsAsync<ClientException>(() => first.WaitAsync(_deadline))).Code);
         brokers.Latency = () => Task.CompletedTask;
         Volatile.Write(ref isCut, false);
-        Assert.Equal(2, (await second.WaitAsync(_patience.Token)).Offset);
+        Assert.Equal(2, (await second.WaitAsync(_deadline)).Offset);
         Assert.Equal([0, 1, 2], brokers.Written(0));
     }
 
@@ -216,7 +216,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output) : IDisposa
     }
 
     private Task<RecordPosition> SendAsync(MilenaClient client, int number, int partition) =>
-        client.SendAsync(ModelBrokers.Topic, (string?)null, number, partition: partition).AsTask().WaitAsync(_patience.Token);
+        client.SendAsync(ModelBrokers.Topic, (string?)null, number, partition: partition).AsTask().WaitAsync(_deadline);
 
     private static bool IsRefused(int number) => number % 97 == 13;
 

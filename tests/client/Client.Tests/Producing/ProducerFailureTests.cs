@@ -1,6 +1,7 @@
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;
+using Milena.Testing;
 using Milena.Wire;
 
 namespace Milena.Client.Tests.Producing;
@@ -11,24 +12,20 @@ public sealed class ProducerFailureTests : IDisposable
     private const string Topic = "trouble";
 
     private readonly NodeProcess _node = new NodeProcess().Start("--set", "group.initial.rebalance.delay.ms=0");
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
+    private readonly CancellationToken _deadline = Wait.Token();
 
-    public void Dispose()
-    {
-        _node.Dispose();
-        _patience.Dispose();
-    }
+    public void Dispose() => _node.Dispose();
 
     [Fact]
     public async Task Each_record_is_written_once_and_in_order_though_the_node_is_killed_meanwhile()
     {
         const int count = 60_000;
         await using var client = Connect(new ProducerOptions { BatchBytes = 2000 });
-        await client.SendAsync(Topic, "key", -1, _patience.Token);
+        await client.SendAsync(Topic, "key", -1, _deadline);
         var killed = Task.CompletedTask;
         for (var number = 0; number < count; number++)
         {
-            await client.PostAsync(Topic, "key", number, _patience.Token);
+            await client.PostAsync(Topic, "key", number, _deadline);
             if (number == count / 2)
             {
                 killed = Task.Run(() =>
@@ -40,7 +37,7 @@ public sealed class ProducerFailureTests : IDisposable
         }
 
         await killed;
-        await client.Producer.FlushAsync(_patience.Token);
+        await client.Producer.FlushAsync(_deadline);
         Assert.Equal(Enumerable.Range(-1, count + 1), await ReadAsync(client, count + 1));
     }
 
@@ -62,9 +59,9 @@ public sealed class ProducerFailureTests : IDisposable
     {
         await using var client = Connect(new ProducerOptions());
         await client.Admin.CreateTopicAsync(Topic, partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
-        await client.PostAsync(Topic, (string?)null, "a compacted topic takes no record without a key", _patience.Token);
+        await client.PostAsync(Topic, (string?)null, "a compacted topic takes no record without a key", _deadline);
         Assert.Equal(ErrorCode.InvalidRecord, (await Assert.ThrowsAsync<ClientException>(() => client.Producer.FlushAsync())).Code);
-        await client.PostAsync(Topic, "key", "value", _patience.Token);
+        await client.PostAsync(Topic, "key", "value", _deadline);
         await client.Producer.FlushAsync();
     }
 
@@ -77,7 +74,7 @@ public sealed class ProducerFailureTests : IDisposable
         var posts = new List<Task>();
         while (posts.TrueForAll(post => post.IsCompleted))
         {
-            posts.Add(client.PostAsync(Topic, "key", new byte[1000], _patience.Token).AsTask());
+            posts.Add(client.PostAsync(Topic, "key", new byte[1000], _deadline).AsTask());
         }
 
         Assert.InRange(posts.Count, 90, 100);
@@ -85,35 +82,34 @@ public sealed class ProducerFailureTests : IDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await client.PostAsync(Topic, "key", new byte[1000], impatient.Token));
         _node.Pause(paused: false);
         await Task.WhenAll(posts);
-        await client.Producer.FlushAsync(_patience.Token);
+        await client.Producer.FlushAsync(_deadline);
     }
 
     [Fact]
     public async Task A_record_that_cannot_be_delivered_in_time_fails_and_the_next_ones_are_written()
     {
-        var time = new JumpingTime();
+        var time = new TestClock();
         await using var client = MilenaClient.Connect(_node.Address, new ClientOptions { Time = time });
         await client.SendAsync(Topic, "key", 1);
         var port = _node.Port;
         _node.Kill();
-        var sending = client.SendAsync(Topic, "key", 2, _patience.Token).AsTask();
-        while (!sending.IsCompleted)
+        var sending = client.SendAsync(Topic, "key", 2, _deadline).AsTask();
+        await Wait.UntilAsync(() =>
         {
-            time.Jump(TimeSpan.FromSeconds(30));
-            await Task.WhenAny(sending, Task.Delay(50, _patience.Token));
-        }
-
+            time.Advance(TimeSpan.FromSeconds(30));
+            return sending.IsCompleted;
+        });
         var late = await Assert.ThrowsAsync<ClientException>(() => sending);
         Assert.Equal((ErrorCode.RequestTimedOut, true), (late.Code, late.IsRetriable));
         _node.Start();
         Assert.Equal(port, _node.Port);
-        await client.SendAsync(Topic, "key", 3, _patience.Token);
+        await client.SendAsync(Topic, "key", 3, _deadline);
     }
 
     [Fact]
     public async Task A_request_that_a_broker_does_not_read_is_given_up_in_time()
     {
-        await using var connection = await new TcpCarrier().ConnectAsync("127.0.0.1", _node.Port, null, TimeSpan.FromSeconds(30), _patience.Token);
+        await using var connection = await new TcpCarrier().ConnectAsync("127.0.0.1", _node.Port, null, Wait.Timeout, _deadline);
         _node.Pause(paused: true);
         // More than the system takes on the way.
         var request = new ProduceRequest
@@ -124,7 +120,7 @@ public sealed class ProducerFailureTests : IDisposable
         await Assert.ThrowsAsync<TimeoutException>(
             () =>
                 connection.AskAsync<ProduceResponse>(ApiKey.Produce, request, TimeSpan.FromMilliseconds(200), CancellationToken.None)
-                    .WaitAsync(_patience.Token));
+                    .WaitAsync(_deadline));
         Assert.True(connection.IsClosed);
         _node.Pause(paused: false);
     }
@@ -144,19 +140,19 @@ public sealed class ProducerFailureTests : IDisposable
         {
             try
             {
-                await client.SendAsync(Topic, "key", new byte[10], _patience.Token);
+                await client.SendAsync(Topic, "key", new byte[10], _deadline);
                 break;
             }
             catch (ClientException e) when (e.IsRetriable)
             {
                 // The short times are for the node that is paused; a slow one may need another attempt.
-                _patience.Token.ThrowIfCancellationRequested();
+                _deadline.ThrowIfCancellationRequested();
             }
         }
 
         _node.Pause(paused: true);
-        for (var i = 0; i < 30; i++) await client.PostAsync(Topic, "key", new byte[1_000_000], _patience.Token);
-        await Assert.ThrowsAsync<ClientException>(() => client.Producer.FlushAsync(_patience.Token));
+        for (var i = 0; i < 30; i++) await client.PostAsync(Topic, "key", new byte[1_000_000], _deadline);
+        await Assert.ThrowsAsync<ClientException>(() => client.Producer.FlushAsync(_deadline));
         _node.Pause(paused: false);
     }
 
@@ -190,7 +186,7 @@ public sealed class ProducerFailureTests : IDisposable
         var values = new List<int>();
         while (values.Count < count)
         {
-            values.AddRange((await consumer.NextBatchAsync(_patience.Token)).Select(record => record.Value));
+            values.AddRange((await consumer.NextBatchAsync(_deadline)).Select(record => record.Value));
         }
 
         return values;

@@ -1,15 +1,16 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
+using Milena.Testing;
 
 namespace Milena.Client.Tests.Producing;
 
 /// <summary>No call waits for ever, whatever keeps its record from being sent.</summary>
-public sealed class SendCompletionTests : IDisposable
+public sealed class SendCompletionTests
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(1));
+    private readonly CancellationToken _deadline = Wait.Token();
     private readonly ModelBrokers _brokers = new(partitions: 1);
-
-    public void Dispose() => _patience.Dispose();
 
     [Fact]
     public async Task Records_that_cannot_be_compressed_fail()
@@ -42,7 +43,7 @@ public sealed class SendCompletionTests : IDisposable
         await SendWarmUpAsync(producer);
         var sending = SendAsync(producer, 1);
         await client.DisposeAsync();
-        await producer.DisposeAsync().AsTask().WaitAsync(_patience.Token);
+        await producer.DisposeAsync().AsTask().WaitAsync(_deadline);
         await Assert.ThrowsAsync<ClientException>(() => sending);
     }
 
@@ -54,7 +55,7 @@ public sealed class SendCompletionTests : IDisposable
         await SendAsync(client.Producer, 0);
         for (var attempt = 0; attempt < 100; attempt++)
         {
-            await Assert.ThrowsAsync<FormatException>(async () => await client.SendAsync(ModelBrokers.Topic, "key", attempt, _patience.Token));
+            await Assert.ThrowsAsync<FormatException>(async () => await client.SendAsync(ModelBrokers.Topic, "key", attempt, _deadline));
         }
 
         Assert.Equal(1, (await SendAsync(client.Producer, 1)).Offset);
@@ -63,7 +64,7 @@ public sealed class SendCompletionTests : IDisposable
     [Fact]
     public async Task Calls_for_a_topic_that_does_not_exist_wait_side_by_side()
     {
-        var (time, asked, called) = (new JumpingTime(), 0, new TaskCompletionSource());
+        var (time, asked, called) = (new TestClock(), 0, new TaskCompletionSource());
         _brokers.Other = request =>
         {
             if (request is not MetadataRequest)
@@ -73,7 +74,7 @@ public sealed class SendCompletionTests : IDisposable
 
             // Each call asks on a thread of its own.
             Interlocked.Increment(ref asked);
-            time.Jump(TimeSpan.FromSeconds(1));
+            time.Advance(TimeSpan.FromSeconds(1));
             return new MetadataResponse
             {
                 Brokers = [new() { NodeId = 1, Host = "one", Port = 1 }],
@@ -83,7 +84,7 @@ public sealed class SendCompletionTests : IDisposable
         // The clock goes on when all have begun.
         _brokers.Greeting = () => called.Task;
         await using var client = Connect(new ProducerOptions(), time);
-        var sending = Enumerable.Range(0, 10).Select(number => client.SendAsync("none", "key", number, _patience.Token).AsTask()).ToList();
+        var sending = Enumerable.Range(0, 10).Select(number => client.SendAsync("none", "key", number, _deadline).AsTask()).ToList();
         called.SetResult();
         foreach (var one in sending)
         {
@@ -97,11 +98,11 @@ public sealed class SendCompletionTests : IDisposable
     [Fact]
     public void A_flush_finds_a_late_batch_until_its_failure_is_told()
     {
-        var time = new JumpingTime();
+        var time = new FakeTimeProvider();
         var queue = new PartitionQueue(new TopicPartition("t", 0), new ProducerOptions(), time);
         queue.Append(new OutgoingRecord([], false, [1], true, null, null, 0, isPosted: true), out _, out _);
         Assert.Empty(queue.TakeWaiting(onlyExpired: true));
-        time.Jump(TimeSpan.FromHours(1));
+        time.Advance(TimeSpan.FromHours(1));
         var late = Assert.Single(queue.TakeWaiting(onlyExpired: true));
         Assert.Same(late, Assert.Single(queue.All()));
         queue.Returned(late, isWritten: false);
@@ -119,12 +120,12 @@ public sealed class SendCompletionTests : IDisposable
         });
 
     private Task<RecordPosition> SendAsync(Producer producer, int number) =>
-        producer.SendAsync(ModelBrokers.Topic, null, number, Serdes.For<string>(), Serdes.For<int>()).AsTask().WaitAsync(_patience.Token);
+        producer.SendAsync(ModelBrokers.Topic, null, number, Serdes.For<string>(), Serdes.For<int>()).AsTask().WaitAsync(_deadline);
 
     private async Task SendWarmUpAsync(Producer producer)
     {
         var sending = SendAsync(producer, 0);
-        await producer.FlushAsync(_patience.Token);
+        await producer.FlushAsync(_deadline);
         await sending;
     }
 }

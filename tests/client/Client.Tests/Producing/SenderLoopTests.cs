@@ -6,8 +6,6 @@ namespace Milena.Client.Tests.Producing;
 
 public sealed class SenderLoopTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly ModelBrokers _brokers = new(partitions: 1);
     private int _metadataRequests;
 
@@ -47,7 +45,7 @@ public sealed class SenderLoopTests
 
         Assert.Equal(0, (await SendAsync(client)).Offset);
 
-        await lookedUp.Task.WaitAsync(Patience);
+        await lookedUp.Task.InTime();
         Assert.Equal([7], _brokers.Written(0));
     }
 
@@ -112,5 +110,5 @@ public sealed class SenderLoopTests
     }
 
     private static Task<RecordPosition> SendAsync(MilenaClient client) =>
-        client.Producer.SendAsync(ModelBrokers.Topic, null, 7, Serdes.For<string>(), Serdes.For<int>()).AsTask().WaitAsync(Patience);
+        client.Producer.SendAsync(ModelBrokers.Topic, null, 7, Serdes.For<string>(), Serdes.For<int>()).AsTask().InTime();
 }

@@ -1,12 +1,13 @@
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Producing;
 
 /// <summary>What is sent while a transaction ends belongs to it, or is not written.</summary>
-public sealed class TransactionEndTests : IDisposable
+public sealed class TransactionEndTests
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(1));
+    private readonly CancellationToken _deadline = Wait.Token();
     private readonly ModelBrokers _brokers = new(partitions: 2);
     private long _producerIds;
 
@@ -14,8 +15,6 @@ public sealed class TransactionEndTests : IDisposable
     private Action _ending = () => { };
 
     public TransactionEndTests() => _brokers.Other = Answer;
-
-    public void Dispose() => _patience.Dispose();
 
     [Theory]
     [InlineData(true)]
@@ -25,19 +24,19 @@ public sealed class TransactionEndTests : IDisposable
         await using var client = Connect();
         await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id", Linger = TimeSpan.FromMinutes(1) });
         var late = Task.CompletedTask;
-        await using (var transaction = await producer.BeginTransactionAsync(_patience.Token))
+        await using (var transaction = await producer.BeginTransactionAsync(_deadline))
         {
             await PostAsync(producer, 1);
-            await producer.FlushAsync(_patience.Token);
+            await producer.FlushAsync(_deadline);
             _ending = () => late = SendLateAsync();
-            await (commit ? transaction.CommitAsync(_patience.Token) : transaction.AbortAsync(_patience.Token));
+            await (commit ? transaction.CommitAsync(_deadline) : transaction.AbortAsync(_deadline));
         }
 
         _ending = () => { };
         await late.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        await using var next = await producer.BeginTransactionAsync(_patience.Token);
+        await using var next = await producer.BeginTransactionAsync(_deadline);
         await PostAsync(producer, 3);
-        await next.CommitAsync(_patience.Token);
+        await next.CommitAsync(_deadline);
         Assert.Equal([1, 3], _brokers.Written(0));
         Assert.True(late.IsFaulted);
 
@@ -49,23 +48,23 @@ public sealed class TransactionEndTests : IDisposable
     {
         await using var client = Connect(callTimeout: TimeSpan.FromMilliseconds(200));
         await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id" });
-        await using (var before = await producer.BeginTransactionAsync(_patience.Token))
+        await using (var before = await producer.BeginTransactionAsync(_deadline))
         {
             // So the topic is known, and the short time-out counts for the one that is missing alone.
             await PostAsync(producer, 0);
-            await before.CommitAsync(_patience.Token);
+            await before.CommitAsync(_deadline);
         }
 
-        var transaction = await producer.BeginTransactionAsync(_patience.Token);
+        var transaction = await producer.BeginTransactionAsync(_deadline);
         var refused = PostAsync(producer, 1, topic: "none");
         var written = PostAsync(producer, 2);
         Assert.Equal(
-            ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(_patience.Token))).Code);
+            ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(_deadline))).Code);
         await Assert.ThrowsAsync<ClientException>(() => refused);
         await written;
-        await transaction.AbortAsync(_patience.Token);
-        await using var next = await producer.BeginTransactionAsync(_patience.Token);
-        await next.CommitAsync(_patience.Token);
+        await transaction.AbortAsync(_deadline);
+        await using var next = await producer.BeginTransactionAsync(_deadline);
+        await next.CommitAsync(_deadline);
     }
 
     /// <remarks>Their time to be delivered is longer than the test has.</remarks>
@@ -75,11 +74,11 @@ public sealed class TransactionEndTests : IDisposable
         await using var client = Connect();
         await using var producer = client.CreateProducer(
             new ProducerOptions { TransactionalId = "id", Linger = TimeSpan.FromHours(1), BufferBytes = 1, DeliveryTimeout = TimeSpan.FromHours(1) });
-        var transaction = await producer.BeginTransactionAsync(_patience.Token);
+        var transaction = await producer.BeginTransactionAsync(_deadline);
         // The topic gets known with the first one, which fills the buffer.
         await PostAsync(producer, 1);
         Task[] waiting = [PostAsync(producer, 2), PostAsync(producer, 3)];
-        await transaction.AbortAsync(_patience.Token);
+        await transaction.AbortAsync(_deadline);
         foreach (var record in waiting)
         {
             Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => record)).Code);
@@ -116,5 +115,5 @@ public sealed class TransactionEndTests : IDisposable
             new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1), CallTimeout = callTimeout ?? TimeSpan.FromSeconds(10) });
 
     private Task PostAsync(Producer producer, int number, string topic = ModelBrokers.Topic) =>
-        producer.PostAsync(topic, null, number, Serdes.For<string>(), Serdes.For<int>(), partition: 0, cancellation: _patience.Token).AsTask();
+        producer.PostAsync(topic, null, number, Serdes.For<string>(), Serdes.For<int>(), partition: 0, cancellation: _deadline).AsTask();
 }

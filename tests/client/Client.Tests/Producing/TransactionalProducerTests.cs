@@ -23,7 +23,7 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "bills" });
         for (var round = 0; round < 6; round++)
         {
-            await using var transaction = await producer.BeginTransactionAsync(Patience);
+            await using var transaction = await producer.BeginTransactionAsync(Deadline);
             for (var partition = 0; partition < 3; partition++)
             {
                 await SendAsync(producer, "bills", partition, (10 * round) + partition);
@@ -31,11 +31,11 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
 
             if (round % 3 == 0)
             {
-                await transaction.CommitAsync(Patience);
+                await transaction.CommitAsync(Deadline);
             }
             else if (round % 3 == 1)
             {
-                await transaction.AbortAsync(Patience);
+                await transaction.AbortAsync(Deadline);
             }
         }
 
@@ -50,14 +50,14 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
     {
         CreateTopic("dropped", 1);
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "dropped", Linger = TimeSpan.FromMinutes(1) });
-        var transaction = await producer.BeginTransactionAsync(Patience);
+        var transaction = await producer.BeginTransactionAsync(Deadline);
         var sending = SendAsync(producer, "dropped", 0, 1);
         await transaction.DisposeAsync();
         Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => sending)).Code);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => transaction.CommitAsync(Patience));
-        await using var next = await producer.BeginTransactionAsync(Patience);
-        await producer.PostAsync("dropped", null, 2, Serdes.For<string>(), Serdes.For<int>(), partition: 0, cancellation: Patience);
-        await next.CommitAsync(Patience);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => transaction.CommitAsync(Deadline));
+        await using var next = await producer.BeginTransactionAsync(Deadline);
+        await producer.PostAsync("dropped", null, 2, Serdes.For<string>(), Serdes.For<int>(), partition: 0, cancellation: Deadline);
+        await next.CommitAsync(Deadline);
         await using var reader = Client.CreateConsumer<string, int>(["dropped"], group: null, Committed);
         Assert.Equal([2], await ReadAsync(reader, 1));
     }
@@ -67,14 +67,14 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
     {
         CreateTopic("strict", 1, ("cleanup.policy", "compact"));
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "strict" });
-        var transaction = await producer.BeginTransactionAsync(Patience);
+        var transaction = await producer.BeginTransactionAsync(Deadline);
         // A compacted topic takes no record without a key.
         await Assert.ThrowsAsync<ClientException>(() => SendAsync(producer, "strict", 0, 1));
-        Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(Patience))).Code);
-        await transaction.AbortAsync(Patience);
-        await using var next = await producer.BeginTransactionAsync(Patience);
-        await producer.SendAsync("strict", "key", 2, Serdes.For<string>(), Serdes.For<int>(), cancellation: Patience);
-        await next.CommitAsync(Patience);
+        Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(Deadline))).Code);
+        await transaction.AbortAsync(Deadline);
+        await using var next = await producer.BeginTransactionAsync(Deadline);
+        await producer.SendAsync("strict", "key", 2, Serdes.For<string>(), Serdes.For<int>(), cancellation: Deadline);
+        await next.CommitAsync(Deadline);
     }
 
     [SkippableFact]
@@ -90,13 +90,13 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
             await using var consumer = Client.CreateConsumer<string, int>(["in"], "copy", Committed with { MaxBatchRecords = 3 });
             for (var round = 0; round < 3 && seen < 20; round++)
             {
-                await using var transaction = await producer.BeginTransactionAsync(Patience);
-                var batch = await consumer.NextBatchAsync(Patience);
+                await using var transaction = await producer.BeginTransactionAsync(Deadline);
+                var batch = await consumer.NextBatchAsync(Deadline);
                 await Task.WhenAll(batch.Select(record => SendAsync(producer, "out", record.Partition, record.Value)));
-                await transaction.AddPositionsAsync(consumer, Patience);
+                await transaction.AddPositionsAsync(consumer, Deadline);
                 if (round < 2)
                 {
-                    await transaction.CommitAsync(Patience);
+                    await transaction.CommitAsync(Deadline);
                     seen += batch.Count;
                 }
 
@@ -116,16 +116,16 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
         await SendAsync("again", 0, 0, 10);
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "again" });
         await using var consumer = Client.CreateConsumer<string, int>(["again"], "again", Committed);
-        await using var transaction = await producer.BeginTransactionAsync(Patience);
+        await using var transaction = await producer.BeginTransactionAsync(Deadline);
         await ReadAsync(consumer, 10);
         // A consumer that does not fetch does not notice.
         consumer.Pause(partition);
-        await Client.Admin.DeleteTopicAsync("again", Patience);
+        await Client.Admin.DeleteTopicAsync("again", Deadline);
         CreateTopic("again", 1);
-        await transaction.AddPositionsAsync(consumer, Patience);
-        await transaction.CommitAsync(Patience);
+        await transaction.AddPositionsAsync(consumer, Deadline);
+        await transaction.CommitAsync(Deadline);
 
-        Assert.DoesNotContain((await consumer.CommittedAsync([partition], Patience)).Values, committed => committed.Offset > 0);
+        Assert.DoesNotContain((await consumer.CommittedAsync([partition], Deadline)).Values, committed => committed.Offset > 0);
     }
 
     [SkippableFact]
@@ -134,10 +134,10 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
         var partition = new TopicPartition("unnoticed", 0);
         CreateTopic("unnoticed", 1);
         await using var consumer = Connect(new ClientOptions()).CreateConsumer<string, int>("unnoticed", Committed);
-        Assert.Empty(await consumer.CommittedAsync([partition], Patience));
-        await Client.Admin.DeleteTopicAsync("unnoticed", Patience);
+        Assert.Empty(await consumer.CommittedAsync([partition], Deadline));
+        await Client.Admin.DeleteTopicAsync("unnoticed", Deadline);
         CreateTopic("unnoticed", 1);
-        Assert.Empty(await consumer.CommittedAsync([partition], Patience));
+        Assert.Empty(await consumer.CommittedAsync([partition], Deadline));
     }
 
     [SkippableFact]
@@ -149,26 +149,26 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
         var options = Committed with { Assignors = [Assignor.CooperativeSticky], HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "moving" });
         await using var first = Client.CreateConsumer<string, int>(["moving"], "moving", options);
-        await using (var transaction = await producer.BeginTransactionAsync(Patience))
+        await using (var transaction = await producer.BeginTransactionAsync(Deadline))
         {
             for (var seen = 0; seen < 20;)
             {
-                seen += (await first.NextBatchAsync(Patience)).Count;
+                seen += (await first.NextBatchAsync(Deadline)).Count;
             }
 
             await using var second = Client.CreateConsumer<string, int>(["moving"], "moving", options);
-            var reading = second.NextAsync(Patience).AsTask();
+            var reading = second.NextAsync(Deadline).AsTask();
             while (first.Assignment.Count == 2)
             {
-                using var moment = CancellationTokenSource.CreateLinkedTokenSource(Patience);
+                using var moment = CancellationTokenSource.CreateLinkedTokenSource(Deadline);
                 moment.CancelAfter(TimeSpan.FromMilliseconds(100));
                 await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first.NextAsync(moment.Token).AsTask());
             }
 
             // The second one reads these records too.
             Assert.Contains((await reading).Value, new[] { 0, 10 });
-            await Assert.ThrowsAsync<CommitFailedException>(() => transaction.AddPositionsAsync(first, Patience));
-            Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(Patience))).Code);
+            await Assert.ThrowsAsync<CommitFailedException>(() => transaction.AddPositionsAsync(first, Deadline));
+            Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(Deadline))).Code);
         }
     }
 
@@ -180,27 +180,27 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
         await SendAsync("kept", 1, 10, 10);
         var options = Committed with { Assignors = [Assignor.CooperativeSticky], HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "kept" });
-        var transaction = await producer.BeginTransactionAsync(Patience);
+        var transaction = await producer.BeginTransactionAsync(Deadline);
         await using var first = Client.CreateConsumer<string, int>("kept", options);
         first.Subscribe(["kept"], new RebalanceCallbacks
         {
             Revoked = async _ =>
             {
-                await transaction.AddPositionsAsync(first, Patience);
-                await transaction.CommitAsync(Patience);
-                transaction = await producer.BeginTransactionAsync(Patience);
+                await transaction.AddPositionsAsync(first, Deadline);
+                await transaction.CommitAsync(Deadline);
+                transaction = await producer.BeginTransactionAsync(Deadline);
             },
         });
         for (var seen = 0; seen < 20;)
         {
-            seen += (await first.NextBatchAsync(Patience)).Count;
+            seen += (await first.NextBatchAsync(Deadline)).Count;
         }
 
         await using var second = Client.CreateConsumer<string, int>(["kept"], "kept", options);
-        var reading = second.NextAsync(Patience).AsTask();
+        var reading = second.NextAsync(Deadline).AsTask();
         while (first.Assignment.Count == 2)
         {
-            using var moment = CancellationTokenSource.CreateLinkedTokenSource(Patience);
+            using var moment = CancellationTokenSource.CreateLinkedTokenSource(Deadline);
             moment.CancelAfter(TimeSpan.FromMilliseconds(100));
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first.NextAsync(moment.Token).AsTask());
         }
@@ -209,7 +209,7 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
         await SendAsync("kept", 1, 20, 1);
         // The second one begins behind them.
         Assert.Equal(20, (await reading).Value);
-        Assert.Equal(20, (await first.NextAsync(Patience)).Value);
+        Assert.Equal(20, (await first.NextAsync(Deadline)).Value);
     }
 
     [SkippableFact]
@@ -217,18 +217,18 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
     {
         CreateTopic("fenced", 1);
         await using var old = Client.CreateProducer(new ProducerOptions { TransactionalId = "fenced" });
-        var left = await old.BeginTransactionAsync(Patience);
+        var left = await old.BeginTransactionAsync(Deadline);
         await SendAsync(old, "fenced", 0, 1);
         await using var young = Client.CreateProducer(new ProducerOptions { TransactionalId = "fenced" });
-        await using (var transaction = await young.BeginTransactionAsync(Patience))
+        await using (var transaction = await young.BeginTransactionAsync(Deadline))
         {
             await SendAsync(young, "fenced", 0, 2);
-            await transaction.CommitAsync(Patience);
+            await transaction.CommitAsync(Deadline);
         }
 
-        await Assert.ThrowsAsync<ClientException>(() => left.CommitAsync(Patience));
+        await Assert.ThrowsAsync<ClientException>(() => left.CommitAsync(Deadline));
         await left.DisposeAsync();
-        await Assert.ThrowsAsync<ClientException>(() => old.BeginTransactionAsync(Patience));
+        await Assert.ThrowsAsync<ClientException>(() => old.BeginTransactionAsync(Deadline));
         await using var reader = Client.CreateConsumer<string, int>(["fenced"], group: null, Committed);
         Assert.Equal([2], await ReadAsync(reader, 1));
     }
@@ -245,22 +245,22 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
         var carrier = new WatchedCarrier { Answered = CancelFirstEndAsync };
         await using var client = MilenaClient.Connect(carrier, Address, new ClientOptions());
         await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = topic });
-        await using (var transaction = await producer.BeginTransactionAsync(Patience))
+        await using (var transaction = await producer.BeginTransactionAsync(Deadline))
         {
             await SendAsync(producer, topic, 0, 1);
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => transaction.CommitAsync(cancelling.Token));
             if (then == "abort")
             {
-                var refusal = await Assert.ThrowsAsync<ClientException>(() => transaction.AbortAsync(Patience));
+                var refusal = await Assert.ThrowsAsync<ClientException>(() => transaction.AbortAsync(Deadline));
                 Assert.Contains("was committed", refusal.Message, StringComparison.Ordinal);
             }
 
-            await (then == "commit" ? transaction.CommitAsync(Patience) : Task.CompletedTask);
+            await (then == "commit" ? transaction.CommitAsync(Deadline) : Task.CompletedTask);
         }
 
-        await using var next = await producer.BeginTransactionAsync(Patience);
+        await using var next = await producer.BeginTransactionAsync(Deadline);
         await SendAsync(producer, topic, 0, 2);
-        await next.CommitAsync(Patience);
+        await next.CommitAsync(Deadline);
         await using var reader = Client.CreateConsumer<string, int>([topic], group: null, Committed);
         Assert.Equal([1, 2], await ReadAsync(reader, 2));
 
@@ -279,16 +279,16 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
     {
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "outside" });
         await Assert.ThrowsAsync<InvalidOperationException>(() => SendAsync(producer, "bills", 0, 1));
-        await using (await producer.BeginTransactionAsync(Patience))
+        await using (await producer.BeginTransactionAsync(Deadline))
         {
-            await Assert.ThrowsAsync<InvalidOperationException>(() => producer.BeginTransactionAsync(Patience));
+            await Assert.ThrowsAsync<InvalidOperationException>(() => producer.BeginTransactionAsync(Deadline));
         }
 
-        await using var empty = await producer.BeginTransactionAsync(Patience);
-        await empty.CommitAsync(Patience);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => Client.Producer.BeginTransactionAsync(Patience));
+        await using var empty = await producer.BeginTransactionAsync(Deadline);
+        await empty.CommitAsync(Deadline);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Client.Producer.BeginTransactionAsync(Deadline));
     }
 
     private Task<RecordPosition> SendAsync(Producer producer, string topic, int partition, int value) =>
-        producer.SendAsync(topic, null, value, Serdes.For<string>(), Serdes.For<int>(), partition: partition, cancellation: Patience).AsTask();
+        producer.SendAsync(topic, null, value, Serdes.For<string>(), Serdes.For<int>(), partition: partition, cancellation: Deadline).AsTask();
 }

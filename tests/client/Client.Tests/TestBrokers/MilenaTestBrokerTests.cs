@@ -1,5 +1,6 @@
 using Confluent.Kafka;
 using Milena.Metadata.Image;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Client.Tests.TestBrokers;
@@ -7,15 +8,13 @@ namespace Milena.Client.Tests.TestBrokers;
 [Trait("Set", "Full")]
 public sealed class MilenaTestBrokerTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     [Fact]
     public async Task A_record_that_the_own_client_sends_is_read_by_the_own_client()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
-        using var patience = new CancellationTokenSource(Patience);
-        await broker.Client.SendAsync("orders", "alice", "2 apples", patience.Token);
-        await foreach (var record in broker.Client.ConsumeAsync<string, string>("orders", group: "billing", patience.Token))
+        var deadline = Wait.Token();
+        await broker.Client.SendAsync("orders", "alice", "2 apples", deadline);
+        await foreach (var record in broker.Client.ConsumeAsync<string, string>("orders", group: "billing", deadline))
         {
             Assert.Equal(("alice", "2 apples"), (record.Key, record.Value));
             break;
@@ -26,11 +25,11 @@ public sealed class MilenaTestBrokerTests
     public async Task A_share_group_reads_what_the_own_client_sends()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
-        using var patience = new CancellationTokenSource(Patience);
-        await broker.Client.Admin.AlterConfigAsync(Client.ConfigResource.Group("packers"), "share.auto.offset.reset", "earliest", patience.Token);
-        await broker.Client.SendAsync("orders", "alice", "2 apples", patience.Token);
+        var deadline = Wait.Token();
+        await broker.Client.Admin.AlterConfigAsync(Client.ConfigResource.Group("packers"), "share.auto.offset.reset", "earliest", deadline);
+        await broker.Client.SendAsync("orders", "alice", "2 apples", deadline);
         await using var consumer = broker.Client.CreateShareConsumer<string, string>(["orders"], "packers");
-        Assert.Equal("2 apples", (await consumer.NextAsync(patience.Token)).Value);
+        Assert.Equal("2 apples", (await consumer.NextAsync(deadline)).Value);
     }
 
     [Fact]
@@ -44,8 +43,8 @@ public sealed class MilenaTestBrokerTests
             new ConsumerConfig { BootstrapServers = broker.BootstrapServers, GroupId = "billing", AutoOffsetReset = AutoOffsetReset.Earliest })
                 .Build();
         consumer.Subscribe("orders");
-        Assert.Equal("2 apples", consumer.Consume(Patience)?.Message.Value);
-        Assert.Equal("3 pears", consumer.Consume(Patience)?.Message.Value);
+        Assert.Equal("2 apples", consumer.Consume(Wait.Timeout)?.Message.Value);
+        Assert.Equal("3 pears", consumer.Consume(Wait.Timeout)?.Message.Value);
         consumer.Close();
     }
 
@@ -63,7 +62,7 @@ public sealed class MilenaTestBrokerTests
             Log = lines.Enqueue,
         });
         using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
-        var topics = admin.GetMetadata(Patience).Topics.ToDictionary(topic => topic.Topic, topic => topic.Partitions.Count);
+        var topics = admin.GetMetadata(Wait.Timeout).Topics.ToDictionary(topic => topic.Topic, topic => topic.Partitions.Count);
         Assert.Equal(new Dictionary<string, int> { ["orders"] = 3, ["bills"] = 1 }, topics);
         var configs = await admin.DescribeConfigsAsync([new() { Type = Confluent.Kafka.Admin.ResourceType.Topic, Name = "orders" }]);
         Assert.Equal("compact", configs[0].Entries["cleanup.policy"].Value);
@@ -105,10 +104,10 @@ public sealed class MilenaTestBrokerTests
         await broker.RestartAsync();
         Assert.Equal(address, broker.BootstrapServers);
         await broker.Client.SendAsync("orders", "bob", "3 pears");
-        using var patience = new CancellationTokenSource(Patience);
+        var deadline = Wait.Token();
         await using var consumer = broker.Client.CreateConsumer<string, string>(["orders"], group: null);
-        Assert.Equal("2 apples", (await consumer.NextAsync(patience.Token)).Value);
-        Assert.Equal("3 pears", (await consumer.NextAsync(patience.Token)).Value);
+        Assert.Equal("2 apples", (await consumer.NextAsync(deadline)).Value);
+        Assert.Equal("3 pears", (await consumer.NextAsync(deadline)).Value);
     }
 
     [Fact]
@@ -118,14 +117,12 @@ public sealed class MilenaTestBrokerTests
         await using var client = broker.CreateClient(new ClientOptions { Time = broker.Clock });
         await client.SendAsync("orders", "alice", "2 apples");
         await broker.KillAsync();
-        using var patience = new CancellationTokenSource(Patience);
         var sending = client.SendAsync("orders", "bob", "3 pears").AsTask();
-        while (!sending.IsCompleted)
+        await Wait.UntilAsync(() =>
         {
             broker.Clock.Advance(TimeSpan.FromMinutes(1));
-            await Task.Delay(20, patience.Token);
-        }
-
+            return sending.IsCompleted;
+        });
         await Assert.ThrowsAsync<ClientException>(() => sending);
     }
 
@@ -141,10 +138,10 @@ public sealed class MilenaTestBrokerTests
             await broker.RestartAsync(node);
         }
 
-        using var patience = new CancellationTokenSource(Patience);
+        var deadline = Wait.Token();
         await using var consumer = broker.Client.CreateConsumer<int, int>(["orders"], group: null);
         var read = new List<int>();
-        while (read.Count < 30) read.Add((await consumer.NextAsync(patience.Token)).Value);
+        while (read.Count < 30) read.Add((await consumer.NextAsync(deadline)).Value);
         Assert.Equal([10, 10, 10], read.CountBy(node => node).OrderBy(node => node.Key).Select(node => node.Value));
     }
 
@@ -159,15 +156,7 @@ public sealed class MilenaTestBrokerTests
         broker.Heal(3);
         await UntilAsync(partition => partition.Isr.Length == 3, "node 3 is in sync again");
 
-        async Task UntilAsync(Func<PartitionRegistration, bool> condition, string what)
-        {
-            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-            var began = TimeProvider.System.GetTimestamp();
-            while (!broker.MetadataOf(1).TopicsById.Values.Single(topic => topic.Name == "orders").Partitions.All(condition))
-            {
-                Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}: {what}");
-                await pace.WaitForNextTickAsync();
-            }
-        }
+        Task UntilAsync(Func<PartitionRegistration, bool> condition, string what) => Wait.UntilAsync(
+            () => broker.MetadataOf(1).TopicsById.Values.Single(topic => topic.Name == "orders").Partitions.All(condition), expected: what);
     }
 }

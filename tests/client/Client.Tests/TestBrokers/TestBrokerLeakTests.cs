@@ -18,9 +18,6 @@ public sealed class TestBrokerLeakTests
     /// <summary>Threads that the runtime itself adds as it likes, for its pool and its compiler.</summary>
     private const int RuntimeThreads = 15;
 
-    /// <summary>Threads for the disk end when they had nothing to do for ten seconds.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     [SkippableFact]
     public async Task Fifty_brokers_one_after_the_other_leave_no_thread_port_file_or_actor_system()
     {
@@ -28,13 +25,8 @@ public sealed class TestBrokerLeakTests
         await RunAsync(3);
         var (threads, files, ports) = (Threads(), Files(), Ports());
         var systems = await RunAsync(Brokers);
-        var began = TimeProvider.System.GetTimestamp();
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
-        while (Problem() is { } problem)
-        {
-            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, problem);
-            await pace.WaitForNextTickAsync();
-        }
+        // Threads for the disk end when they had nothing to do for ten seconds.
+        await Wait.UntilAsync(() => Problem() is null, () => Problem() ?? "");
 
         string? Problem()
         {

@@ -1,4 +1,5 @@
 using Confluent.Kafka;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Client.Tests.TestBrokers;
@@ -6,8 +7,6 @@ namespace Milena.Client.Tests.TestBrokers;
 /// <summary>What follows the clock that a test moves, and what does not.</summary>
 public sealed class TestClockTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     [Fact]
     public async Task Records_expire_when_their_retention_has_passed()
     {
@@ -17,7 +16,7 @@ public sealed class TestClockTests
         broker.Clock.Advance(TimeSpan.FromHours(23));
         Assert.Equal(0, await FirstOffsetAsync(broker));
         broker.Clock.Advance(TimeSpan.FromHours(2));
-        await UntilAsync(async () => await FirstOffsetAsync(broker) == 1, "the record has expired");
+        await Wait.UntilAsync(async () => await FirstOffsetAsync(broker) == 1, expected: "the record has expired");
         var position = await broker.Client.SendAsync("orders", "bob", "3 pears");
         Assert.Equal(1, position.Offset);
     }
@@ -37,13 +36,13 @@ public sealed class TestClockTests
             MaxPollIntervalMs = 400_000,
         }).Build();
         consumer.Subscribe("orders");
-        Assert.Equal("2 apples", consumer.Consume(Patience)?.Message.Value);
+        Assert.Equal("2 apples", consumer.Consume(Wait.Timeout)?.Message.Value);
         using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
         Assert.Single((await DescribeAsync()).Members);
         broker.Clock.Advance(TimeSpan.FromMinutes(3));
         Assert.Single((await DescribeAsync()).Members);
         broker.Clock.Advance(TimeSpan.FromMinutes(3));
-        await UntilAsync(async () => (await DescribeAsync()).Members.Count == 0, "the member is gone");
+        await Wait.UntilAsync(async () => (await DescribeAsync()).Members.Count == 0, expected: "the member is gone");
 
         async Task<Confluent.Kafka.Admin.ConsumerGroupDescription> DescribeAsync() =>
             (await admin.DescribeConsumerGroupsAsync(["billing"])).ConsumerGroupDescriptions[0];
@@ -58,7 +57,7 @@ public sealed class TestClockTests
         {
             broker.Clock.Advance(TimeSpan.FromDays(1));
             await broker.Client.SendAsync("orders", "day", day);
-            var partition = admin.GetMetadata("orders", Patience).Topics[0].Partitions[0];
+            var partition = admin.GetMetadata("orders", Wait.Timeout).Topics[0].Partitions[0];
             Assert.Equal([1, 2, 3], partition.InSyncReplicas.Order());
         }
     }
@@ -69,15 +68,15 @@ public sealed class TestClockTests
         var clock = new TestClock();
         var began = clock.GetTimestamp();
         var (hour, day) = (Task.Delay(TimeSpan.FromHours(1), clock), Task.Delay(TimeSpan.FromDays(1), clock));
-        await Task.Delay(TimeSpan.FromMilliseconds(20), clock).WaitAsync(Patience);
-        Assert.InRange(clock.GetElapsedTime(began), TimeSpan.FromMilliseconds(20), Patience);
+        await Task.Delay(TimeSpan.FromMilliseconds(20), clock).InTime();
+        Assert.InRange(clock.GetElapsedTime(began), TimeSpan.FromMilliseconds(20), Wait.Timeout);
         Assert.False(hour.IsCompleted);
         clock.Advance(TimeSpan.FromHours(2));
-        await hour.WaitAsync(Patience);
+        await hour.InTime();
         Assert.False(day.IsCompleted);
-        Assert.InRange(clock.GetUtcNow() - DateTimeOffset.UtcNow, TimeSpan.FromHours(2) - Patience, TimeSpan.FromHours(2) + Patience);
+        Assert.InRange(clock.GetUtcNow() - DateTimeOffset.UtcNow, TimeSpan.FromHours(2) - Wait.Timeout, TimeSpan.FromHours(2) + Wait.Timeout);
         clock.Advance(TimeSpan.FromHours(22));
-        await day.WaitAsync(Patience);
+        await day.InTime();
     }
 
     [Fact]
@@ -89,11 +88,11 @@ public sealed class TestClockTests
         using var timer = clock.CreateTimer(
             _ => { Interlocked.Increment(ref count); came.Release(); }, null, TimeSpan.FromHours(1), TimeSpan.FromHours(1));
         clock.Advance(TimeSpan.FromDays(1));
-        Assert.True(await came.WaitAsync(Patience));
+        Assert.True(await came.WaitAsync(Wait.Timeout));
         clock.Advance(TimeSpan.FromMinutes(59));
         Assert.Equal(1, Volatile.Read(ref count));
         clock.Advance(TimeSpan.FromMinutes(1));
-        Assert.True(await came.WaitAsync(Patience));
+        Assert.True(await came.WaitAsync(Wait.Timeout));
         Assert.Equal(2, Volatile.Read(ref count));
     }
 
@@ -101,17 +100,6 @@ public sealed class TestClockTests
     {
         using var consumer = new ConsumerBuilder<Ignore, Ignore>(new ConsumerConfig { BootstrapServers = broker.BootstrapServers, GroupId = "none" })
             .Build();
-        return await Task.Run(() => consumer.QueryWatermarkOffsets(new TopicPartition("orders", 0), Patience).Low.Value);
-    }
-
-    private static async Task UntilAsync(Func<Task<bool>> condition, string what)
-    {
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        var began = TimeProvider.System.GetTimestamp();
-        while (!await condition())
-        {
-            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}: {what}");
-            await pace.WaitForNextTickAsync();
-        }
+        return await Task.Run(() => consumer.QueryWatermarkOffsets(new TopicPartition("orders", 0), Wait.Timeout).Low.Value);
     }
 }

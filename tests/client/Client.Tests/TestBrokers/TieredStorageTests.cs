@@ -19,8 +19,6 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     private const int Deleted = 20;
     private const long EarliestLocal = -4;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     [Fact]
     public async Task Old_records_are_read_from_the_store_until_they_are_deleted_also_after_a_change_of_leader_and_a_pause_in_copying()
     {
@@ -52,7 +50,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
 
             Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
             broker.Clock.Advance(TimeSpan.FromHours(2));
-            await UntilAsync(() => LocalStart(broker).Offset == Records, "no record is left on the leader's disk");
+            await Wait.UntilAsync(() => LocalStart(broker).Offset == Records, expected: "no record is left on the leader's disk");
             Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
 
             var leader = LocalStart(broker).Node;
@@ -71,11 +69,12 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             await broker.Client.SendAsync(Topic, "key", Records);
             await SetCopyingAsync(admin, true, "3600000");
             broker.Clock.Advance(TimeSpan.FromHours(2));
-            await UntilAsync(() => LocalStart(broker).Offset == Records + 1, "the record that came meanwhile has left the leader's disk");
+            await Wait.UntilAsync(
+                () => LocalStart(broker).Offset == Records + 1, expected: "the record that came meanwhile has left the leader's disk");
             Assert.Equal(Enumerable.Range(Deleted, Records + 1 - Deleted), await ConsumeAsync(broker, Records + 1 - Deleted));
 
             await admin.DeleteTopicsAsync([Topic]);
-            await UntilAsync(() => store.GetFileSystemInfos().Length == 0, "the store is empty");
+            await Wait.UntilAsync(() => store.GetFileSystemInfos().Length == 0, expected: "the store is empty");
         }
         finally
         {
@@ -114,7 +113,8 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
 
         server.Kill();
         broker.Clock.Advance(TimeSpan.FromHours(2));
-        await UntilAsync(() => lines.Any(line => line.Contains("tiered storage cannot", StringComparison.Ordinal)), "the log tells of the store");
+        await Wait.UntilAsync(
+            () => lines.Any(line => line.Contains("tiered storage cannot", StringComparison.Ordinal)), expected: "the log tells of the store");
         for (var i = 1; i < Records; i++)
         {
             await broker.Client.SendAsync(Topic, "key", i);
@@ -126,7 +126,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
 
         server.StartAgain();
         broker.Clock.Advance(TimeSpan.FromHours(2));
-        await UntilAsync(() => LocalStart(broker).Offset == Records, "no record is left on the disk");
+        await Wait.UntilAsync(() => LocalStart(broker).Offset == Records, expected: "no record is left on the disk");
         Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
         Assert.All(await bucket.KeysAsync(), key => Assert.StartsWith("clusters/one/", key, StringComparison.Ordinal));
 
@@ -170,7 +170,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             }
 
             broker.Clock.Advance(TimeSpan.FromHours(2));
-            await UntilAsync(() => LocalStart(broker).Offset == Records, "no record is left on the disk");
+            await Wait.UntilAsync(() => LocalStart(broker).Offset == Records, expected: "no record is left on the disk");
             Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
         }
         finally
@@ -203,7 +203,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     {
         using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
         var deleted = await admin.DeleteRecordsAsync(
-            [new TopicPartitionOffset(Topic, 0, below)], new() { OperationTimeout = Patience, RequestTimeout = Patience });
+            [new TopicPartitionOffset(Topic, 0, below)], new() { OperationTimeout = Wait.Timeout, RequestTimeout = Wait.Timeout });
         Assert.Equal(below, Assert.Single(deleted).Offset.Value);
     }
 
@@ -216,14 +216,14 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
                 new() { Name = "local.retention.ms", Value = localRetentionMs },
             ],
         },
-        new() { RequestTimeout = Patience });
+        new() { RequestTimeout = Wait.Timeout });
 
     private static Task<List<int>> ConsumeAsync(MilenaTestBroker broker, int count = Records) => Task.Run(() =>
     {
         using var consumer = new ConsumerBuilder<string, int>(
             new ConsumerConfig { BootstrapServers = broker.BootstrapServers, GroupId = "none", AutoOffsetReset = AutoOffsetReset.Error }).Build();
         consumer.Assign(new TopicPartitionOffset(Topic, 0, Offset.Beginning));
-        return Enumerable.Range(0, count).Select(_ => consumer.Consume(Patience)?.Message.Value ?? -1).ToList();
+        return Enumerable.Range(0, count).Select(_ => consumer.Consume(Wait.Timeout)?.Message.Value ?? -1).ToList();
     });
 
     /// <summary>As a consumer does that would rather wait long than be given less than the store gives at once.</summary>
@@ -272,16 +272,5 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
         }
 
         return (-1, -1);
-    }
-
-    private static async Task UntilAsync(Func<bool> condition, string what)
-    {
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        var began = TimeProvider.System.GetTimestamp();
-        while (!condition())
-        {
-            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}: {what}");
-            await pace.WaitForNextTickAsync();
-        }
     }
 }

@@ -17,11 +17,9 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
 {
     private const int Many = 50;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     private readonly ConcurrentQueue<ApiKey> _asked = new();
     private readonly ConcurrentDictionary<ApiKey, (TaskCompletionSource Reached, TaskCompletionSource Released)> _held = new();
-    private readonly RegistryOptions _options = new() { Topic = $"_schemas-{Guid.NewGuid():N}", WriteTimeout = Patience };
+    private readonly RegistryOptions _options = new() { Topic = $"_schemas-{Guid.NewGuid():N}", WriteTimeout = Wait.Timeout };
     private MilenaClient _client = null!;
     private LocalRegistry _registry = null!;
 
@@ -171,7 +169,7 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     }
 
     /// <returns>Completes when an answer is held.</returns>
-    private Task Hold(ApiKey key) => (_held[key] = (NewSignal(), NewSignal())).Item1.Task.WaitAsync(Patience);
+    private Task Hold(ApiKey key) => (_held[key] = (NewSignal(), NewSignal())).Item1.Task.InTime();
 
     private void Release(ApiKey key) => _held[key].Released.TrySetResult();
 

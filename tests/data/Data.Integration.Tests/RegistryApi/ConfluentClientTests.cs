@@ -4,6 +4,7 @@ using Confluent.Kafka;
 using Confluent.Kafka.SyncOverAsync;
 using Confluent.SchemaRegistry;
 using Confluent.SchemaRegistry.Serdes;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RegistryApi;
@@ -11,8 +12,6 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 /// <summary>Confluent's own .NET client and Avro serializers.</summary>
 public sealed class ConfluentClientTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     [Fact]
     public async Task Records_travel_with_their_schemas()
     {
@@ -34,7 +33,7 @@ public sealed class ConfluentClientTests(MilenaFixture milena) : IClassFixture<M
                 })
             .SetValueDeserializer(new AvroDeserializer<GenericRecord>(client).AsSyncOverAsync()).Build();
         consumer.Subscribe("users");
-        Assert.Equal("Alice", consumer.Consume(Patience)?.Message.Value["name"]);
+        Assert.Equal("Alice", consumer.Consume(Wait.Timeout)?.Message.Value["name"]);
         consumer.Close();
         Assert.Equal(["users-value"], await client.GetAllSubjectsAsync());
     }

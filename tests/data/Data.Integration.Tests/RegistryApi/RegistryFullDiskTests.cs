@@ -12,7 +12,7 @@ public sealed class RegistryFullDiskTests
     private const int MaxTries = 1000;
     private const int FieldsOfLarge = 2000;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(15);
 
     [SkippableFact]
     public async Task A_schema_that_finds_no_room_is_refused_and_all_others_stay()
@@ -68,7 +68,7 @@ public sealed class RegistryFullDiskTests
         for (var number = 1; ; number++)
         {
             var topic = $"_schemas-{number}";
-            var registry = new LocalRegistry(new RegistryOptions { Topic = topic, WriteTimeout = Patience });
+            var registry = new LocalRegistry(new RegistryOptions { Topic = topic, WriteTimeout = WriteTimeout });
             registry.Open(client);
             await registry.RegisterAsync("first", new SchemaDefinition(SchemaFormat.Avro, "\"int\""));
             if (Directory.Exists(Path.Combine(disk.Folder, "data", $"{topic}-0")))

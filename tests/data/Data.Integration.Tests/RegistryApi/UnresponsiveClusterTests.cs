@@ -43,7 +43,7 @@ public sealed class UnresponsiveClusterTests
         Assert.Equal(["users"], (await second.GetAsync("/subjects")).Texts);
         await broker.RestartAsync();
         await first.RegisterAsync("others", Record("Other", "id:int"));
-        await again.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        await again.Task.InTime();
         Assert.Equal(["others", "users"], (await second.GetAsync("/subjects")).Texts);
     }
 }

@@ -4,14 +4,13 @@ using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json.Nodes;
 using Milena.Data.Integration.Tests.RestApi.V3;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi;
 
 public sealed class Http2Tests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     [Fact]
     public async Task Each_record_of_a_stream_is_answered_before_the_next_is_sent()
     {
@@ -24,10 +23,10 @@ public sealed class Http2Tests(MilenaFixture milena) : IClassFixture<MilenaFixtu
 
         using var response = await cluster.Rest.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         using var answers = new StreamReader(await response.Content.ReadAsStreamAsync());
-        var first = await answers.ReadLineAsync().WaitAsync(Patience);
+        var first = await answers.ReadLineAsync().InTime();
         await body.Writer.WriteAsync(record);
         await body.Writer.CompleteAsync();
-        var second = await answers.ReadToEndAsync().WaitAsync(Patience);
+        var second = await answers.ReadToEndAsync().InTime();
 
         Assert.Equal(HttpVersion.Version20, response.Version);
         Assert.Equal((0, 1), ((int)JsonNode.Parse(first!)!["offset"]!, (int)JsonNode.Parse(second)!["offset"]!));

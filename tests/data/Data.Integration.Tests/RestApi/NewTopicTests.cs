@@ -35,7 +35,7 @@ public sealed class NewTopicTests(MilenaFixture milena) : IClassFixture<MilenaFi
         {
             (asked, released) = (NewSignal(), NewSignal());
             var answer = ask();
-            await asked.Task.WaitAsync(TimeSpan.FromMinutes(2));
+            await asked.Task.InTime();
             time.Advance(2 * options.CreationTimeout);
             released.SetResult();
             return await answer;

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.RestProxy;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi;
@@ -16,7 +17,7 @@ internal sealed class RestInTest : IAsyncDisposable
     private RestInTest(MilenaClient client, RestServer server)
     {
         (Client, _server) = (client, server);
-        Http = new HttpClient { BaseAddress = server.Address, Timeout = TimeSpan.FromMinutes(3) };
+        Http = new HttpClient { BaseAddress = server.Address, Timeout = Wait.Timeout };
     }
 
     /// <summary>The way around the proxy: the test looks there what HTTP has done, and prepares what HTTP is to show.</summary>

@@ -6,6 +6,7 @@ using Milena.Node;
 using Milena.Operations.Records;
 using Milena.Schemas;
 using Milena.Schemas.Serdes;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.Data.Integration.Tests.RoundTrips;
@@ -22,7 +23,7 @@ public sealed class TestNode : IAsyncLifetime
 
     internal string BootstrapServers => _cluster.BootstrapServers;
 
-    internal HttpClient Http { get; } = new() { Timeout = InProcessCluster.Patience };
+    internal HttpClient Http { get; } = new() { Timeout = Wait.Timeout };
 
     internal MilenaClient Client { get; private set; } = null!;
 

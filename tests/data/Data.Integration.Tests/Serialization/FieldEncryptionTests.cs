@@ -1,11 +1,13 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Client;
 using Milena.Data.Integration.Tests.RegistryApi;
 using Milena.Schemas;
 using Milena.Schemas.Rules;
 using Milena.Schemas.Serdes;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.Serialization;
@@ -22,7 +24,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     private static readonly SchemaSerdeOptions Latest = new() { UseLatestVersion = true };
     private static readonly Person Alice = new(1, "alice@example.org");
 
-    private readonly Clock _clock = new();
+    private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
     private RegistryInTest _server = null!;
     private SchemaRegistryClient _registry = null!;
 
@@ -108,10 +110,10 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         var client = milena.Broker.Client;
         await client.SendAsync("sealed", 1, Alice, _registry.Avro<Person>(Latest));
 
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var deadline = Wait.Token();
         using var other = Connect(Secret);
         await using var consumer = client.CreateConsumer<int, Person>(["sealed"], group: null, values: other.Avro<Person>());
-        Assert.Equal(Alice, (await consumer.NextAsync(patience.Token)).Value);
+        Assert.Equal(Alice, (await consumer.NextAsync(deadline)).Value);
         AssertHidden(await _registry.Avro<Person>(Latest).WriteAsync(Alice, "sealed"));
     }
 
@@ -124,12 +126,12 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         Assert.Equal(Alice, await serde.ReadAsync(ofAlice));
 
         Assert.Equal(204, (await _server.DeleteAsync($"{Deks}/users-value@1")).Status);
-        _clock.Now += TimeSpan.FromMinutes(1);
+        _clock.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal(Alice, await serde.ReadAsync(ofAlice));
         await AssertRefusedAsync("is deleted", () => serde.WriteAsync(Alice));
 
         Assert.Equal(204, (await _server.DeleteAsync($"{Deks}/users-value@1?permanent=true")).Status);
-        _clock.Now += TimeSpan.FromMinutes(1);
+        _clock.Advance(TimeSpan.FromMinutes(1));
         await AssertRefusedAsync("no data key of 'users-value@1'", () => serde.ReadAsync(ofAlice));
         Assert.Equal(bob, await serde.ReadAsync(ofBob));
 
@@ -144,7 +146,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         await RegisterAsync("users", PersonSchema, Rule(parameter: ("encrypt.dek.expiry.days", "1")));
         var serde = _registry.Avro<Person>(Latest);
         var old = await serde.WriteAsync(Alice);
-        _clock.Now += TimeSpan.FromDays(2);
+        _clock.Advance(TimeSpan.FromDays(2));
         var young = await serde.WriteAsync(Alice);
 
         Assert.Equal([1, 2], (await _server.GetAsync($"{Deks}/users-value/versions")).Numbers);
@@ -336,15 +338,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         Assert.Contains("no field with the tag 'PII'", untagged.Message);
         Assert.Equal(Alice, await restarted.Avro<Person>(Latest).ReadAsync(clear));
 
-        _clock.Now += TimeSpan.FromMinutes(1);
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        byte[] bytes;
-        while ((bytes = await follower.WriteAsync(Alice)).SequenceEqual(clear))
-        {
-            await Task.Delay(10, patience.Token);
-        }
-
-        AssertHidden(bytes);
+        _clock.Advance(TimeSpan.FromMinutes(1));
+        AssertHidden(await Wait.UntilAsync(() => follower.WriteAsync(Alice), bytes => !bytes.SequenceEqual(clear)));
     }
 
     [Fact]
@@ -437,15 +432,4 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
 
     [AvroName("Person")]
     public sealed record RatedPerson(long Id, string? Mail, int Stars = 3);
-
-    private sealed class Clock : TimeProvider
-    {
-        public TimeSpan Now { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Now.Ticks;
-
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Now;
-    }
 }

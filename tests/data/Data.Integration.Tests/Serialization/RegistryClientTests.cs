@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Data.Integration.Tests.RegistryApi;
 using Milena.Schemas;
 using Milena.Schemas.Serdes;
@@ -57,10 +58,10 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
             return answer.Task;
         });
         using var registry = new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
-        using var impatience = new CancellationTokenSource();
-        var cancelled = registry.GetAsync(7, cancellation: impatience.Token).AsTask();
+        using var giveUp = new CancellationTokenSource();
+        var cancelled = registry.GetAsync(7, cancellation: giveUp.Token).AsTask();
         var waiting = Enumerable.Range(0, 20).Select(_ => Task.Run(async () => await registry.GetAsync(7))).ToList();
-        await impatience.CancelAsync();
+        await giveUp.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
         answer.SetResult(Json(Answer));
         Assert.All(await Task.WhenAll(waiting), schema => Assert.Equal(7, schema.Id));
@@ -71,12 +72,12 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task The_newest_version_is_asked_for_again_after_a_while()
     {
-        var (time, id) = (new Clock(), 0);
+        var (time, id) = (new FakeTimeProvider(), 0);
         using var handler = new Handler(_ => Task.FromResult(Json($$"""{"subject":"s","version":1,"id":{{++id}},"schema":"\"int\""}""")));
         using var registry = new SchemaRegistryClient(
             "http://registry", new SchemaRegistryOptions { Handler = handler, Time = time, LatestMaxAge = TimeSpan.FromMinutes(1) });
         Assert.Equal((1, 1), ((await registry.GetVersionAsync("s")).Id, (await registry.GetVersionAsync("s")).Id));
-        time.Now = TimeSpan.FromMinutes(2);
+        time.Advance(TimeSpan.FromMinutes(2));
         Assert.Equal(2, (await registry.GetVersionAsync("s")).Id);
     }
 
@@ -169,15 +170,6 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     [InlineData("localhost:8081")]
     [InlineData("http://a,ftp://b")]
     public void Unusable_urls_are_refused(string urls) => Assert.Throws<FormatException>(() => new SchemaRegistryClient(urls));
-
-    private sealed class Clock : TimeProvider
-    {
-        public TimeSpan Now { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Now.Ticks;
-    }
 
     private static HttpResponseMessage Json(string text, HttpStatusCode status = HttpStatusCode.OK) =>
         new(status) { Content = new StringContent(text) };

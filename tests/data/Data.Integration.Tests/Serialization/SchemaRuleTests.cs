@@ -6,6 +6,7 @@ using Milena.Data.Integration.Tests.RegistryApi;
 using Milena.Schemas;
 using Milena.Schemas.Rules;
 using Milena.Schemas.Serdes;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.Serialization;
@@ -13,7 +14,7 @@ namespace Milena.Data.Integration.Tests.Serialization;
 /// <summary>Rules that stand in a registry, registered by plain HTTP, and run by serializers.</summary>
 public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));
+    private readonly CancellationToken _deadline = Wait.Token();
     private RegistryInTest _server = null!;
     private SchemaRegistryClient _registry = null!;
 
@@ -29,7 +30,6 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
     {
         _registry.Dispose();
         await _server.DisposeAsync();
-        _patience.Dispose();
     }
 
     [Fact]
@@ -50,8 +50,8 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
         }
 
         await using var consumer = Client.CreateConsumer<int, Payment>(["payments"], group: null, values: _registry.Avro<Payment>());
-        Assert.Equal("Alice", (await consumer.NextAsync(_patience.Token)).Value!.Payer);
-        Assert.Equal((1, 1L), ((await consumer.NextAsync(_patience.Token)) is var second ? (second.Key, second.Offset) : default));
+        Assert.Equal("Alice", (await consumer.NextAsync(_deadline)).Value!.Payer);
+        Assert.Equal((1, 1L), ((await consumer.NextAsync(_deadline)) is var second ? (second.Key, second.Offset) : default));
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
         await refused.DeadLetter!;
 
         await using var consumer = Client.CreateConsumer<byte[], string>(["refused"], group: null);
-        var letter = await consumer.NextAsync(_patience.Token);
+        var letter = await consumer.NextAsync(_deadline);
         Assert.Equal("""{"Amount":500,"Payer":{"string":"Alice"}}""", letter.Value);
         Assert.Equal(
             [
@@ -249,7 +249,7 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
               ]}
             }
             """);
-        var schema = await _registry.GetVersionAsync("nodes-value", cancellation: _patience.Token);
+        var schema = await _registry.GetVersionAsync("nodes-value", cancellation: _deadline);
         var refused = Assert.Throws<RuleException>(() => DataRules.Of(schema, RuleMode.Write)!.Run(new byte[] { 0, 2, (byte)'a' }));
         Assert.Contains("cannot take the place of a field", refused.Message, StringComparison.Ordinal);
     }

@@ -10,6 +10,7 @@ using Milena.Client.Hosting;
 using Milena.Data.Integration.Tests.RegistryApi;
 using Milena.Schemas;
 using Milena.Schemas.Serdes;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.Serialization;
@@ -17,7 +18,7 @@ namespace Milena.Data.Integration.Tests.Serialization;
 /// <summary>From a producer to a consumer, with a broker and a registry.</summary>
 public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(60));
+    private readonly CancellationToken _deadline = Wait.Token();
     private RegistryInTest _server = null!;
     private SchemaRegistryClient _registry = null!;
 
@@ -33,7 +34,6 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     {
         _registry.Dispose();
         await _server.DisposeAsync();
-        _patience.Dispose();
     }
 
     [Fact]
@@ -41,7 +41,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     {
         await Client.SendAsync("addresses", new Address("Main Road"), Everything.Sample, _registry.Avro<Everything>(), _registry.Avro<Address>());
         await foreach (var record
-            in Client.ConsumeAsync("addresses", "readers", _registry.Avro<Everything>(), _registry.Avro<Address>(), _patience.Token))
+            in Client.ConsumeAsync("addresses", "readers", _registry.Avro<Everything>(), _registry.Avro<Address>(), _deadline))
         {
             Assert.Equal(("Main Road", Everything.Sample.Id), (record.Key!.Street, record.Value!.Id));
             break;
@@ -61,8 +61,8 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         Assert.Equal(1, (await Client.SendAsync("users", 3, new Versions.V2(50, null, "Carol", 5), _registry.Avro<Versions.V2>())).Offset);
 
         await using var consumer = Client.CreateConsumer<int, Versions.V2>(["users"], group: null, values: _registry.Avro<Versions.V2>());
-        Assert.Equal("Alice", (await consumer.NextAsync(_patience.Token)).Value!.FullName);
-        Assert.Equal("Carol", (await consumer.NextAsync(_patience.Token)).Value!.FullName);
+        Assert.Equal("Alice", (await consumer.NextAsync(_deadline)).Value!.FullName);
+        Assert.Equal("Carol", (await consumer.NextAsync(_deadline)).Value!.FullName);
     }
 
     [Fact]
@@ -92,11 +92,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         gate.IsOpen = true;
         var next = await _server.RegisterAsync(
             "renewed-value", first.Replace("]}", """,{"name":"city","type":["null","string"],"default":null}]}""", StringComparison.Ordinal));
-        while ((await serde.WriteAsync(new("Road"), "renewed"))[4] != next)
-        {
-            _patience.Token.ThrowIfCancellationRequested();
-            await Task.Yield();
-        }
+        await Wait.UntilAsync(async () => (await serde.WriteAsync(new("Road"), "renewed"))[4] == next);
     }
 
     [Fact]
@@ -119,13 +115,13 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         await using var consumer = Client.CreateConsumer<int, Address>(["strange"], group: null, values: _registry.Avro<Address>());
         Assert.Contains(
             "40403",
-            (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_patience.Token))).Message,
+            (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline))).Message,
             StringComparison.Ordinal);
         Assert.Contains(
             "id of a schema",
-            (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_patience.Token))).Message,
+            (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline))).Message,
             StringComparison.Ordinal);
-        Assert.Equal("Road", (await consumer.NextAsync(_patience.Token)).Value!.Street);
+        Assert.Equal("Road", (await consumer.NextAsync(_deadline)).Value!.Street);
     }
 
     [Fact]
@@ -137,10 +133,10 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         await using var consumer = Client.CreateConsumer<int, Address>(["waiting"], group: null, values: registry.Avro<Address>());
         Assert.Contains(
             "the cable",
-            (await Assert.ThrowsAsync<RegistryException>(async () => await consumer.NextAsync(_patience.Token))).Message,
+            (await Assert.ThrowsAsync<RegistryException>(async () => await consumer.NextAsync(_deadline))).Message,
             StringComparison.Ordinal);
         gate.IsOpen = true;
-        Assert.Equal("Road", (await consumer.NextAsync(_patience.Token)).Value!.Street);
+        Assert.Equal("Road", (await consumer.NextAsync(_deadline)).Value!.Street);
     }
 
     [Fact]
@@ -163,9 +159,9 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
             },
             values: _registry.Avro<Address>());
         using var host = builder.Build();
-        await host.StartAsync(_patience.Token);
-        await done.Task.WaitAsync(_patience.Token);
-        await host.StopAsync(_patience.Token);
+        await host.StartAsync(_deadline);
+        await done.Task.WaitAsync(_deadline);
+        await host.StopAsync(_deadline);
         Assert.Equal([new Address("Road"), null], read);
     }
 
@@ -181,10 +177,10 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
             .AddMilenaConsumer<Duration, Address>(format, format, (record, _, _) => Task.FromResult(read.TrySetResult((record.Key, record.Value))));
         builder.Configuration.AddInMemoryCollection([new("Registry:Format", format), new("Registry:Client:Retries", "1")]);
         using var host = builder.Build();
-        await host.StartAsync(_patience.Token);
+        await host.StartAsync(_deadline);
         await host.Services.GetRequiredService<IMilenaProducer>().SendAsync(format, new Duration { Seconds = 3 }, new Address("Road"));
-        Assert.Equal((new Duration { Seconds = 3 }, new Address("Road")), await read.Task.WaitAsync(_patience.Token));
-        await host.StopAsync(_patience.Token);
+        Assert.Equal((new Duration { Seconds = 3 }, new Address("Road")), await read.Task.WaitAsync(_deadline));
+        await host.StopAsync(_deadline);
         Assert.Equal(format, $"{(await _registry.GetVersionAsync($"{format}-value")).Schema.Format}");
         Assert.Equal(SchemaFormat.Protobuf, (await _registry.GetVersionAsync($"{format}-key")).Schema.Format);
     }
@@ -207,8 +203,8 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         await Client.SendAsync("json", 1, new First("Alice"), _registry.Json<First>());
         await Client.SendAsync("json", 1, new Second("Bob", "b@example.org"), _registry.Json<Second>());
         await using var consumer = Client.CreateConsumer<int, Second>(["json"], group: null, values: _registry.Json<Second>());
-        Assert.Equal(new Second("Alice"), (await consumer.NextAsync(_patience.Token)).Value);
-        Assert.Equal("b@example.org", (await consumer.NextAsync(_patience.Token)).Value!.Email);
+        Assert.Equal(new Second("Alice"), (await consumer.NextAsync(_deadline)).Value);
+        Assert.Equal("b@example.org", (await consumer.NextAsync(_deadline)).Value!.Email);
         Assert.Equal([1, 2], (await _server.GetAsync("/subjects/json-value/versions")).Numbers);
     }
 
@@ -224,7 +220,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         };
         await Client.SendAsync("purchases", 1, purchase, _registry.Protobuf<Purchase>());
         await using var consumer = Client.CreateConsumer<int, Purchase>(["purchases"], group: null, values: _registry.Protobuf<Purchase>());
-        Assert.Equal(purchase, (await consumer.NextAsync(_patience.Token)).Value);
+        Assert.Equal(purchase, (await consumer.NextAsync(_deadline)).Value);
 
         var schema = (await _server.GetAsync("/subjects/purchases-value/versions/1")).Json;
         Assert.Equal(("PROTOBUF", "money.proto"), ((string)schema["schemaType"]!, (string)schema["references"]![0]!["subject"]!));

@@ -40,10 +40,10 @@ public sealed class SerializerConcurrencyTests
         });
         using var registry = new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
         var serde = registry.Avro<Pair>();
-        using var impatience = new CancellationTokenSource();
-        var cancelled = ((IRecordSerde<Pair>)serde).PrepareToWriteAsync(new(1, 2), new RecordPart("pairs", isKey: false), impatience.Token).AsTask();
+        using var giveUp = new CancellationTokenSource();
+        var cancelled = ((IRecordSerde<Pair>)serde).PrepareToWriteAsync(new(1, 2), new RecordPart("pairs", isKey: false), giveUp.Token).AsTask();
         var waiting = Enumerable.Range(0, 20).Select(_ => serde.WriteAsync(new(1, 2), "pairs")).ToList();
-        await impatience.CancelAsync();
+        await giveUp.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
         gate.SetResult();
         Assert.All(await Task.WhenAll(waiting), bytes => Assert.Equal([0, 0, 0, 0, 7, 2, 4], bytes));

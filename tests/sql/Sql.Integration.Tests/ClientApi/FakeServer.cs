@@ -1,25 +1,16 @@
 using System.Collections.Concurrent;
-using System.Net;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
+using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ClientApi;
 
 /// <summary>A server whose answers the test writes, in the form of ksqlDB's.</summary>
 internal sealed class FakeServer : IAsyncDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private readonly ConcurrentDictionary<string, TaskCompletionSource> _requested = new();
+    private MockHttpServer _server = null!;
 
-    private readonly WebApplication _application;
-
-    private FakeServer(WebApplication application) => _application = application;
-
-    public string Address => _application.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
+    public string Address => _server.Address.GetLeftPart(UriPartial.Authority);
 
     /// <summary>Path and body of all requests, in their order.</summary>
     public ConcurrentQueue<(string Path, string Body)> Requests { get; } = new();
@@ -27,19 +18,15 @@ internal sealed class FakeServer : IAsyncDisposable
     /// <param name="answer">Is given the body of a request.</param>
     public static async Task<FakeServer> StartAsync(Func<HttpContext, string, Task> answer)
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
-        var application = builder.Build();
-        var server = new FakeServer(application);
-        application.Run(async context =>
+        var server = new FakeServer();
+        server._server = await MockHttpServer.StartAsync(async context =>
         {
             using var reader = new StreamReader(context.Request.Body);
             var body = await reader.ReadToEndAsync();
             server.Requests.Enqueue((context.Request.Path, body));
+            server.FirstRequestOf(context.Request.Path).TrySetResult();
             await answer(context, body);
         });
-        await application.StartAsync();
         return server;
     }
 
@@ -50,5 +37,11 @@ internal sealed class FakeServer : IAsyncDisposable
         return context.Response.WriteAsync(answer);
     });
 
-    public ValueTask DisposeAsync() => _application.DisposeAsync();
+    /// <summary>Completes when a request for the path is in <see cref="Requests"/>.</summary>
+    public Task WhenRequestedAsync(string path) => FirstRequestOf(path).Task.InTime(path);
+
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
+
+    private TaskCompletionSource FirstRequestOf(string path) =>
+        _requested.GetOrAdd(path, _ => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
 }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Milena.Client.Sql;
+using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ClientApi;
 
@@ -57,15 +58,11 @@ public sealed class InsertTests
         async IAsyncEnumerable<object> Rows()
         {
             yield return new { id = 1 };
-            while (BodiesOf(server).Length == 0)
-            {
-                await Task.Yield();
-            }
-
+            await server.WhenRequestedAsync("/inserts-stream");
             yield return new { id = 2 };
         }
 
-        Assert.Equal(2, await sql.InsertAllAsync("widgets", Rows()).WaitAsync(FakeServer.Patience));
+        Assert.Equal(2, await sql.InsertAllAsync("widgets", Rows()).InTime());
         Assert.Equal(2, BodiesOf(server).Length);
     }
 
@@ -91,7 +88,7 @@ public sealed class InsertTests
             }
         }
 
-        var error = await Assert.ThrowsAsync<SqlClientException>(() => sql.InsertAllAsync("widgets", Rows()).WaitAsync(FakeServer.Patience));
+        var error = await Assert.ThrowsAsync<SqlClientException>(() => sql.InsertAllAsync("widgets", Rows()).InTime());
         Assert.Equal((40000, "Row 2: Can't coerce a field of type String into type BIGINT"), (error.ErrorCode, error.Message));
         Assert.True(stopped);
     }

@@ -134,9 +134,8 @@ public sealed class QueryRowTests
             await read();
         }
 
-        await hasEnded.Task.WaitAsync(FakeServer.Patience);
-        Wait.Until(
-            () => server.Requests.Any(request => request.Path == "/close-query"), FakeServer.Patience, () => "the request that ends the query");
+        await hasEnded.Task.InTime();
+        await server.WhenRequestedAsync("/close-query");
     }
 
     [Fact]

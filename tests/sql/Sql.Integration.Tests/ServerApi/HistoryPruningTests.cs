@@ -238,9 +238,9 @@ public sealed class HistoryPruningTests(MilenaFixture milena) : IClassFixture<Mi
         await using var committed = client.CreateConsumer<byte[], byte[]>(options: new ConsumerOptions { ReadCommitted = true });
         await using var all = client.CreateConsumer<byte[], byte[]>();
         List<TopicPartition> partitions = [.. Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(topic, partition))];
-        await SqlInTest.UntilAsync(
+        await Wait.UntilAsync(
             async () => (await committed.EndOffsetsAsync(partitions)).Values.Sum() == (await all.EndOffsetsAsync(partitions)).Values.Sum(),
-            "all transactions have ended");
+            expected: "all transactions have ended");
         await client.Admin.DeleteRecordsAsync(partitions[0], 17);
         return times;
     }

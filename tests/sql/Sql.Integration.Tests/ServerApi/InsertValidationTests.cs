@@ -1,4 +1,5 @@
 using Milena.Schemas;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
@@ -73,7 +74,7 @@ public sealed class InsertValidationTests(MilenaFixture milena) : IClassFixture<
         var query = (string?)(await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["id"];
 
         var failures = new Dictionary<long, string?>();
-        await SqlInTest.UntilAsync(
+        await Wait.UntilAsync(
             async () =>
             {
                 foreach (var error in (await sql.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["queryErrors"]!.AsArray())
@@ -83,7 +84,7 @@ public sealed class InsertValidationTests(MilenaFixture milena) : IClassFixture<
 
                 return failures.Count >= 4;
             },
-            "attempts of the query");
+            expected: "attempts of the query");
 
         var written = (await sql.AskAsync("SELECT id FROM written;")).CountBy(row => row).ToDictionary();
         Assert.Equal(["[1]", "[2]", "[3]"], written.Keys.Order(StringComparer.Ordinal));

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
@@ -23,7 +24,7 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
 
             // Both have a part as soon as the group has shared the topic out.
             var (nodes, partitions) = (new JsonObject(), new List<string>());
-            for (var until = DateTime.UtcNow.AddMinutes(3); partitions.Count < 2 && DateTime.UtcNow < until; await Task.Delay(50))
+            await Wait.UntilAsync(async () =>
             {
                 nodes = (await one.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject();
                 partitions =
@@ -31,8 +32,8 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
                     .. nodes.SelectMany(node => node.Value!["activeStandbyPerQuery"]!.AsObject())
                         .Select(query => query.Value!["activePartitions"]![0]!.ToJsonString()).Order(StringComparer.Ordinal)
                 ];
-            }
-
+                return partitions.Count >= 2;
+            });
             Assert.Equal(
                 new[] { one, other }.Select(sql => sql.Address.Authority).Order(StringComparer.Ordinal),
                 nodes.Select(node => node.Key).Order(StringComparer.Ordinal));
@@ -57,10 +58,10 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
             SET 'commit.interval.ms' = '50';
             CREATE STREAM red WITH (KAFKA_TOPIC='counting_red') AS SELECT * FROM parts WHERE colour = 'RED';
             """);
-        await SqlInTest.UntilAsync(
+        await Wait.UntilAsync(
             async () => (await one.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject()
                 .Count(node => node.Value!["activeStandbyPerQuery"]!.AsObject().Count == 1) == 2,
-            "both nodes have a partition");
+            expected: "both nodes have a partition");
         foreach (var (value, partition) in new[] { ("RED", 0), ("BLUE", 1), ("too,many", 1), ("RED", 1) })
         {
             await one.Client.SendAsync<string, string>("counting_parts", null, value, partition: partition);
@@ -70,19 +71,19 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
             + """ "committedOffset":1}],"timeCurrentIdlingStarted":null},{"taskId":"0_1","topicOffsets":[{"topicPartitionEntity":"""
             + """{"topic":"counting_parts","partition":1},"endOffset":3,"committedOffset":3}],"timeCurrentIdlingStarted":null}]""";
         var query = (string?)created[^1]!["commandStatus"]!["queryId"];
-        await SqlInTest.UntilAsync(
+        await Wait.UntilAsync(
             async () => JsonNode.DeepEquals(
                 (await other.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["tasksMetadata"], JsonNode.Parse(Tasks)),
-            "both tasks have committed");
+            expected: "both tasks have committed");
         JsonNode parts = null!, red = null!;
-        await SqlInTest.UntilAsync(
+        await Wait.UntilAsync(
             async () =>
             {
                 var answers = await one.RunAsync("DESCRIBE parts EXTENDED; DESCRIBE red EXTENDED;");
                 (parts, red) = (answers[0]!["sourceDescription"]!, answers[1]!["sourceDescription"]!);
                 return Counts(parts, "consumer-total-messages") is [1, 3] && Counts(red, "total-messages") is [1, 1];
             },
-            "both nodes tell their counts");
+            expected: "both nodes tell their counts");
         Assert.Contains(
             "consumer-total-bytes: 18 consumer-total-messages: 4 last-message: 2", (string?)parts["statistics"], StringComparison.Ordinal);
         Assert.StartsWith("consumer-failed-messages: 1 ", (string?)parts["errorStats"], StringComparison.Ordinal);
@@ -107,16 +108,10 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
         // The other one goes on with it, and fails too.
         await AssertCountAsync(one, "ERROR", 2);
         var query = (string?)(await one.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["id"];
-        List<string?> errors = [];
-        for (var until = DateTime.UtcNow.AddMinutes(3); errors.Count < 2 && DateTime.UtcNow < until; await Task.Delay(50))
-        {
-            errors =
-            [
-                .. (await one.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["queryErrors"]!.AsArray()
-                    .Select(error => (string?)error!["errorMessage"])
-            ];
-        }
-
+        var errors = await Wait.UntilAsync(
+            async () => (await one.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["queryErrors"]!.AsArray()
+                .Select(error => (string?)error!["errorMessage"]).ToList(),
+            found => found.Count >= 2);
         Assert.Contains(
             errors,
             error =>
@@ -135,10 +130,7 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
             """);
         await AssertCountAsync(sql, "RUNNING", 2);
         // The nodes hear of each other at their own times.
-        for (var until = DateTime.UtcNow.AddMinutes(3); (await NodesAsync()).Count < 2 && DateTime.UtcNow < until;)
-        {
-            await Task.Delay(50);
-        }
+        await Wait.UntilAsync(NodesAsync, found => found.Count >= 2);
 
         async Task<JsonObject> NodesAsync() => (await sql.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject();
         JsonObject ReportOf(string host) => new()
@@ -151,16 +143,15 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
             (bool)(await sql.PostAsync("/heartbeat", new JsonObject { ["hostInfo"] = other.Address.Authority, ["timestamp"] = 1 })).Json["isOk"]!);
         Assert.Equal(400, (await sql.PostAsync("/heartbeat", new JsonObject())).Status);
         Assert.Equal(400, (await sql.PostAsync("/lag", new JsonObject { ["ksqlHost"] = "a:1" })).Status);
-        var nodes = new JsonObject();
-        for (var until = DateTime.UtcNow.AddMinutes(3); (LagOf(nodes) is null || nodes.Any(node => !IsAlive(node.Value))) && DateTime.UtcNow < until;)
-        {
-            // Until no report of its own has come between, and it has answered soon enough.
-            Assert.True((bool)(await sql.PostAsync("/lag", ReportOf(other.Address.Authority))).Json["isOk"]!);
-            nodes = await NodesAsync();
-        }
-
+        // Until no report of its own has come between, and it has answered soon enough.
+        var nodes = await Wait.UntilAsync(
+            async () =>
+            {
+                Assert.True((bool)(await sql.PostAsync("/lag", ReportOf(other.Address.Authority))).Json["isOk"]!);
+                return await NodesAsync();
+            },
+            found => LagOf(found) is not null && found.All(node => IsAlive(node.Value)));
         Assert.Equal(2, nodes.Count);
-        Assert.All(nodes, node => Assert.True(IsAlive(node.Value)));
         Assert.Equal(3, LagOf(nodes));
 
         bool IsAlive(JsonNode? node) => (bool)node!["hostAlive"]!;
@@ -168,18 +159,8 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
             (int?)all[other.Address.Authority]?["hostStoreLags"]?["stateStoreLags"]?["Q#S"]?["lagByPartition"]?["0"]?["offsetLag"];
     }
 
-    private static async Task AssertCountAsync(SqlInTest sql, string status, int count)
-    {
-        JsonNode? found = null;
-        for (var until = DateTime.UtcNow.AddMinutes(3); DateTime.UtcNow < until; await Task.Delay(50))
-        {
-            found = (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["statusCount"];
-            if ((int?)found![status] == count)
-            {
-                return;
-            }
-        }
-
-        Assert.Fail($"{count} nodes should be {status}, and it is {found}");
-    }
+    private static Task AssertCountAsync(SqlInTest sql, string status, int count) => Wait.UntilAsync(
+        async () => (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["statusCount"]!,
+        found => (int?)found[status] == count,
+        expected: $"{count} nodes are {status}");
 }

@@ -121,9 +121,9 @@ public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<Milen
             """);
         await using var unable = await SqlInTest.StartAsync(milena.Broker, "function_");
         await unable.AssertRowsAsync("SELECT * FROM doubled;", "[4]");
-        await SqlInTest.UntilAsync(
+        await Wait.UntilAsync(
             async () => (await unable.RunAsync("EXPLAIN CSAS_DOUBLED_1;"))[0]!["queryDescription"]!["queryErrors"]!.ToJsonString().Contains("TWICE"),
-            "the query has failed for lack of TWICE");
+            expected: "the query has failed for lack of TWICE");
     }
 
     [Fact]
@@ -137,9 +137,9 @@ public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<Milen
         await sql.Client.SendAsync(Topic, "first", """{"statement":"CREATE TYPE one AS INT;"}""", [plan]);
         await sql.Client.SendAsync(Topic, "second", """{"statement":"CREATE TYPE two AS INT;"}""");
         async Task<JsonObject> TypesAsync() => (await sql.RunAsync("SHOW TYPES;"))[0]!["types"]!.AsObject();
-        await SqlInTest.UntilAsync(
+        await Wait.UntilAsync(
             async () => logs.Messages.Count(line => line.Contains("Update this node")) > 1 || (await TypesAsync()).Count > 0,
-            "the node has tried twice");
+            expected: "the node has tried twice");
         Assert.Empty(await TypesAsync());
     }
 
@@ -208,7 +208,7 @@ public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<Milen
         var old = Assert.Single(await MembersAsync());
         await using (var after = await SqlInTest.StartAsync(milena.Broker, "back_", options))
         {
-            await SqlInTest.UntilAsync(async () => (await MembersAsync()).Exists(member => member != old), "the node is a member again");
+            await Wait.UntilAsync(async () => (await MembersAsync()).Exists(member => member != old), expected: "the node is a member again");
             Assert.DoesNotContain(old, await MembersAsync());
             await after.AssertRowsAsync("SELECT * FROM counts;", """["RED",1]""");
         }

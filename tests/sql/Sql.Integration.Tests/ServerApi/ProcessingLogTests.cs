@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Sql.Server;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
@@ -74,11 +75,11 @@ public sealed class ProcessingLogTests(MilenaFixture milena) : IClassFixture<Mil
             CREATE STREAM copies WITH (KAFKA_TOPIC='named_copies') AS SELECT * FROM numbers;
             """);
         await sql.Client.SendAsync("named_numbers", "key", "no json");
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var deadline = Wait.Token();
         await using var reader = sql.Client.CreateConsumer<string, string>(["named_log"], group: null);
         foreach (var (logger, type) in new[] { ("processing.transient_NUMBERS", 1), ("processing.CSAS_COPIES", 4) })
         {
-            var entry = JsonNode.Parse((await reader.NextAsync(patience.Token)).Value!)!;
+            var entry = JsonNode.Parse((await reader.NextAsync(deadline)).Value!)!;
             Assert.StartsWith(logger, (string?)entry["logger"], StringComparison.Ordinal);
             Assert.Equal(type, (int?)entry["message"]!["type"]);
         }

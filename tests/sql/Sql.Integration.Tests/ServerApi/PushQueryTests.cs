@@ -3,6 +3,7 @@ using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Milena.Sql.Server;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
@@ -11,8 +12,6 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 [Trait("Set", "Full")]
 public sealed class PushQueryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     [Fact]
     public async Task Rows_come_in_an_array_as_they_are_written_and_end_with_the_limit()
     {
@@ -25,7 +24,7 @@ public sealed class PushQueryTests(MilenaFixture milena) : IClassFixture<MilenaF
         await sql.RunAsync("INSERT INTO sales VALUES (2, 'milk', 7);");
         Assert.Equal("""{"row":{"columns":["milk",14]}},""", await NextAsync(reader));
         Assert.Equal("""{"finalMessage":"Limit Reached"}]""", await NextAsync(reader));
-        Assert.Null(await reader.ReadLineAsync().WaitAsync(Patience));
+        Assert.Null(await reader.ReadLineAsync().InTime());
     }
 
     [Fact]
@@ -51,7 +50,7 @@ public sealed class PushQueryTests(MilenaFixture milena) : IClassFixture<MilenaF
         using var reader = await OpenAsync(sql, "/query-stream", new JsonObject { ["sql"] = "SELECT * FROM sales EMIT CHANGES;" });
         var id = (string?)JsonNode.Parse(await NextAsync(reader))!["queryId"];
         Assert.Equal(200, (await sql.PostAsync("/close-query", new JsonObject { ["queryId"] = id })).Status);
-        Assert.Null(await reader.ReadLineAsync().WaitAsync(Patience));
+        Assert.Null(await reader.ReadLineAsync().InTime());
         Assert.Equal(40000, (int?)(await sql.PostAsync("/close-query", new JsonObject { ["queryId"] = id })).Json["error_code"]);
     }
 
@@ -71,7 +70,7 @@ public sealed class PushQueryTests(MilenaFixture milena) : IClassFixture<MilenaF
     [Fact]
     public async Task A_node_refuses_more_readers_than_it_may_have()
     {
-        await using var sql = await StartAsync("many", new SqlOptions { ResponseTimeout = Patience, MaxReaders = 1 });
+        await using var sql = await StartAsync("many", new SqlOptions { ResponseTimeout = Wait.Timeout, MaxReaders = 1 });
         using var reader = await OpenAsync(sql, "/query", new JsonObject { ["ksql"] = "SELECT * FROM sales EMIT CHANGES;" });
         await NextAsync(reader);
         var refused = await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT * FROM sales EMIT CHANGES;" });
@@ -141,8 +140,8 @@ public sealed class PushQueryTests(MilenaFixture milena) : IClassFixture<MilenaF
             VersionPolicy = HttpVersionPolicy.RequestVersionExact
         };
         request.Content = new OpenContent("""{"target":"sales"}""" + "\n" + """{"id":"three"}""" + "\n", hasEnded.Task);
-        using var answer = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).WaitAsync(Patience);
-        Assert.StartsWith("""{"status":"error","seq":0""", await answer.Content.ReadAsStringAsync().WaitAsync(Patience), StringComparison.Ordinal);
+        using var answer = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).InTime();
+        Assert.StartsWith("""{"status":"error","seq":0""", await answer.Content.ReadAsStringAsync().InTime(), StringComparison.Ordinal);
         hasEnded.SetResult();
     }
 
@@ -160,18 +159,18 @@ public sealed class PushQueryTests(MilenaFixture milena) : IClassFixture<MilenaF
         {
             Content = new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json")
         };
-        var answer = await sql.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).WaitAsync(Patience);
+        var answer = await sql.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).InTime();
         Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
         return new StreamReader(await answer.Content.ReadAsStreamAsync());
     }
 
     private static async Task<string> NextAsync(StreamReader reader) =>
-        await reader.ReadLineAsync().WaitAsync(Patience) ?? throw new EndOfStreamException("There is no further line.");
+        await reader.ReadLineAsync().InTime() ?? throw new EndOfStreamException("There is no further line.");
 
     private static async Task<string> MessageAsync(ClientWebSocket socket)
     {
         var buffer = new byte[4096];
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(Wait.Timeout);
         return Encoding.UTF8.GetString(buffer, 0, (await socket.ReceiveAsync(buffer, limit.Token)).Count);
     }
 

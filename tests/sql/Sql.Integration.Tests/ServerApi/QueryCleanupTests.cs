@@ -5,6 +5,7 @@ using Milena.Schemas;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Running;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
@@ -146,16 +147,8 @@ public sealed class QueryCleanupTests(MilenaFixture milena) : IClassFixture<Mile
                 .Where(name => name.StartsWith($"_confluent-ksql-{service}query_", StringComparison.Ordinal))
         ];
 
-    private static async Task AssertGoneAsync(Func<Task<List<string>>> find)
-    {
-        var found = await find();
-        for (var until = DateTime.UtcNow.AddMinutes(3); found.Count > 0 && DateTime.UtcNow < until; found = await find())
-        {
-            await Task.Delay(50);
-        }
-
-        Assert.Empty(found);
-    }
+    private static Task AssertGoneAsync(Func<Task<List<string>>> find) =>
+        Wait.UntilAsync(find, left => left.Count == 0, left => string.Join(", ", left));
 
     private Task<SqlInTest> StartAsync(string service) => SqlInTest.StartAsync(milena.Broker, service);
 }

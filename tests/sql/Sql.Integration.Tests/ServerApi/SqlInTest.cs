@@ -21,11 +21,11 @@ internal sealed class SqlInTest : IAsyncDisposable
     private SqlInTest(MilenaClient client, SqlServer server)
     {
         (Client, _server) = (client, server);
-        Http = new HttpClient { BaseAddress = server.Address, Timeout = TimeSpan.FromMinutes(5) };
+        Http = new HttpClient { BaseAddress = server.Address, Timeout = Wait.Timeout };
     }
 
     /// <summary>For a machine that has much else to do.</summary>
-    public static SqlOptions Patient { get; } = new() { ResponseTimeout = TimeSpan.FromMinutes(2) };
+    public static SqlOptions Patient { get; } = new() { ResponseTimeout = Wait.Timeout };
 
     /// <summary>The way around the server: the test looks there what SQL has done, and prepares what it is to find.</summary>
     public MilenaClient Client { get; }
@@ -85,27 +85,13 @@ internal sealed class SqlInTest : IAsyncDisposable
     }
 
     /// <summary>Asks until the answer is the expected one: queries that go on take their time.</summary>
-    public async Task AssertRowsAsync(string query, params string[] rows)
-    {
-        IReadOnlyList<string> found = [];
-        for (var until = DateTime.UtcNow.AddMinutes(3); DateTime.UtcNow < until; await Task.Delay(50))
-        {
-            found = await AskAsync(query);
-            if (found.SequenceEqual(rows))
-            {
-                return;
-            }
-        }
-
-        Assert.Equal(rows, found);
-    }
-
-    public static Task UntilAsync(Func<Task<bool>> condition, string what) => Wait.UntilAsync(condition, TimeSpan.FromMinutes(3), () => what);
+    public Task AssertRowsAsync(string query, params string[] rows) => Wait.UntilAsync(
+        () => AskAsync(query), found => found.SequenceEqual(rows), found => string.Join(' ', found), $"{query} gives {string.Join(' ', rows)}");
 
     /// <summary>Asks until the answer has a row, which shows that all records before that row's are processed.</summary>
     public async Task<IReadOnlyList<string>> AskUntilAsync(string query, string row)
     {
-        await UntilAsync(async () => (await AskAsync(query)).Contains(row), $"{query} has {row}");
+        await Wait.UntilAsync(async () => (await AskAsync(query)).Contains(row), expected: $"{query} has {row}");
         return await AskAsync(query);
     }
 

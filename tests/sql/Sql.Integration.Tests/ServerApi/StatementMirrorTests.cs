@@ -3,6 +3,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Sql.Server;
 using Milena.Sql.Server.Mirroring;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
@@ -89,10 +90,10 @@ public sealed class StatementMirrorTests(MilenaFixture milena) : IClassFixture<M
     private static Dictionary<string, MirroredSqlTopic> Topics(bool switched, params string[] names) =>
         names.ToDictionary(name => name, _ => new MirroredSqlTopic(switched));
 
-    private static Task UntilQueriesAsync(SqlInTest sql, params string[] queries) => SqlInTest.UntilAsync(
+    private static Task UntilQueriesAsync(SqlInTest sql, params string[] queries) => Wait.UntilAsync(
         async () => (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray()
             .Select(query => $"{query!["id"]} {query["statusCount"]!.AsObject().First().Key}").Order().SequenceEqual(queries),
-        string.Join(", ", queries));
+        expected: string.Join(", ", queries));
 
     private async Task<StatementMirror> OpenAsync(SqlInTest sql, string service, string source)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Model;
@@ -53,10 +52,8 @@ public sealed class StatementTests(MilenaFixture milena) : IClassFixture<MilenaF
     {
         await using var sql = await StartAsync("large");
         await sql.RunAsync(Widgets("large"));
-        var began = Stopwatch.GetTimestamp();
         var error = await sql.RefuseAsync($"CREATE STREAM s AS SELECT * FROM widgets WHERE {new string('(', 1 << 20)}id = 1;", 40001);
         Assert.InRange(((string)error["message"]!).Length, 1, 1000);
-        Assert.InRange(Stopwatch.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromMinutes(2));
     }
 
     [Fact]

@@ -1,13 +1,12 @@
 using System.Collections.Concurrent;
 using Milena.Model;
 using Milena.Streams.Testing;
+using Milena.Support;
 
 namespace Milena.Streams.Tests.Tasks;
 
 public sealed class AsyncCallTests
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
-
     /// <summary>Calls that have begun, in their order, and how to end them.</summary>
     private readonly BlockingCollection<(string Value, TaskCompletionSource<string> End)> _begun = [];
 
@@ -84,8 +83,8 @@ public sealed class AsyncCallTests
     public void A_task_takes_no_more_records_while_too_many_wait_for_their_results()
     {
         using var task = Start(new AsyncCalls { MaxPending = 2 });
-        var wakes = 0;
-        task.Task.Context.Calls.Ended += () => Interlocked.Increment(ref wakes);
+        var wakes = new CountdownEvent(3);
+        task.Task.Context.Calls.Ended += () => wakes.Signal();
         foreach (var key in new[] { "a", "b", "c" })
         {
             task.Add("in", key, key);
@@ -108,7 +107,7 @@ public sealed class AsyncCallTests
             task.RunOn();
         }
 
-        Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref wakes) == 3, Limit), "The task was not told of each call that ended.");
+        Assert.True(wakes.Wait(Wait.Timeout), "The task was not told of each call that ended.");
     }
 
     [Fact]
@@ -221,5 +220,5 @@ public sealed class AsyncCallTests
     }
 
     private (string Value, TaskCompletionSource<string> End) NextCall() =>
-        _begun.TryTake(out var call, Limit) ? call : throw new TimeoutException("No call began.");
+        _begun.TryTake(out var call, Wait.Timeout) ? call : throw new TimeoutException("No call began.");
 }

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
 
 namespace Milena.Streams.Tests.Tasks;
@@ -7,7 +8,7 @@ public sealed class TaskIdlingTests : IDisposable
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
-    private readonly Clock _clock = new();
+    private readonly FakeTimeProvider _clock = new();
     private readonly Dictionary<string, long?> _lags = new() { ["a"] = 0, ["b"] = 0, ["c"] = 0 };
     private readonly TestTask _task;
 
@@ -35,7 +36,7 @@ public sealed class TaskIdlingTests : IDisposable
             // The last one counts as much as the first.
             _lags["c"] = lag;
             Assert.False(MayGoOn(empty));
-            _clock.Now += 1000 * Second;
+            _clock.Advance(1000 * Second);
             Assert.False(MayGoOn(empty));
         }
 
@@ -47,9 +48,9 @@ public sealed class TaskIdlingTests : IDisposable
     {
         var empty = new EmptyPartitions(10 * Second, _clock);
         Assert.False(MayGoOn(empty));
-        _clock.Now += 9 * Second;
+        _clock.Advance(9 * Second);
         Assert.False(MayGoOn(empty));
-        _clock.Now += Second;
+        _clock.Advance(Second);
         Assert.True(MayGoOn(empty));
 
         // The task has waited long enough for one of them, which does not count for another.
@@ -57,7 +58,7 @@ public sealed class TaskIdlingTests : IDisposable
         _task.Run();
         _task.Add("b", "key", "value");
         Assert.False(MayGoOn(empty));
-        _clock.Now += 10 * Second;
+        _clock.Advance(10 * Second);
         Assert.True(MayGoOn(empty));
 
         _lags["c"] = 5;
@@ -79,13 +80,4 @@ public sealed class TaskIdlingTests : IDisposable
     public void Dispose() => _task.Dispose();
 
     private bool MayGoOn(EmptyPartitions empty) => empty.MayGoOn(_task.Task, partition => _lags[partition.Topic]);
-
-    private sealed class Clock : TimeProvider
-    {
-        public TimeSpan Now { get; set; } = Second;
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Now.Ticks;
-    }
 }

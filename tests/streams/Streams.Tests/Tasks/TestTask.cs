@@ -3,6 +3,7 @@ using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Streams.Tests.Tasks;
 
@@ -83,7 +84,7 @@ internal sealed class TestTask : IOutput, IDisposable
     /// <summary>Waits until a call has ended, and goes on from there.</summary>
     public void RunOn()
     {
-        Assert.True(Task.Context.Calls.Wait(TimeSpan.FromMinutes(2)), "No call runs.");
+        Assert.True(Task.Context.Calls.Wait(Wait.Timeout), "No call runs.");
         Run();
     }
 

@@ -101,7 +101,7 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
     protected async Task UntilAsync(Func<SalesDb, Task<bool>> condition, string what)
     {
         await using var database = Open();
-        await Wait.UntilAsync(() => condition(database), TimeSpan.FromMinutes(1), () => what);
+        await Wait.UntilAsync(() => condition(database), expected: what);
     }
 
     protected Task UntilRowsAsync(int count) =>
@@ -111,12 +111,12 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
     protected async Task<List<ConsumedRecord<string, string>>> ReadAsync()
     {
         await using var consumer = Observer.CreateConsumer<string, string>([Name], group: null);
-        var partitions = Enumerable.Range(0, await Observer.Producer.CountPartitionsAsync(Name, Patience));
-        var count = (await consumer.EndOffsetsAsync([.. partitions.Select(index => new Model.TopicPartition(Name, index))], Patience)).Values.Sum();
+        var partitions = Enumerable.Range(0, await Observer.Producer.CountPartitionsAsync(Name, Deadline));
+        var count = (await consumer.EndOffsetsAsync([.. partitions.Select(index => new Model.TopicPartition(Name, index))], Deadline)).Values.Sum();
         List<ConsumedRecord<string, string>> records = [];
         while (records.Count < count)
         {
-            records.Add(await consumer.NextAsync(Patience));
+            records.Add(await consumer.NextAsync(Deadline));
         }
 
         return records;

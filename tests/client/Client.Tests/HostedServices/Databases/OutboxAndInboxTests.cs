@@ -71,7 +71,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         TaskCompletionSource dead = new(), end = new();
         using var first = await StartInstanceAsync(
             before: command => command.StartsWith("DELETE", StringComparison.Ordinal) && dead.TrySetResult() ? end.Task : Task.CompletedTask);
-        await dead.Task.WaitAsync(Patience);
+        await dead.Task.WaitAsync(Deadline);
         await StoreAsync(("alice", "plums"));
 
         // The clock of the second instance is a year ahead, which does not end the lease.
@@ -109,7 +109,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         await Observer.Admin.AlterConfigAsync(ConfigResource.Topic(Name), "max.message.bytes", "2000");
         await Wait.UntilAsync(
             async () => (await Observer.Admin.DescribeConfigsAsync(ConfigResource.Topic(Name)))["max.message.bytes"].Value == "2000",
-            TimeSpan.FromMinutes(1), () => "the broker knows the limit");
+            expected: "the broker knows the limit");
         // More records wait than a round reads.
         var behind = Enumerable.Range(0, 300).Select(number => ((string?)"alice", $"{number}")).ToList();
         await StoreAsync([("alice", new string('x', 5000)), .. behind, ("bob", "pears")]);
@@ -182,7 +182,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         Assert.True(await database.HandleOnceAsync(Record(1), Name, () =>
         {
             second = Task.Run(() => other.HandleOnceAsync(Record(1), Name, () => throw new InvalidOperationException("Handled twice.")));
-            return asked.Task.WaitAsync(Patience);
+            return asked.Task.WaitAsync(Deadline);
         }));
 
         Assert.False(await second);

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.RestProxy;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi.V2;
@@ -20,8 +21,9 @@ public sealed class CommitAfterRebalanceTests(MilenaFixture milena) : IClassFixt
         await rest.ReadAsync(first, 2);
         var second = await rest.SubscribeAsync(group, topic);
         milena.Broker.Clock.Advance(TimeSpan.FromSeconds(6));
-        await RestV2.WaitUntilAsync(
-            async () => await CountAsync(rest, first) == 1 && await CountAsync(rest, second) == 1, "each instance has one of two partitions");
+        await Wait.UntilAsync(
+            async () => await CountAsync(rest, first) == 1 && await CountAsync(rest, second) == 1,
+            expected: "each instance has one of two partitions");
         (await rest.SendAsync(HttpMethod.Post, $"{first}/offsets")).Expect(200);
         var kept = (int)(await rest.GetAsync($"{first}/assignments")).Json["partitions"]![0]!["partition"]!;
         var committed = await milena.Broker.Client.Admin.ListGroupOffsetsAsync(group);

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.RestProxy;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi.V2;
@@ -47,7 +48,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         await rest.SendAsync(topic, "1");
         await rest.ReadAsync(await rest.SubscribeAsync(group, topic), 1);
         var second = await rest.SubscribeAsync(group, topic);
-        using var impatient = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        using var impatient = new CancellationTokenSource(Wait.Timeout);
         Assert.Equal("[]", await rest.Http.GetStringAsync(new Uri($"{rest.Url}{second}/records?timeout=100"), impatient.Token));
     }
 
@@ -57,19 +58,19 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
         var (topic, group) = (await milena.Broker.NewTopicAsync(partitions: 2), RestV2.NewName("group"));
         var idle = await rest.SubscribeAsync(group, topic);
-        await RestV2.WaitUntilAsync(
+        await Wait.UntilAsync(
             async () => (await rest.GetAsync($"{idle}/records?timeout=100")).Status == 200
                 && (await rest.GetAsync($"{idle}/assignments")).Json["partitions"]!.AsArray().Count == 2,
-            "the first instance has all partitions");
+            expected: "the first instance has all partitions");
         var busy = await rest.SubscribeAsync(group, topic);
         milena.Broker.Clock.Advance(TimeSpan.FromSeconds(6));
-        await RestV2.WaitUntilAsync(
+        await Wait.UntilAsync(
             async () => (await rest.GetAsync($"{busy}/assignments")).Json["partitions"]!.AsArray().Count == 1,
-            "the second instance has one of two partitions");
+            expected: "the second instance has one of two partitions");
         // Each hears of its share by itself.
-        await RestV2.WaitUntilAsync(
+        await Wait.UntilAsync(
             async () => (await rest.GetAsync($"{idle}/assignments")).Json["partitions"]!.AsArray().Count == 1,
-            "the first instance has the other one");
+            expected: "the first instance has the other one");
     }
 
     [Fact]
@@ -82,9 +83,9 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         Assert.Equal(["0", "1"], (await rest.ReadAsync(instance, 2, query: "?max_bytes=2")).Values());
         var other = await rest.SubscribeAsync(group, RestV2.NewName("other"));
         milena.Broker.Clock.Advance(TimeSpan.FromSeconds(6));
-        await RestV2.WaitUntilAsync(
+        await Wait.UntilAsync(
             async () => (await milena.Broker.Client.Admin.DescribeGroupAsync(group)) is { Members.Count: 2, State: "Stable" },
-            "both instances are in the group");
+            expected: "both instances are in the group");
         Assert.Equal(["2", "3"], (await rest.ReadAsync(instance, 2)).Values());
         (await rest.DeleteAsync(other)).Expect(204);
     }
@@ -100,8 +101,8 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         await rest.ReadAsync(instance, 1);
         // The session of a silent member would last for 45 s.
         milena.Broker.Clock.Advance(options.InstanceTimeout);
-        await RestV2.WaitUntilAsync(
-            async () => (await milena.Broker.Client.Admin.DescribeGroupAsync(group)).Members.Count == 0, "the instance has left its group");
+        await Wait.UntilAsync(
+            async () => (await milena.Broker.Client.Admin.DescribeGroupAsync(group)).Members.Count == 0, expected: "the instance has left its group");
         (await rest.GetAsync($"{instance}/records")).AssertError(40403);
         // Its client never came back for more, and may have failed with the record in its hands.
         Assert.Equal(["0"], (await rest.ReadAsync(await rest.SubscribeAsync(group, topic), 1)).Values());
@@ -129,7 +130,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         await rest.GetAsync($"{instance}/records?timeout=1");
         var waiting = rest.GetAsync($"{instance}/records");
         (await rest.DeleteAsync(instance)).Expect(204);
-        Assert.Contains((await waiting.WaitAsync(TimeSpan.FromSeconds(60))).Status, new[] { 200, 404 });
+        Assert.Contains((await waiting.InTime()).Status, new[] { 200, 404 });
     }
 
     [Fact]
@@ -161,7 +162,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         var instance = await rest.SubscribeAsync(
             RestV2.NewName("group"), topic, """{"format":"json","auto.offset.reset":"earliest","consumer.request.timeout.ms":600000}""");
         await rest.SendAsync(topic, "1");
-        Assert.Single((await rest.GetAsync($"{instance}/records").WaitAsync(TimeSpan.FromSeconds(60))).Expect(200).AsArray());
+        Assert.Single((await rest.GetAsync($"{instance}/records").InTime()).Expect(200).AsArray());
     }
 
     [Fact]

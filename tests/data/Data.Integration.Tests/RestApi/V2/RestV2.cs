@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Milena.Client;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi.V2;
@@ -51,25 +52,15 @@ internal static class RestV2
     public static async Task<IReadOnlyList<JsonNode>> ReadAsync(
         this RestInTest rest, string instance, int count, string accept = Json, string query = "")
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
         var records = new List<JsonNode>();
-        while (records.Count < count)
-        {
-            Assert.False(patience.IsCancellationRequested, $"{records.Count} of {count} records have come.");
-            records.AddRange((await rest.GetAsync($"{instance}/records{query}", accept)).Expect(200).AsArray()!);
-        }
-
+        await Wait.UntilAsync(
+            async () =>
+            {
+                records.AddRange((await rest.GetAsync($"{instance}/records{query}", accept)).Expect(200).AsArray()!);
+                return records.Count >= count;
+            },
+            () => $"{records.Count} of {count} records have come.");
         return records;
-    }
-
-    public static async Task WaitUntilAsync(Func<Task<bool>> condition, string what)
-    {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        while (!await condition())
-        {
-            Assert.False(patience.IsCancellationRequested, $"Not in time: {what}.");
-            await Task.Yield();
-        }
     }
 
     public static IEnumerable<string> Values(this IEnumerable<JsonNode> records) =>

@@ -1,13 +1,12 @@
 using System.Net.ServerSentEvents;
 using System.Text.Json.Nodes;
+using Milena.Support;
 
 namespace Milena.Data.Integration.Tests.RestApi.V3;
 
 /// <summary>A client of server-sent events, with the parser of .NET: it remembers the last id, as a browser does.</summary>
 internal sealed class EventsInTest : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly HttpResponseMessage _response;
     private readonly SseParser<string> _parser;
     private readonly IAsyncEnumerator<SseItem<string>> _events;
@@ -40,7 +39,7 @@ internal sealed class EventsInTest : IAsyncDisposable
 
     /// <returns>Null at the end of the stream.</returns>
     public async Task<(string Kind, JsonNode Data)?> NextAsync() =>
-        await _events.MoveNextAsync().AsTask().WaitAsync(Patience) ? (_events.Current.EventType, JsonNode.Parse(_events.Current.Data)!) : null;
+        await _events.MoveNextAsync().AsTask().InTime() ? (_events.Current.EventType, JsonNode.Parse(_events.Current.Data)!) : null;
 
     /// <summary>The data of the next records.</summary>
     public async Task<List<string>> ValuesAsync(int count)

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.RestProxy;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi.V3;
@@ -19,9 +20,9 @@ public sealed class GroupReadTests
         using var hangingUp = new CancellationTokenSource();
         await cluster.Rest.Client.SendAsync(topic, "k", "0");
         var reading = cluster.Rest.Http.GetAsync(url, hangingUp.Token);
-        await V2.RestV2.WaitUntilAsync(
+        await Wait.UntilAsync(
             async () => (await admin.DescribeGroupsAsync([group])).Values.GetValueOrDefault(group) is { State: "Stable", Members.Count: 1 },
-            "the request is a member of the group");
+            expected: "the request is a member of the group");
         for (var i = 1; i < count - 1; i++)
         {
             if (i % 8 == 0)
@@ -40,7 +41,7 @@ public sealed class GroupReadTests
 
         await hangingUp.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);
-        await V2.RestV2.WaitUntilAsync(async () => (await admin.DescribeGroupAsync(group)).Members.Count == 0, "the member has left");
+        await Wait.UntilAsync(async () => (await admin.DescribeGroupAsync(group)).Members.Count == 0, expected: "the member has left");
         await cluster.Rest.Client.SendAsync(topic, "k", $"{count - 1}");
         var records = JsonNode.Parse(
             await cluster.Rest.Http.GetStringAsync(new Uri($"{url}".Replace($"limit={count}", "limit=1", StringComparison.Ordinal))))!.AsArray();

@@ -1,13 +1,12 @@
 using System.Net.Sockets;
 using System.Text;
+using Milena.Support;
 
 namespace Milena.Data.Integration.Tests.RestApi.V3;
 
 /// <summary>A POST whose body is sent in pieces, while its answer is read: <see cref="HttpClient"/> reads nothing before it has sent all.</summary>
 internal sealed class RawRequest : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly TcpClient _connection = new();
     private StreamReader _reader = null!;
 
@@ -28,7 +27,7 @@ internal sealed class RawRequest : IDisposable
     {
         while (true)
         {
-            var line = await _reader.ReadLineAsync().WaitAsync(Patience) ?? throw new IOException("The connection was closed.");
+            var line = await _reader.ReadLineAsync().InTime() ?? throw new IOException("The connection was closed.");
             if (fits(line))
             {
                 return line;

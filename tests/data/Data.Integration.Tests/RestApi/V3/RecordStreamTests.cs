@@ -3,6 +3,7 @@ using Microsoft.Extensions.Time.Testing;
 using Milena.Client;
 using Milena.RestProxy;
 using Milena.Schemas;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi.V3;
@@ -234,8 +235,9 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
         Assert.Single((await reading).Expect(200).AsArray());
 
         Task WaitForAsync(string state) =>
-            V2.RestV2.WaitUntilAsync(
-                async () => (await cluster.Rest.Client.Admin.ListGroupsAsync()).Any(group => group.State == state), $"the group is {state}");
+            Wait.UntilAsync(
+                async () => (await cluster.Rest.Client.Admin.ListGroupsAsync()).Any(group => group.State == state),
+                expected: $"the group is {state}");
     }
 
     [Fact]
@@ -252,7 +254,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
         Assert.Equal("v0v1v2", await ReadAsync(60_000));
         // On a slow machine, nothing may be there in time.
         var rest = "";
-        await V2.RestV2.WaitUntilAsync(async () => (rest += await ReadAsync(500)).Length >= "v3v4".Length, "the rest");
+        await Wait.UntilAsync(async () => (rest += await ReadAsync(500)).Length >= "v3v4".Length, expected: "the rest");
         Assert.Equal("v3v4", rest);
         Assert.Equal("", await ReadAsync(1));
 

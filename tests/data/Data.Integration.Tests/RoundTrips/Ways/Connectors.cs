@@ -1,7 +1,7 @@
-using System.Net;
 using System.Text;
 using Avro.File;
 using Avro.Generic;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
@@ -47,7 +47,7 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
             ["csv.separator.char"] = ",",
             ["csv.file.charset"] = "UTF-8",
         }), default);
-        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        var deadline = Wait.Token();
         var results = new List<object?>();
         foreach (var row in rows)
         {
@@ -58,9 +58,9 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
             var records = new List<SourceRecord>();
             while (File.Exists(Path.Combine(folder, name)))
             {
-                var next = await task.PollAsync(patience.Token);
+                var next = await task.PollAsync(deadline);
                 records.AddRange(next.Where(record => !record.IsOffsetAlone));
-                await task.ArrivedAsync(next, patience.Token);
+                await task.ArrivedAsync(next, deadline);
             }
 
             results.Add(
@@ -82,7 +82,7 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
     };
 }
 
-/// <summary>Avro records on their way into objects, which other libraries read. The store is a listener that takes one PUT.</summary>
+/// <summary>Avro records on their way into objects, which other libraries read. The store is a mock that takes one PUT.</summary>
 internal sealed class S3Objects(TestNode node, string format) : Converters(node)
 {
     public override string Name => $"S3 in {format}";
@@ -119,15 +119,13 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
         }
 
         var taken = results.Index().Where(one => one.Item is SchemaAndValue).Select(one => (one.Index, Data: (SchemaAndValue)one.Item!)).ToList();
-        var url = $"http://127.0.0.1:{FreePorts.One()}/";
-        using var store = new HttpListener { Prefixes = { url } };
-        store.Start();
-        var upload = ReceiveAsync(store);
+        var upload = new TaskCompletionSource<byte[]>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var store = await MockHttpServer.StartAsync(context => ReceiveAsync(context, upload));
         await using var connector = new S3SinkConnector();
         await using var task = connector.CreateTask();
         await task.StartAsync(new PluginContext(), connector.Config.Parse(new Dictionary<string, string?>
         {
-            ["store.url"] = url,
+            ["store.url"] = store.Address.ToString(),
             ["s3.bucket.name"] = "values",
             ["s3.region"] = "us-east-1",
             ["aws.access.key.id"] = "test",
@@ -140,28 +138,28 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
             taken.ConvertAll(one =>
                 new SinkRecord(new(cell.Topic, 0, one.Index), null, null, one.Data.Schema, one.Data.Value, DateTimeOffset.UnixEpoch)),
             default);
-        var rows = await RowsOfAsync(await upload.WaitAsync(InProcessCluster.Patience));
+        var rows = await RowsOfAsync(await upload.Task.InTime());
         Assert.Equal(taken.Count, rows.Count);
         taken.Zip(rows).ToList().ForEach(one => results[one.First.Index] = one.Second);
         return results;
     }
 
-    private static async Task<byte[]> ReceiveAsync(HttpListener store)
+    private static async Task ReceiveAsync(HttpContext context, TaskCompletionSource<byte[]> upload)
     {
-        var context = await store.GetContextAsync();
-        for (; context.Request.HttpMethod != "PUT"; context = await store.GetContextAsync())
+        if (context.Request.Method != HttpMethods.Put)
         {
-            context.Response.Close("<ListMultipartUploadsResult/>"u8.ToArray(), willBlock: false);
+            await context.Response.WriteAsync("<ListMultipartUploadsResult/>");
+            return;
         }
 
         using var body = new MemoryStream();
-        await context.Request.InputStream.CopyToAsync(body);
-        context.Response.Close();
+        await context.Request.Body.CopyToAsync(body);
+        await context.Response.CompleteAsync();
         var bytes = body.ToArray();
         // Amazon's client may send the object as one signed chunk behind a line with its length.
-        return int.TryParse(context.Request.Headers["x-amz-decoded-content-length"], out var length)
+        upload.SetResult(int.TryParse(context.Request.Headers["x-amz-decoded-content-length"], out var length)
             ? bytes.AsSpan(Array.IndexOf(bytes, (byte)'\n') + 1, length).ToArray()
-            : bytes;
+            : bytes);
     }
 
     private async Task<List<object?>> RowsOfAsync(byte[] bytes)

@@ -6,6 +6,7 @@ using Milena.Sql.Catalogs;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Catalogs;
 using Milena.Sql.Server.Running;
+using Milena.Support;
 using Npgsql;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Catalogs;
@@ -79,8 +80,8 @@ public sealed class TopicSchemaTests(CatalogInTest catalog)
     private async Task CreateAsync(string topic, int partitions)
     {
         await Client.Admin.CreateTopicAsync(topic, partitions);
-        await SqlInTest.UntilAsync(
-            async () => (await Client.Admin.ListTopicsAsync()).Any(listed => listed.Name == topic), $"the broker lists {topic}");
+        await Wait.UntilAsync(
+            async () => (await Client.Admin.ListTopicsAsync()).Any(listed => listed.Name == topic), expected: $"the broker lists {topic}");
     }
 
     private async Task WriteAsync(string topic, int partition, params string?[] values)

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Time.Testing;
 using Milena.Http;
 using Milena.Schemas;
 using Milena.Sql.Server.Entities;
+using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Entities;
 
@@ -121,13 +122,12 @@ public sealed class ListingResponseTests
         time.Advance(TimeSpan.FromSeconds(1));
         Assert.False(answer.IsCompleted);
         asking.Memory.Partitions["late"] = 1;
-        for (var until = DateTime.UtcNow.AddMinutes(2); !answer.IsCompleted && DateTime.UtcNow < until; await Task.Delay(5))
+        await Wait.UntilAsync(() =>
         {
             // Its next look may not be planned yet.
             time.Advance(TimeSpan.FromSeconds(1));
-        }
-
-        Assert.True(answer.IsCompleted);
+            return answer.IsCompleted;
+        });
         Assert.IsType<AssertedTopic>(await answer);
     }
 

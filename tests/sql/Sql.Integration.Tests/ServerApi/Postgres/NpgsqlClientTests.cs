@@ -84,7 +84,7 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     public async Task Arrays_in_the_dialect_of_ksqlDB_may_be_deeply_nested()
     {
         var deep = $"{string.Concat(Enumerable.Repeat("ARRAY[", 40))}id{new string(']', 40)}";
-        Assert.Equal(["[1]"], await server.Sql.AskAsync($"SELECT ARRAY_LENGTH({deep}) FROM orders WHERE id = 1;").WaitAsync(PostgresInTest.Patience));
+        Assert.Equal(["[1]"], await server.Sql.AskAsync($"SELECT ARRAY_LENGTH({deep}) FROM orders WHERE id = 1;").InTime());
     }
 
     [Theory]

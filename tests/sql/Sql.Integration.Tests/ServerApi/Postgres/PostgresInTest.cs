@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Milena.Support;
 using Milena.Testing;
 using Npgsql;
 
@@ -8,8 +9,6 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
 public sealed class PostgresInTest : IAsyncLifetime
 {
     public const string Collection = "PostgreSQL's clients";
-
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     private readonly MilenaFixture _milena = new();
 
@@ -37,7 +36,7 @@ public sealed class PostgresInTest : IAsyncLifetime
             var output = process.StandardOutput.ReadToEndAsync();
             await process.StandardInput.WriteAsync(input);
             process.StandardInput.Close();
-            return (await output.WaitAsync(Patience)).Trim();
+            return (await output.InTime()).Trim();
         }
         finally
         {

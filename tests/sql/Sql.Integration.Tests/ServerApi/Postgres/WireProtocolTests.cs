@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using Milena.Sql.Server.Postgres;
 using Milena.Sql.Server.Running;
+using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
 
@@ -52,10 +53,10 @@ public sealed class WireProtocolTests(PostgresInTest server)
         {
             client.Out.Begin('Q').Text("SELECT id FROM orders EMIT CHANGES").End();
             await client.Out.FlushAsync();
-            await SqlInTest.UntilAsync(async () => await CountAsync() == 1, "the query runs");
+            await Wait.UntilAsync(async () => await CountAsync() == 1, expected: "the query runs");
         }
 
-        await SqlInTest.UntilAsync(async () => await CountAsync() == 0, "the query has ended");
+        await Wait.UntilAsync(async () => await CountAsync() == 0, expected: "the query has ended");
 
         async Task<int> CountAsync() => (await server.Sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray().Count;
     }
@@ -98,13 +99,13 @@ public sealed class WireProtocolTests(PostgresInTest server)
         public async Task<string> AnswersAsync()
         {
             await Out.FlushAsync();
-            using var patience = new CancellationTokenSource(PostgresInTest.Patience);
+            var deadline = Wait.Token();
             var answers = new List<string>();
             try
             {
                 while (answers is not [.., "Z"])
                 {
-                    var message = await Message.ReadAsync(stream, int.MaxValue, patience.Token);
+                    var message = await Message.ReadAsync(stream, int.MaxValue, deadline);
                     answers.Add(message.Type == 'E' ? Encoding.UTF8.GetString(message.Rest().Span).Split('\0')[2][1..] : message.Type.ToString());
                 }
             }
