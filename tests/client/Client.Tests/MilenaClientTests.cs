@@ -3,16 +3,6 @@ using Milena.Support;
 
 namespace Milena.Client.Tests;
 
-public sealed class NodeFixture : IDisposable
-{
-    public NodeProcess Node { get; } = new NodeProcess()
-        .Start("--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4");
-
-    public string Address => $"127.0.0.1:{Node.Port}";
-
-    public void Dispose() => Node.Dispose();
-}
-
 [Trait("Set", "Full")]
 public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
 {

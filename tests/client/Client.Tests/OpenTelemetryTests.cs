@@ -5,6 +5,8 @@ using System.Text;
 
 namespace Milena.Client.Tests;
 
+/// <summary>It runs alone, because its listener adds a trace header to the records of all clients in the process.</summary>
+[Collection(Alone.Collection)]
 public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFixture>
 {
     [Fact]

@@ -81,11 +81,12 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     {
         await CreateAsync("words", 4);
         await CreateAsync("counts", 1);
-        await using var first = CountWords().Start(Client, Name("count"));
+        var options = new StreamsOptions { Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) } };
+        await using var first = CountWords().Start(Client, Name("count"), options);
         await first.WhenRunningAsync(_deadline);
         await SendWordsAsync(40);
         await ReadAsync<string, long>("counts", 40);
-        var second = CountWords().Start(Client, Name("count"));
+        var second = CountWords().Start(Client, Name("count"), options);
         await Stores.UntilAsync(
             () => Entries(second) > 0 && Entries(first) > 0 && Entries(first) + Entries(second) == 40, "both have a part of the words");
         await SendWordsAsync(40);

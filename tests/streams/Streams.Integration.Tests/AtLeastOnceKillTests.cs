@@ -80,10 +80,6 @@ public sealed class AtLeastOnceKillTests : IDisposable
         }
     }
 
-    private void Start(MilenaTestBroker broker, string topology)
-    {
-        var program = Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "bench-streams.exe" : "bench-streams");
-        var start = new ProcessStartInfo(program, ["run", broker.BootstrapServers, $"kills-{topology}", topology]) { RedirectStandardOutput = true };
-        _instances.Add((Process.Start(start)!, topology));
-    }
+    private void Start(MilenaTestBroker broker, string topology) =>
+        _instances.Add((BenchStreams.Start(broker, $"kills-{topology}", topology), topology));
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using Milena.Client;
 using Milena.Support;
 using Milena.Testing;
@@ -46,12 +45,12 @@ public sealed class ExactlyOnceKillTests : IDisposable
             await UntilMembersAsync(2);
             await SendAsync();
             var stopped = _instances[random.Next(_instances.Count)];
-            Signal(stopped, "-STOP");
+            BenchStreams.Signal(stopped, "-STOP");
             await SendAsync();
             // The others go on with its tasks, and it wakes up in the middle of a transaction.
             await UntilMembersAsync(1);
             await SendAsync();
-            Signal(stopped, "-CONT");
+            BenchStreams.Signal(stopped, "-CONT");
             await SendAsync();
         }
 
@@ -94,17 +93,5 @@ public sealed class ExactlyOnceKillTests : IDisposable
         }
     }
 
-    private static void Signal(Process process, string signal)
-    {
-        using var kill = Process.Start("kill", [signal, process.Id.ToString(CultureInfo.InvariantCulture)]);
-        kill.WaitForExit();
-    }
-
-    private void Start(MilenaTestBroker broker)
-    {
-        var program = Path.Combine(AppContext.BaseDirectory, "bench-streams");
-        _instances.Add(Process.Start(new ProcessStartInfo(program,
-            ["run", broker.BootstrapServers, Application, "totals", "--exactly-once"])
-        { RedirectStandardOutput = true })!);
-    }
+    private void Start(MilenaTestBroker broker) => _instances.Add(BenchStreams.Start(broker, Application, "totals", "--exactly-once"));
 }

@@ -44,6 +44,7 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
             CommitInterval = TimeSpan.FromSeconds(1),
             InstanceId = "one",
             Threads = 2,
+            Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) },
             OnFailure = _ => FailureResponse.Restart,
             Disk = disk is null ? null : new RocksDisk(disk.Path),
             StateMemoryBytes = 1000,

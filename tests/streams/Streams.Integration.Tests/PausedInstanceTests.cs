@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using Milena.Client;
 using Milena.Support;
 using Milena.Testing;
@@ -21,9 +20,7 @@ public sealed class PausedInstanceTests
         await using var broker = await MilenaTestBroker.StartAsync(cancellation: deadline);
         var client = broker.Client;
         await client.Admin.CreateTopicAsync("load", 4);
-        using var sleeper = Process.Start(new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "bench-streams"),
-            ["run", broker.BootstrapServers, "still", "count"])
-        { RedirectStandardOutput = true })!;
+        using var sleeper = BenchStreams.Start(broker, "still", "count");
         try
         {
             var rounds = 0;
@@ -39,7 +36,8 @@ public sealed class PausedInstanceTests
                 await SendRoundAsync();
             }
 
-            Signal(sleeper, "-STOP");
+            BenchStreams.Signal(sleeper, "-STOP");
+            broker.Clock.Advance(BenchStreams.SessionTimeout);
             var builder = new StreamsBuilder();
             builder.Stream<string, string>("load").GroupByKey().Count("counts");
             await using (builder.Start(client, "still", new StreamsOptions { CommitInterval = TimeSpan.FromSeconds(1) }))
@@ -48,7 +46,7 @@ public sealed class PausedInstanceTests
                 await Wait.UntilAsync(() => StateAsync(client, deadline), state => state.Values.All(count => count >= rounds));
             }
 
-            Signal(sleeper, "-CONT");
+            BenchStreams.Signal(sleeper, "-CONT");
             // It is a member again when it has given up what it had.
             await Wait.UntilAsync(() => client.Admin.DescribeGroupAsync("still"), group => group.Members.Sum(member => member.Partitions.Count) >= 4);
             var least = (await StateAsync(client, deadline)).MinBy(count => count.Value);
@@ -86,11 +84,5 @@ public sealed class PausedInstanceTests
         }
 
         return state;
-    }
-
-    private static void Signal(Process process, string signal)
-    {
-        using var kill = Process.Start("kill", [signal, process.Id.ToString(CultureInfo.InvariantCulture)]);
-        kill.WaitForExit();
     }
 }

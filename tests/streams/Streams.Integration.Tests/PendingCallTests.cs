@@ -55,7 +55,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
     {
         _builder.Stream<string, string>(Input).Peek((_, _) => _reached.SetResult())
             .GroupByKey().Reduce((_, value) => value).ToStream().MapValuesAsync(AskAsync).To(Output);
-        await using var app = await StartAsync(new StreamsOptions { TellsAtOnce = false });
+        await using var app = await StartAsync(new StreamsOptions { TellsAtOnce = false, Time = new RunningClock(speed: 10) });
         await app.DisposeAsync();
         Assert.Equal(0, await CommittedAsync());
     }

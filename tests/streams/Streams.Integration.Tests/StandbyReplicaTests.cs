@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Milena.Client;
 using Milena.Support;
 using Milena.Testing;
@@ -25,10 +24,7 @@ public sealed class StandbyReplicaTests
         }
 
         await broker.Client.Producer.FlushAsync(deadline);
-        var program = Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "bench-streams.exe" : "bench-streams");
-        using var other = Process.Start(new ProcessStartInfo(program,
-            ["run", broker.BootstrapServers, "copied", "count"])
-        { RedirectStandardOutput = true })!;
+        using var other = BenchStreams.Start(broker, "copied", "count");
         try
         {
             await Wait.UntilAsync(async () => (await OffsetsOfStateAsync(broker.Client)).Sum() >= Keys);
@@ -55,6 +51,8 @@ public sealed class StandbyReplicaTests
             var counts = app.KeyValueStore<string, long>("counts");
             Assert.InRange(counts.Count, 1, Keys - 1);
             other.Kill();
+            await other.WaitForExitAsync(deadline);
+            broker.Clock.Advance(BenchStreams.SessionTimeout);
             await Wait.UntilAsync(() => app.State == StreamsState.Running && restored.Count == Partitions);
             Assert.Equal(Keys, counts.Count);
             Assert.All(counts.All(), entry => Assert.True(entry.Value >= 2, $"{entry.Key}: {entry.Value}"));

@@ -32,13 +32,13 @@ public sealed class StateFullDiskTests
         }
 
         await broker.Client.Producer.FlushAsync(deadline);
-        var program = Path.Combine(AppContext.BaseDirectory, "bench-streams");
         var (exitCode, error) = await RunAsync(
-            "unshare", [.. smallDisk, program, "run", broker.BootstrapServers, "full", "join", folder], deadline);
+            "unshare", [.. smallDisk, BenchStreams.Program, "run", broker.BootstrapServers, "full", "join", folder], deadline);
         Assert.NotEqual(0, exitCode);
         Assert.Contains("The disk fails that keeps the state store load-table", error, StringComparison.Ordinal);
         Assert.Contains("No space left on device", error, StringComparison.Ordinal);
 
+        broker.Clock.Advance(BenchStreams.SessionTimeout);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("load").Join(builder.Table<string, string>("load-table"), (one, other) => one + other).To("load-out");
         var table = Regex.Match(builder.Build().Describe(), @"load-table-STATE-STORE-\d+").Value;

@@ -74,7 +74,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
         });
         Text(ByColour(events).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count("hours")).To($"{_id}-out");
         var expected = Live("hours", History());
-        await using (var first = builder.Start(Client, _id))
+        await using (var first = builder.Start(Client, _id, new StreamsOptions { Time = new RunningClock(speed: 10) }))
         {
             // The windows before the slow partition close, and those up to the end of the fast one are open.
             await AssertResultsAsync(

@@ -7,16 +7,6 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.ActorSystems;
 
-public sealed class NodeFixture : IDisposable
-{
-    private readonly NodeProcess _node = new NodeProcess()
-        .Start("--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4");
-
-    public string Address => _node.Address;
-
-    public void Dispose() => _node.Dispose();
-}
-
 /// <summary>An actor system and a client for one test.</summary>
 public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
 {

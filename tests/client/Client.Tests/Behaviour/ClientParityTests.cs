@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Milena.Client.Tests.Consuming;
 using Milena.Model;
 using Milena.Support;
 using Milena.Testing;
@@ -7,18 +6,14 @@ using Milena.Testing;
 namespace Milena.Client.Tests.Behaviour;
 
 /// <summary>One node, and Apache Kafka where there is one.</summary>
-public sealed class ClustersFixture : IAsyncLifetime, IDisposable
+public sealed class ClustersFixture(KafkaFixture kafka) : IAsyncLifetime
 {
-    private readonly KafkaFixture _kafka = new();
-
     public MilenaTestBroker Broker { get; private set; } = null!;
 
     public async Task InitializeAsync() =>
         Broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Settings = new Dictionary<string, string> { ["num.partitions"] = "4" } });
 
     public async Task DisposeAsync() => await Broker.DisposeAsync();
-
-    public void Dispose() => _kafka.Dispose();
 
     /// <param name="way">One of <see cref="ClientParityTests.Ways"/>.</param>
     public async Task<IClientUnderTest> ConnectAsync(string way, string topic)
@@ -44,13 +39,14 @@ public sealed class ClustersFixture : IAsyncLifetime, IDisposable
 
     private string KafkaAddress()
     {
-        Skip.If(_kafka.Port == 0, "KAFKA_LIBS names no folder of Kafka's jars");
-        return $"127.0.0.1:{_kafka.Port}";
+        Skip.If(kafka.Port == 0, "KAFKA_LIBS names no folder of Kafka's jars");
+        return $"127.0.0.1:{kafka.Port}";
     }
 }
 
 /// <summary>What a client does is the same over each carrier, with Apache Kafka, and with Confluent.Kafka.</summary>
 [Trait("Set", "Full")]
+[Collection(KafkaFixture.Collection)]
 public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<ClustersFixture>
 {
     private readonly CancellationToken _deadline = Wait.Token();

@@ -60,6 +60,7 @@ internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
                     BootstrapServers = address,
                     GroupId = group ?? "unused",
                     EnableAutoCommit = false,
+                    HeartbeatIntervalMs = 100,
                     AutoOffsetReset = AutoOffsetReset.Earliest
                 })
                 .SetKeyDeserializer(Text.Instance).SetValueDeserializer(Text.Instance).SetLogHandler((_, _) => { }).Build();

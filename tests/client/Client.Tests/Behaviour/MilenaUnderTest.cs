@@ -19,7 +19,8 @@ internal sealed class MilenaUnderTest(MilenaClient client) : IClientUnderTest
     }
 
     public IReaderUnderTest Read(string topic, string? group) =>
-        new Reader(client.CreateConsumer<string, string>([topic], group, new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero }));
+        new Reader(client.CreateConsumer<string, string>(
+            [topic], group, new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero, HeartbeatInterval = TimeSpan.FromMilliseconds(100) }));
 
     public ValueTask DisposeAsync() => client.DisposeAsync();
 

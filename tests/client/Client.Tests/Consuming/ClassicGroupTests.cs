@@ -6,10 +6,12 @@ using Milena.Support;
 namespace Milena.Client.Tests.Consuming;
 
 [Trait("Set", "Full")]
-public sealed class ClassicGroupOnMilenaTests(ShortSessionsFixture node) : ClassicGroupTests(node.Port), IClassFixture<ShortSessionsFixture>;
+[Collection(NodeFixture.Collection)]
+public sealed class ClassicGroupOnMilenaTests(NodeFixture node) : ClassicGroupTests(node.Port);
 
 [Trait("Set", "Full")]
-public sealed class ClassicGroupOnKafkaTests(KafkaFixture kafka) : ClassicGroupTests(kafka.Port), IClassFixture<KafkaFixture>;
+[Collection(KafkaFixture.Collection)]
+public sealed class ClassicGroupOnKafkaTests(KafkaFixture kafka) : ClassicGroupTests(kafka.Port);
 
 public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
 {

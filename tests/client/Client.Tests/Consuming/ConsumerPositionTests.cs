@@ -6,10 +6,12 @@ using Milena.Support;
 namespace Milena.Client.Tests.Consuming;
 
 [Trait("Set", "Full")]
-public sealed class ConsumerPositionOnMilenaTests(ShortSessionsFixture node) : ConsumerPositionTests(node.Port), IClassFixture<ShortSessionsFixture>;
+[Collection(NodeFixture.Collection)]
+public sealed class ConsumerPositionOnMilenaTests(NodeFixture node) : ConsumerPositionTests(node.Port);
 
 [Trait("Set", "Full")]
-public sealed class ConsumerPositionOnKafkaTests(KafkaFixture kafka) : ConsumerPositionTests(kafka.Port), IClassFixture<KafkaFixture>;
+[Collection(KafkaFixture.Collection)]
+public sealed class ConsumerPositionOnKafkaTests(KafkaFixture kafka) : ConsumerPositionTests(kafka.Port);
 
 public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
 {

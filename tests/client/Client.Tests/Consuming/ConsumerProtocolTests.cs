@@ -2,11 +2,12 @@ using Milena.Model;
 
 namespace Milena.Client.Tests.Consuming;
 
-public sealed class ConsumerProtocolOnMilenaTests(ShortSessionsFixture node)
-    : ConsumerProtocolTests(node.Port), IClassFixture<ShortSessionsFixture>;
+[Collection(NodeFixture.Collection)]
+public sealed class ConsumerProtocolOnMilenaTests(NodeFixture node) : ConsumerProtocolTests(node.Port);
 
 [Trait("Set", "Full")]
-public sealed class ConsumerProtocolOnKafkaTests(KafkaFixture kafka) : ConsumerProtocolTests(kafka.Port), IClassFixture<KafkaFixture>;
+[Collection(KafkaFixture.Collection)]
+public sealed class ConsumerProtocolOnKafkaTests(KafkaFixture kafka) : ConsumerProtocolTests(kafka.Port);
 
 /// <summary>Groups whose partitions the coordinator shares out (KIP-848).</summary>
 public abstract class ConsumerProtocolTests(int port) : ConsumerTest(port)

@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.Client.Tests.Consuming;
 
 [Trait("Set", "Full")]
-public sealed class JavaGroupMemberTests(ShortSessionsFixture node) : ConsumerTest(node.Port), IClassFixture<ShortSessionsFixture>
+[Collection(NodeFixture.Collection)]
+public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node.Port)
 {
     [SkippableTheory]
     [InlineData("range")]

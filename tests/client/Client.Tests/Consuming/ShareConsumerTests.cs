@@ -90,7 +90,8 @@ public abstract class ShareConsumerTests(int port) : ConsumerTest(port)
 
 /// <summary>And what only Milena has, or Kafka from 4.4 on.</summary>
 [Trait("Set", "Full")]
-public sealed class ShareConsumerOnMilenaTests(ShortSessionsFixture node) : ShareConsumerTests(node.Port), IClassFixture<ShortSessionsFixture>
+[Collection(NodeFixture.Collection)]
+public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumerTests(node.Port)
 {
     [SkippableFact]
     public async Task What_the_group_gives_up_goes_to_its_dead_letter_topic()
@@ -140,4 +141,5 @@ public sealed class ShareConsumerOnMilenaTests(ShortSessionsFixture node) : Shar
 }
 
 [Trait("Set", "Full")]
-public sealed class ShareConsumerOnKafkaTests(KafkaFixture kafka) : ShareConsumerTests(kafka.Port), IClassFixture<KafkaFixture>;
+[Collection(KafkaFixture.Collection)]
+public sealed class ShareConsumerOnKafkaTests(KafkaFixture kafka) : ShareConsumerTests(kafka.Port);

@@ -4,17 +4,6 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices;
 
-public sealed class NodeFixture : IDisposable
-{
-    private readonly NodeProcess _node = new NodeProcess().Start(
-        "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4",
-        "--set", "group.consumer.min.heartbeat.interval.ms=100", "--set", "group.consumer.heartbeat.interval.ms=100");
-
-    public string Address => _node.Address;
-
-    public void Dispose() => _node.Dispose();
-}
-
 /// <summary>A host that is started by its test, with a client that looks on from outside.</summary>
 public abstract class HostTest(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
 {

@@ -7,31 +7,32 @@ using Milena.Wire;
 namespace Milena.Client.Tests.Producing;
 
 [Trait("Set", "Full")]
-public sealed class ProducerFailureTests : IDisposable
+public sealed class ProducerFailureTests(NodeFixture shared) : IClassFixture<NodeFixture>, IDisposable
 {
-    private const string Topic = "trouble";
-
-    private readonly NodeProcess _node = new NodeProcess().Start("--set", "group.initial.rebalance.delay.ms=0");
+    private readonly string _topic = $"failures-{Guid.NewGuid():N}";
+    private readonly NodeProcess _node = shared.Node;
     private readonly CancellationToken _deadline = Wait.Token();
 
-    public void Dispose() => _node.Dispose();
+    /// <summary>A test that fails must not leave the node paused for the next.</summary>
+    public void Dispose() => _node.Pause(paused: false);
 
     [Fact]
     public async Task Each_record_is_written_once_and_in_order_though_the_node_is_killed_meanwhile()
     {
         const int count = 60_000;
-        await using var client = Connect(new ProducerOptions { BatchBytes = 2000 });
-        await client.SendAsync(Topic, "key", -1, _deadline);
+        using var node = new NodeProcess().Start();
+        await using var client = MilenaClient.Connect(node.Address, new ClientOptions { Producer = new ProducerOptions { BatchBytes = 2000 } });
+        await client.SendAsync(_topic, "key", -1, _deadline);
         var killed = Task.CompletedTask;
         for (var number = 0; number < count; number++)
         {
-            await client.PostAsync(Topic, "key", number, _deadline);
+            await client.PostAsync(_topic, "key", number, _deadline);
             if (number == count / 2)
             {
                 killed = Task.Run(() =>
                 {
-                    _node.Kill();
-                    _node.Start();
+                    node.Kill();
+                    node.Start();
                 });
             }
         }
@@ -45,23 +46,23 @@ public sealed class ProducerFailureTests : IDisposable
     public async Task A_batch_that_its_topic_does_not_take_is_sent_in_parts()
     {
         await using var client = Connect(new ProducerOptions { BatchBytes = 200_000, Linger = TimeSpan.FromMilliseconds(50) });
-        await client.Admin.CreateTopicAsync(Topic, partitions: 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "3000" });
-        var positions = await Task.WhenAll(Enumerable.Range(0, 5000).Select(number => client.SendAsync(Topic, "key", number).AsTask()));
+        await client.Admin.CreateTopicAsync(_topic, partitions: 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "3000" });
+        var positions = await Task.WhenAll(Enumerable.Range(0, 5000).Select(number => client.SendAsync(_topic, "key", number).AsTask()));
         Assert.Equal(Enumerable.Range(0, 5000).Select(number => (long)number), positions.Select(position => position.Offset));
         Assert.Equal(Enumerable.Range(0, 5000), await ReadAsync(client, 5000));
-        var refused = await Assert.ThrowsAsync<ClientException>(async () => await client.SendAsync(Topic, "key", new byte[4000]));
+        var refused = await Assert.ThrowsAsync<ClientException>(async () => await client.SendAsync(_topic, "key", new byte[4000]));
         Assert.Equal(ErrorCode.MessageTooLarge, refused.Code);
-        Assert.Equal(5000, (await client.SendAsync(Topic, "key", 5000)).Offset);
+        Assert.Equal(5000, (await client.SendAsync(_topic, "key", 5000)).Offset);
     }
 
     [Fact]
     public async Task A_flush_tells_once_of_records_that_nothing_waited_for()
     {
         await using var client = Connect(new ProducerOptions());
-        await client.Admin.CreateTopicAsync(Topic, partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
-        await client.PostAsync(Topic, (string?)null, "a compacted topic takes no record without a key", _deadline);
+        await client.Admin.CreateTopicAsync(_topic, partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
+        await client.PostAsync(_topic, (string?)null, "a compacted topic takes no record without a key", _deadline);
         Assert.Equal(ErrorCode.InvalidRecord, (await Assert.ThrowsAsync<ClientException>(() => client.Producer.FlushAsync())).Code);
-        await client.PostAsync(Topic, "key", "value", _deadline);
+        await client.PostAsync(_topic, "key", "value", _deadline);
         await client.Producer.FlushAsync();
     }
 
@@ -69,17 +70,17 @@ public sealed class ProducerFailureTests : IDisposable
     public async Task A_caller_that_is_faster_than_the_cluster_waits_for_room()
     {
         await using var client = Connect(new ProducerOptions { BufferBytes = 100_000 });
-        await client.SendAsync(Topic, "key", new byte[10]);
+        await client.SendAsync(_topic, "key", new byte[10]);
         _node.Pause(paused: true);
         var posts = new List<Task>();
         while (posts.TrueForAll(post => post.IsCompleted))
         {
-            posts.Add(client.PostAsync(Topic, "key", new byte[1000], _deadline).AsTask());
+            posts.Add(client.PostAsync(_topic, "key", new byte[1000], _deadline).AsTask());
         }
 
         Assert.InRange(posts.Count, 90, 100);
         using var impatient = new CancellationTokenSource(TimeSpan.FromMilliseconds(20));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await client.PostAsync(Topic, "key", new byte[1000], impatient.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await client.PostAsync(_topic, "key", new byte[1000], impatient.Token));
         _node.Pause(paused: false);
         await Task.WhenAll(posts);
         await client.Producer.FlushAsync(_deadline);
@@ -89,11 +90,12 @@ public sealed class ProducerFailureTests : IDisposable
     public async Task A_record_that_cannot_be_delivered_in_time_fails_and_the_next_ones_are_written()
     {
         var time = new TestClock();
-        await using var client = MilenaClient.Connect(_node.Address, new ClientOptions { Time = time });
-        await client.SendAsync(Topic, "key", 1);
-        var port = _node.Port;
-        _node.Kill();
-        var sending = client.SendAsync(Topic, "key", 2, _deadline).AsTask();
+        using var node = new NodeProcess().Start();
+        await using var client = MilenaClient.Connect(node.Address, new ClientOptions { Time = time });
+        await client.SendAsync(_topic, "key", 1);
+        var port = node.Port;
+        node.Kill();
+        var sending = client.SendAsync(_topic, "key", 2, _deadline).AsTask();
         await Wait.UntilAsync(() =>
         {
             time.Advance(TimeSpan.FromSeconds(30));
@@ -101,9 +103,9 @@ public sealed class ProducerFailureTests : IDisposable
         });
         var late = await Assert.ThrowsAsync<ClientException>(() => sending);
         Assert.Equal((ErrorCode.RequestTimedOut, true), (late.Code, late.IsRetriable));
-        _node.Start();
-        Assert.Equal(port, _node.Port);
-        await client.SendAsync(Topic, "key", 3, _deadline);
+        node.Start();
+        Assert.Equal(port, node.Port);
+        await client.SendAsync(_topic, "key", 3, _deadline);
     }
 
     [Fact]
@@ -115,7 +117,7 @@ public sealed class ProducerFailureTests : IDisposable
         var request = new ProduceRequest
         {
             Acks = -1,
-            TopicData = [new() { Name = Topic, PartitionData = [new() { Records = new Records(new byte[32 << 20]) }] }]
+            TopicData = [new() { Name = _topic, PartitionData = [new() { Records = new Records(new byte[32 << 20]) }] }]
         };
         await Assert.ThrowsAsync<TimeoutException>(
             () =>
@@ -130,7 +132,7 @@ public sealed class ProducerFailureTests : IDisposable
     {
         await using (var first = Connect(new ProducerOptions()))
         {
-            await first.SendAsync(Topic, "key", new byte[10]);
+            await first.SendAsync(_topic, "key", new byte[10]);
         }
 
         var producer = new ProducerOptions { Acks = 0, Idempotent = false, DeliveryTimeout = TimeSpan.FromSeconds(1) };
@@ -140,7 +142,7 @@ public sealed class ProducerFailureTests : IDisposable
         {
             try
             {
-                await client.SendAsync(Topic, "key", new byte[10], _deadline);
+                await client.SendAsync(_topic, "key", new byte[10], _deadline);
                 break;
             }
             catch (ClientException e) when (e.IsRetriable)
@@ -151,7 +153,7 @@ public sealed class ProducerFailureTests : IDisposable
         }
 
         _node.Pause(paused: true);
-        for (var i = 0; i < 30; i++) await client.PostAsync(Topic, "key", new byte[1_000_000], _deadline);
+        for (var i = 0; i < 30; i++) await client.PostAsync(_topic, "key", new byte[1_000_000], _deadline);
         await Assert.ThrowsAsync<ClientException>(() => client.Producer.FlushAsync(_deadline));
         _node.Pause(paused: false);
     }
@@ -159,9 +161,9 @@ public sealed class ProducerFailureTests : IDisposable
     [Fact]
     public async Task An_address_where_nothing_listens_is_told_when_the_time_of_the_call_is_over()
     {
-        var port = FreePorts.One();
+        var port = Support.FreePorts.One();
         await using var client = MilenaClient.Connect($"127.0.0.1:{port}", new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(300) });
-        var failure = await Assert.ThrowsAsync<ClientException>(async () => await client.SendAsync(Topic, "key", "value"));
+        var failure = await Assert.ThrowsAsync<ClientException>(async () => await client.SendAsync(_topic, "key", "value"));
         Assert.Equal(ErrorCode.NetworkException, failure.Code);
         Assert.Contains($"127.0.0.1:{port}", failure.Message, StringComparison.Ordinal);
     }
@@ -170,11 +172,11 @@ public sealed class ProducerFailureTests : IDisposable
     public async Task A_closed_client_takes_nothing_more_and_has_sent_what_it_took()
     {
         var client = Connect(new ProducerOptions { Linger = TimeSpan.FromMinutes(1) });
-        await client.Admin.CreateTopicAsync(Topic, partitions: 1);
-        var sending = client.SendAsync(Topic, "key", 1);
+        await client.Admin.CreateTopicAsync(_topic, partitions: 1);
+        var sending = client.SendAsync(_topic, "key", 1);
         await client.DisposeAsync();
         Assert.Equal(0, (await sending).Offset);
-        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await client.SendAsync(Topic, "key", 2));
+        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await client.SendAsync(_topic, "key", 2));
         await client.DisposeAsync();
     }
 
@@ -182,7 +184,7 @@ public sealed class ProducerFailureTests : IDisposable
 
     private async Task<List<int>> ReadAsync(MilenaClient client, int count)
     {
-        await using var consumer = client.CreateConsumer<string, int>([Topic], group: null);
+        await using var consumer = client.CreateConsumer<string, int>([_topic], group: null);
         var values = new List<int>();
         while (values.Count < count)
         {

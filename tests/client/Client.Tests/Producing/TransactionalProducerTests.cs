@@ -6,11 +6,12 @@ using Milena.Support;
 namespace Milena.Client.Tests.Producing;
 
 [Trait("Set", "Full")]
-public sealed class TransactionalProducerOnMilenaTests(ShortSessionsFixture node)
-    : TransactionalProducerTests(node.Port), IClassFixture<ShortSessionsFixture>;
+[Collection(NodeFixture.Collection)]
+public sealed class TransactionalProducerOnMilenaTests(NodeFixture node) : TransactionalProducerTests(node.Port);
 
 [Trait("Set", "Full")]
-public sealed class TransactionalProducerOnKafkaTests(KafkaFixture kafka) : TransactionalProducerTests(kafka.Port), IClassFixture<KafkaFixture>;
+[Collection(KafkaFixture.Collection)]
+public sealed class TransactionalProducerOnKafkaTests(KafkaFixture kafka) : TransactionalProducerTests(kafka.Port);
 
 public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
 {

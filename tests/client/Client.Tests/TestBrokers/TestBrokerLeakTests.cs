@@ -5,11 +5,8 @@ using Milena.Testing;
 
 namespace Milena.Client.Tests.TestBrokers;
 
-/// <summary>Alone in the process, so that what is counted is its own.</summary>
-[CollectionDefinition(nameof(TestBrokerLeakTests), DisableParallelization = true)]
-public sealed class AloneCollection;
-
-[Collection(nameof(TestBrokerLeakTests))]
+/// <summary>It runs alone, so that the threads and files that it counts are its own.</summary>
+[Collection(Alone.Collection)]
 [Trait("Set", "Full")]
 public sealed class TestBrokerLeakTests
 {

@@ -5,28 +5,6 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.Consuming;
 
-/// <summary>Apache Kafka for the tests that a node passes too; none without the jars.</summary>
-public sealed class KafkaFixture : IDisposable
-{
-    private readonly KafkaProcess? _kafka = KafkaProcess.Libraries is null ? null : new KafkaProcess(
-        "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=4", "group.min.session.timeout.ms=100",
-        "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1");
-
-    public int Port => _kafka?.Port ?? 0;
-
-    public void Dispose() => _kafka?.Dispose();
-}
-
-public sealed class ShortSessionsFixture : IDisposable
-{
-    private readonly NodeProcess _node = new NodeProcess().Start(
-        "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4", "--set", "group.min.session.timeout.ms=100");
-
-    public int Port => _node.Port;
-
-    public void Dispose() => _node.Dispose();
-}
-
 /// <summary>A client for one test, and what the test needs done to its server.</summary>
 public abstract class ConsumerTest(int port) : IAsyncLifetime
 {
