@@ -11,6 +11,7 @@ public sealed class AtLeastOnceKillTests : IDisposable
 {
     private const int Records = 20_000;
     private const int Keys = 500;
+    private const string Changelog = "kills-count-counts-changelog";
 
     private static readonly int Rounds = TestProfile.IsNightly ? 40 : 4;
 
@@ -32,6 +33,8 @@ public sealed class AtLeastOnceKillTests : IDisposable
             Start(broker, "filter");
         }
 
+        // The test's reader would create a missing changelog, with one partition, and the application would refuse that.
+        await Wait.UntilAsync(async () => (await client.Admin.ListTopicsAsync()).Any(topic => topic.Name == Changelog));
         var random = new Random(27);
         var sent = 0;
         for (var round = 0; round < Rounds; round++)
@@ -52,7 +55,7 @@ public sealed class AtLeastOnceKillTests : IDisposable
         var counts = new Dictionary<string, long>();
         await ReadAsync<long>(
             client,
-            "kills-count-counts-changelog",
+            Changelog,
             record => counts[record.Key!] = record.Value,
             () => counts.Count == Keys && counts.Values.All(count => count >= sent / Keys),
             Wait.Token());

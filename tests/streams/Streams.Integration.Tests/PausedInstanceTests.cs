@@ -16,19 +16,16 @@ public sealed class PausedInstanceTests
     public async Task An_instance_that_wakes_up_leaves_the_state_alone_that_others_have_gone_on_with()
     {
         Skip.If(OperatingSystem.IsWindows(), "it has no SIGSTOP");
-        var deadline = Wait.Token();
-        await using var broker = await MilenaTestBroker.StartAsync(cancellation: deadline);
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: Wait.Token());
         var client = broker.Client;
         await client.Admin.CreateTopicAsync("load", 4);
         using var sleeper = BenchStreams.Start(broker, "still", "count");
         try
         {
             var rounds = 0;
-            while (!(await client.Admin.ListTopicsAsync(cancellation: deadline)).Any(topic => topic.Name == Changelog)
-                || (await StateAsync(client, deadline)).Count < Keys)
-            {
-                await SendRoundAsync();
-            }
+            await SendRoundAsync();
+            await Wait.UntilAsync(async () => (await client.Admin.ListTopicsAsync()).Any(topic => topic.Name == Changelog));
+            await Wait.UntilAsync(() => StateAsync(client), state => state.Count == Keys);
 
             // Again and again, so that it has state to write when it is stopped.
             for (var since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < TimeSpan.FromSeconds(1.5);)
@@ -43,13 +40,13 @@ public sealed class PausedInstanceTests
             await using (builder.Start(client, "still", new StreamsOptions { CommitInterval = TimeSpan.FromSeconds(1) }))
             {
                 await SendRoundAsync();
-                await Wait.UntilAsync(() => StateAsync(client, deadline), state => state.Values.All(count => count >= rounds));
+                await Wait.UntilAsync(() => StateAsync(client), state => state.Values.All(count => count >= rounds));
             }
 
             BenchStreams.Signal(sleeper, "-CONT");
             // It is a member again when it has given up what it had.
             await Wait.UntilAsync(() => client.Admin.DescribeGroupAsync("still"), group => group.Members.Sum(member => member.Partitions.Count) >= 4);
-            var least = (await StateAsync(client, deadline)).MinBy(count => count.Value);
+            var least = (await StateAsync(client)).MinBy(count => count.Value);
             Assert.True(least.Value >= rounds, $"{least.Key}: {least.Value} of {rounds}");
 
             async Task SendRoundAsync()
@@ -57,10 +54,10 @@ public sealed class PausedInstanceTests
                 rounds++;
                 for (var key = 0; key < Keys; key++)
                 {
-                    await client.PostAsync("load", $"key-{key}", "x", deadline);
+                    await client.PostAsync("load", $"key-{key}", "x");
                 }
 
-                await client.Producer.FlushAsync(deadline);
+                await client.Producer.FlushAsync(Wait.Token());
             }
         }
         finally
@@ -71,8 +68,9 @@ public sealed class PausedInstanceTests
     }
 
     /// <summary>The last count of each key, as another instance would fetch it now.</summary>
-    private static async Task<Dictionary<string, long>> StateAsync(MilenaClient client, CancellationToken cancellation)
+    private static async Task<Dictionary<string, long>> StateAsync(MilenaClient client)
     {
+        var cancellation = Wait.Token();
         await using var consumer = client.CreateConsumer<string, long>([Changelog], null);
         var partitions = Enumerable.Range(0, 4).Select(partition => new Model.TopicPartition(Changelog, partition)).ToList();
         var ends = (await consumer.EndOffsetsAsync(partitions, cancellation)).Where(end => end.Value > 0).ToDictionary();

@@ -15,15 +15,14 @@ public sealed class StandbyReplicaTests
     [Fact]
     public async Task Tasks_move_to_copies_of_their_state_when_an_instance_joins_and_when_one_is_killed()
     {
-        var deadline = Wait.Token();
-        await using var broker = await MilenaTestBroker.StartAsync(cancellation: deadline);
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: Wait.Token());
         await broker.Client.Admin.CreateTopicAsync("load", Partitions);
         for (var i = 0; i < 2 * Keys; i++)
         {
-            await broker.Client.PostAsync("load", $"key-{i % Keys}", "x", deadline);
+            await broker.Client.PostAsync("load", $"key-{i % Keys}", "x");
         }
 
-        await broker.Client.Producer.FlushAsync(deadline);
+        await broker.Client.Producer.FlushAsync(Wait.Token());
         using var other = BenchStreams.Start(broker, "copied", "count");
         try
         {
@@ -51,7 +50,7 @@ public sealed class StandbyReplicaTests
             var counts = app.KeyValueStore<string, long>("counts");
             Assert.InRange(counts.Count, 1, Keys - 1);
             other.Kill();
-            await other.WaitForExitAsync(deadline);
+            await other.WaitForExitAsync(Wait.Token());
             broker.Clock.Advance(BenchStreams.SessionTimeout);
             await Wait.UntilAsync(() => app.State == StreamsState.Running && restored.Count == Partitions);
             Assert.Equal(Keys, counts.Count);
