@@ -1,4 +1,3 @@
-using Milena.Differential.Tests;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;

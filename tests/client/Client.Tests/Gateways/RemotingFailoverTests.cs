@@ -2,7 +2,6 @@ using Milena.Model;
 using Milena.Protocol;
 using Milena.Remoting;
 using Milena.Support;
-using Milena.Support.Nodes;
 
 namespace Milena.Client.Tests.Gateways;
 

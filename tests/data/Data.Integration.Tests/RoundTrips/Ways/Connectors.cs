@@ -9,7 +9,6 @@ using Milena.Connectors.Files;
 using Milena.Connectors.S3;
 using Milena.Data.Integration.Tests.RoundTrips.Judges;
 using Milena.Support;
-using Milena.Support.Nodes;
 using Parquet.Serialization;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;

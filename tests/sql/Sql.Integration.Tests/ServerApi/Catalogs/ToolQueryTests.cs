@@ -9,10 +9,11 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Catalogs;
 [Collection(CatalogInTest.Collection)]
 public sealed class ToolQueryTests(CatalogInTest catalog)
 {
-    private static readonly Dictionary<string, string[]> Cases = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "ServerApi", "Catalogs", "tools.sql"))
-        .Split("\n\n").Skip(1)
-        .Select(text => text.Trim().Split('\n'))
-        .ToDictionary(lines => lines[0]["-- ".Length..], lines => lines[1..]);
+    private static readonly Dictionary<string, string[]> Cases =
+        File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "ServerApi", "Catalogs", "tools.sql"))
+            .Split("\n\n").Skip(1)
+            .Select(text => text.Trim().Split('\n'))
+            .ToDictionary(lines => lines[0]["-- ".Length..], lines => lines[1..]);
 
     public static TheoryData<string> Names => [.. Cases.Keys];
 
