@@ -14,7 +14,9 @@ public sealed class SqlClientOnNodeTests : IDisposable
     private readonly NodeProcess _node = new();
     private readonly string _server = $"127.0.0.1:{FreePorts.One()}";
 
-    public SqlClientOnNodeTests() => _node.Start("--sql-listen", _server);
+    /// <summary>The first statement waits for the server's start, up to the response timeout.</summary>
+    public SqlClientOnNodeTests() =>
+        _node.Start("--sql-listen", _server, "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}");
 
     public void Dispose() => _node.Dispose();
 
