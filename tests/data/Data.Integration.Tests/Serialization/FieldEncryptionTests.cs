@@ -24,7 +24,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     private static readonly SchemaSerdeOptions Latest = new() { UseLatestVersion = true };
     private static readonly Person Alice = new(1, "alice@example.org");
 
-    private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
+    private readonly Clock _clock = new();
     private RegistryInTest _server = null!;
     private SchemaRegistryClient _registry = null!;
 
@@ -432,4 +432,11 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
 
     [AvroName("Person")]
     public sealed record RatedPerson(long Id, string? Mail, int Stars = 3);
+
+    /// <summary>Keys and cached responses age by it. Timeouts and retries of requests follow the machine's clock, as the registry does.</summary>
+    private sealed class Clock() : FakeTimeProvider(DateTimeOffset.UtcNow)
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            System.CreateTimer(callback, state, dueTime, period);
+    }
 }
