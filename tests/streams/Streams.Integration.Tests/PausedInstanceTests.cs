@@ -1,0 +1,86 @@
+using System.Diagnostics;
+using Milena.Client;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Streams.Integration.Tests;
+
+/// <summary>An instance in a process of its own stands still, while another one goes on with its tasks.</summary>
+[Trait("Set", "Full")]
+public sealed class PausedInstanceTests
+{
+    private const int Keys = 500;
+    private const string Changelog = "still-counts-changelog";
+
+    [SkippableFact]
+    public async Task An_instance_that_wakes_up_leaves_the_state_alone_that_others_have_gone_on_with()
+    {
+        Skip.If(OperatingSystem.IsWindows(), "it has no SIGSTOP");
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: Wait.Token());
+        var client = broker.Client;
+        await client.Admin.CreateTopicAsync("load", 4);
+        using var sleeper = BenchStreams.Start(broker, "still", "count");
+        try
+        {
+            var rounds = 0;
+            await SendRoundAsync();
+            await Wait.UntilAsync(async () => (await client.Admin.ListTopicsAsync()).Any(topic => topic.Name == Changelog));
+            await Wait.UntilAsync(() => StateAsync(client), state => state.Count == Keys);
+
+            // Again and again, so that it has state to write when it is stopped.
+            for (var since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < TimeSpan.FromSeconds(1.5);)
+            {
+                await SendRoundAsync();
+            }
+
+            BenchStreams.Signal(sleeper, "-STOP");
+            broker.Clock.Advance(BenchStreams.SessionTimeout);
+            var builder = new StreamsBuilder();
+            builder.Stream<string, string>("load").GroupByKey().Count("counts");
+            await using (builder.Start(client, "still", new StreamsOptions { CommitInterval = TimeSpan.FromSeconds(1) }))
+            {
+                await SendRoundAsync();
+                await Wait.UntilAsync(() => StateAsync(client), state => state.Values.All(count => count >= rounds));
+            }
+
+            BenchStreams.Signal(sleeper, "-CONT");
+            // It is a member again when it has given up what it had.
+            await Wait.UntilAsync(() => client.Admin.DescribeGroupAsync("still"), group => group.Members.Sum(member => member.Partitions.Count) >= 4);
+            var least = (await StateAsync(client)).MinBy(count => count.Value);
+            Assert.True(least.Value >= rounds, $"{least.Key}: {least.Value} of {rounds}");
+
+            async Task SendRoundAsync()
+            {
+                rounds++;
+                for (var key = 0; key < Keys; key++)
+                {
+                    await client.PostAsync("load", $"key-{key}", "x");
+                }
+
+                await client.Producer.FlushAsync(Wait.Token());
+            }
+        }
+        finally
+        {
+            sleeper.Kill();
+            await sleeper.WaitForExitAsync(CancellationToken.None);
+        }
+    }
+
+    /// <summary>The last count of each key, as another instance would fetch it now.</summary>
+    private static async Task<Dictionary<string, long>> StateAsync(MilenaClient client)
+    {
+        var cancellation = Wait.Token();
+        await using var consumer = client.CreateConsumer<string, long>([Changelog], null);
+        var partitions = Enumerable.Range(0, 4).Select(partition => new Model.TopicPartition(Changelog, partition)).ToList();
+        var ends = (await consumer.EndOffsetsAsync(partitions, cancellation)).Where(end => end.Value > 0).ToDictionary();
+        var state = new Dictionary<string, long>();
+        while (ends.Any(end => !consumer.Assignment.Contains(end.Key) || consumer.Position(end.Key) is not { } position || position < end.Value))
+        {
+            var record = await consumer.NextAsync(cancellation);
+            state[record.Key!] = record.Value;
+        }
+
+        return state;
+    }
+}
