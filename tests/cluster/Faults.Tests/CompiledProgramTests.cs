@@ -4,7 +4,7 @@ using Milena.Support;
 namespace Milena.Faults.Tests;
 
 /// <summary>The programs in <c>tests/samples/Compatibility</c>, compiled against the first release with packages, work with this build.</summary>
-[Collection(nameof(Campaigns))]
+[Collection(nameof(CampaignTests))]
 public sealed class CompiledProgramTests : IDisposable
 {
     private const string Version = "0.2.0";

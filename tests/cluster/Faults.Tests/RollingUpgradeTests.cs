@@ -10,7 +10,7 @@ namespace Milena.Faults.Tests;
 
 /// <summary>Each release and this build in one cluster under load: the nodes are replaced one at a time.</summary>
 /// <remarks>One campaign after the other: each has the machine to itself.</remarks>
-[Collection(nameof(Campaigns))]
+[Collection(nameof(CampaignTests))]
 public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
 {
     public static TheoryData<string> Releases() => new(ReleaseBuild.Commits.Keys);

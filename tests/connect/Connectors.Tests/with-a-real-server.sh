@@ -15,10 +15,10 @@
 # Needs the .NET SDK, and libicu for SQL Server.
 set -euo pipefail
 filters=()
-[ -z "${MILENA_ORACLE_URL:-}" ] || filters+=('(FullyQualifiedName~Installed_databases&DisplayName~oracle)')
+[ -z "${MILENA_ORACLE_URL:-}" ] || filters+=('(FullyQualifiedName~InstalledDatabaseTests&DisplayName~oracle)')
 if [ -n "${MILENA_SALESFORCE_URL:-}" ]; then
   : "${MILENA_SALESFORCE_KEY:?is missing}" "${MILENA_SALESFORCE_SECRET:?is missing}"
-  filters+=('FullyQualifiedName~A_real_organisation')
+  filters+=('FullyQualifiedName~RealOrganisationTests')
 fi
 if [ ${#filters[@]} = 0 ] && [ -z "${MILENA_SQLSERVER_URL:-}" ]; then
   sed -n '2,/^set /s/^# \{0,1\}//p' "$0" >&2

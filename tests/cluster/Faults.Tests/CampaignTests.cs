@@ -1,0 +1,150 @@
+using Milena.Faults.Checking;
+using Milena.Support;
+using Xunit.Abstractions;
+
+namespace Milena.Faults.Tests;
+
+/// <summary>
+/// Real nodes under load, harmed again and again: what was acknowledged with acks=all is there afterwards, once, in order and on all of them.
+/// </summary>
+[Collection(nameof(CampaignTests))]
+[Trait("Set", "Full")]
+public sealed class CampaignTests(ITestOutputHelper output)
+{
+    private const int UsualSeconds = 30;
+    private const int NightlySeconds = 600;
+    private const int TopicsSeconds = 180;
+    private const int NightlyMovingSeconds = 300;
+
+    /// <summary>A start with this many has steps that are long enough for something to happen during them.</summary>
+    private const int OtherPartitions = 300;
+
+    private const string MinutesEach = "it takes minutes; PROFILE=nightly has them";
+
+    /// <summary>Records a second: more than three nodes and these writers do on two cores.</summary>
+    private const int FullLoad = 60_000;
+
+    [Fact]
+    public void Nothing_acknowledged_is_lost_whatever_happens_to_single_nodes_links_and_disks_seed_1()
+    {
+        var result = Run(new FaultsOptions { Seconds = TestProfile.IsNightly ? NightlySeconds : UsualSeconds, Seed = 1 });
+        Assert.Empty(result.Violations);
+        Assert.True(result.Acknowledged > 0);
+        // Two readers, each of which saw all of it.
+        Assert.True(result.Read >= 2 * result.Acknowledged);
+    }
+
+    [SkippableFact]
+    public void Nothing_acknowledged_is_lost_while_partitions_move_between_five_nodes_and_one_of_them_is_killed_seed_1()
+    {
+        Skip.IfNot(TestProfile.IsNightly, MinutesEach);
+        var result = Run(new FaultsOptions { Seconds = NightlyMovingSeconds, Seed = 1, Nodes = 5, Kinds = [] });
+        Assert.Empty(result.Violations);
+        Assert.True(result.Acknowledged > 0);
+        Assert.True(result.Read >= 2 * result.Acknowledged);
+    }
+
+    [SkippableFact]
+    public void Nothing_acknowledged_is_lost_and_nothing_deleted_returns_whatever_changes_while_nodes_start_seed_1()
+    {
+        Skip.IfNot(TestProfile.IsNightly, MinutesEach);
+        var result = Run(new FaultsOptions
+        {
+            Seconds = NightlySeconds,
+            Seed = 1,
+            Kinds = ["topics-remade", "logs-moved", "start-ended", "waits-alone"],
+            IdlePartitions = OtherPartitions,
+        });
+        Assert.Empty(result.Violations);
+        Assert.True(result.Acknowledged > 0);
+    }
+
+    [SkippableFact]
+    public void No_schema_is_lost_and_no_id_given_twice_when_nodes_are_killed_that_register_schemas_seed_1()
+    {
+        Skip.IfNot(TestProfile.IsNightly, MinutesEach);
+        var result = Run(new FaultsOptions { Seconds = NightlyMovingSeconds, Seed = 1, Kinds = ["registry-killed", "schemas-killed"] });
+        Assert.Empty(result.Violations);
+        Assert.NotEmpty(result.Outcomes);
+    }
+
+    [SkippableFact]
+    public void Every_acknowledged_record_comes_through_a_stream_application_that_is_killed_with_nodes_seed_1()
+    {
+        Skip.IfNot(TestProfile.IsNightly, MinutesEach);
+        var result = Run(new FaultsOptions { Seconds = NightlyMovingSeconds, Seed = 1, Kinds = ["copy-killed"] });
+        Assert.Empty(result.Violations);
+        Assert.True(result.Acknowledged > 0);
+    }
+
+    [SkippableFact]
+    public void Transactions_are_read_whole_and_once_or_not_at_all_while_nodes_are_killed_seed_1()
+    {
+        Skip.IfNot(TestProfile.IsNightly, MinutesEach);
+        var result = Run(new FaultsOptions { Seconds = NightlySeconds, Seed = 1, Transactions = 3, Kinds = [] });
+        Assert.Empty(result.Violations);
+        Assert.True(result.Transactions > 0);
+    }
+
+    [SkippableFact]
+    public void Nothing_acknowledged_is_lost_to_damage_on_one_node_or_to_power_cuts_of_all_seed_1()
+    {
+        Skip.IfNot(TestProfile.IsNightly, MinutesEach);
+        var result = Run(FaultsOptions.Parse(
+            ["--seconds", $"{NightlySeconds}", "--rate", "300", "--kinds", "damage", "--groups", "all", "--set", "milena.durable-acks=true"]));
+        Assert.Empty(result.Violations);
+        Assert.True(result.Accepted > 0);
+    }
+
+    [SkippableFact]
+    public void Without_durable_acknowledgements_a_power_cut_of_all_nodes_loses_records_and_committed_offsets()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it tests the power cut for a minute; PROFILE=nightly has it");
+        Skip.If(Nodes.SmallDisk.WhyNot is not null, Nodes.SmallDisk.WhyNot);
+        var result = Run(new FaultsOptions { Seconds = 1, Seed = 1, Rate = 300, Kinds = ["power-cut-all"] });
+        Assert.Contains(result.Violations, violation => violation.Kind == ViolationKind.Lost);
+        Assert.Contains(result.Violations, violation => violation.Kind == ViolationKind.CommitLost);
+    }
+
+    [SkippableFact]
+    public void With_acks_1_a_leader_paused_ahead_of_its_followers_loses_records_and_the_checker_says_which()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it tests the checker for half a minute; PROFILE=nightly has it");
+        var result = Run(new FaultsOptions { Seconds = 1, Seed = 1, Acks = 1 });
+        var lost = result.Violations.Where(violation => violation.Kind == ViolationKind.Lost).ToList();
+        Assert.NotEmpty(lost);
+        var outcome = Assert.Single(result.Outcomes);
+        Assert.All(lost, violation => Assert.Contains(violation, outcome.Violations));
+    }
+
+    [SkippableFact]
+    public void Nobody_is_taken_for_gone_however_much_the_machine_has_to_do()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it takes ten minutes of full load; PROFILE=nightly has them");
+        var result = Run(new FaultsOptions { Seconds = NightlySeconds, Seed = 1, Kinds = ["untouched"], Rate = FullLoad });
+        Assert.Empty(result.Violations);
+    }
+
+    [SkippableFact]
+    public void Nobody_is_taken_for_gone_while_large_topics_come_and_go()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it takes three minutes and all that the disk can do; PROFILE=nightly has them");
+        var result = Run(new FaultsOptions { Seconds = TopicsSeconds, Seed = 1, Kinds = ["untouched-topics"] });
+        Assert.Empty(result.Violations);
+    }
+
+    private CampaignResult Run(FaultsOptions options)
+    {
+        using var told = new StringWriter();
+        try
+        {
+            var result = Campaign.Run(options, told);
+            Report.Write(result, told);
+            return result;
+        }
+        finally
+        {
+            output.WriteLine(told.ToString());
+        }
+    }
+}

@@ -1,0 +1,256 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Text;
+using System.Text.RegularExpressions;
+using Milena.Connect.Api;
+using Milena.Connectors.ClickHouse;
+using Milena.Connectors.Tests.Mqtt;
+using Milena.Support;
+
+namespace Milena.Connectors.Tests.ClickHouse;
+
+public class ClickHouseSinkTests(ClickHouseProcess server) : IClassFixture<ClickHouseProcess>
+{
+    private long _offset;
+
+    [SkippableFact]
+    public async Task Values_become_those_of_their_columns()
+    {
+        await using var sink = await StartAsync();
+        await server.RunAsync("CREATE TABLE `all` (u UInt64, i Nullable(Int32), a Array(Nullable(String)), t DateTime, d Date, m Decimal(18, 4), g UUID, e Enum8('x' = 1, 'y' = 2), l LowCardinality(String), f Float64, p Tuple(Int32, String), b String, o Int8 DEFAULT 5, c String MATERIALIZED 'made') ENGINE = Memory");
+
+        await sink.PutAsync(Record("all",
+            ("u", "18446744073709551615"), ("i", null), ("a", new object?[] { "ä\"", null }),
+            ("t", new DateTime(2024, 5, 1, 12, 0, 0, DateTimeKind.Utc)), ("d", new DateOnly(2024, 5, 1)), ("m", BigDecimal.Parse("-12.50")),
+            ("g", "61f0c404-5cb3-11e7-907b-a6006ad3dba0"), ("e", "y"), ("l", "low"), ("f", 1.5e300), ("p", new object?[] { 7L, "seven" }),
+            ("b", new byte[] { 0xFF, 0, 0x22 }), ("o", null)));
+
+        Assert.Empty(sink.Rejected);
+        Assert.Equal(
+            "18446744073709551615\t\\N\t['ä\"',NULL]\t1714564800\t2024-05-01\t-12.5000\t61f0c404-5cb3-11e7-907b-a6006ad3dba0\ty\tlow\t1.5e300\t(7,'seven')\tFF0022\t5\tmade",
+            await server.RunAsync("SELECT u, i, a, toUInt32(t), d, m, g, e, l, f, p, hex(b), o, c FROM `all`"));
+    }
+
+    [SkippableFact]
+    public async Task Records_that_do_not_fit_are_rejected_alone()
+    {
+        await using var sink = await StartAsync(("topic2TableMap", "orders=`odd` name\\"));
+        await server.RunAsync("CREATE TABLE `\\`odd\\` name\\\\` (id UInt8, kind Enum8('x' = 1)) ENGINE = Memory");
+
+        await sink.PutAsync(
+            Record("orders", ("id", 1L), ("kind", "x"), ("colour", "red")), Record("orders", ("id", 256L), ("kind", "x")),
+            Record("orders", ("id", 3L), ("kind", "unheard of")), Record("orders", ("id", 4L), ("kind", "x")), Record("orders", ("other", 4L)));
+
+        Assert.Equal("1\n4", await server.RunAsync("SELECT id FROM `\\`odd\\` name\\\\` ORDER BY id"));
+        Assert.Equal([1L, 2L, 4L], sink.Rejected.Select(one => one.Offset).Order());
+        Assert.Contains(
+            sink.Rejected,
+            one => one.Cause.Contains("The column 'id' is of the type UInt8: 256 is not between 0 and 255.", StringComparison.Ordinal));
+        Assert.Contains(sink.Rejected, one => one.Cause.Contains("Unknown element", StringComparison.Ordinal));
+        Assert.EndsWith("left out: colour, other", sink.Told["columns of `odd` name\\"], StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task Times_that_their_columns_cannot_hold_are_refused_or_clamped()
+    {
+        await using var sink = await StartAsync();
+        await using var clamping = await StartAsync(("milena.clamp.times", "true"));
+        await server.RunAsync("CREATE TABLE far (id Int64, d Date, t DateTime) ENGINE = Memory");
+        (string, object?)[] values =
+        [
+            ("d", new DateOnly(9999, 12, 31)), ("d", "2200-01-01"), ("d", -7305L), ("t", new DateTime(2200, 1, 1)), ("t", "1950-01-01 00:00:00"),
+        ];
+        SinkRecord[] records = [.. values.Select((value, id) => Record("far", ("id", (long)id), value))];
+
+        await sink.PutAsync([.. records, Record("far", ("id", 5L), ("d", "2105-12-31"), ("t", "2105-12-31T00:00:00Z"))]);
+        Assert.Equal("2105-12-31\t4291660800", await server.RunAsync("SELECT d, toUInt32(t) FROM far"));
+        Assert.Equal(
+            ["9999-12-31", "2200-01-01", "1950-01-01", "2200-01-01", "1950-01-01"],
+            sink.Rejected.Select(one => Regex.Match(one.Cause, @"(\d{4}-\d\d-\d\d).*milena.clamp.times").Groups[1].Value));
+
+        await clamping.PutAsync(records);
+        Assert.Equal(
+            "49672\t0\n49672\t0\n0\t0\n0\t4291747199\n0\t0",
+            await server.RunAsync("SELECT toUInt16(d), toUInt32(t) FROM far WHERE id < 5 ORDER BY id"));
+        Assert.Contains("9999-12-31", clamping.Told["times of d"], StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task A_timestamp_before_the_year_1_is_not_taken_for_another_unit()
+    {
+        var schema = Schema.OfStruct("Sale", new Field("at", Schema.OfArray(LogicalTypes.TimestampSchema)));
+        await using var sink = await StartAsync();
+        await server.RunAsync("CREATE TABLE ancient (at Array(DateTime)) ENGINE = Memory");
+
+        await sink.PutAsync(
+            new SinkRecord(new RecordOrigin("ancient", 0, 0), null, null, schema,
+                new Struct(schema) { ["at"] = new object?[] { -62_135_769_600_000L } }));
+
+        Assert.Contains("0000-12-30", Assert.Single(sink.Rejected).Cause, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_date_beyond_the_year_9999_is_a_date_in_a_column_of_texts()
+    {
+        var schema = Schema.OfStruct("Far", new Field("x", LogicalTypes.DateSchema));
+
+        var line = new ValueWriter(namesElements: false).Write([("x", ColumnType.Parse("String"), 6_585_322)], schema);
+
+        Assert.Equal("{\"x\":\"+20000-01-01\"}\n", Encoding.UTF8.GetString(line));
+    }
+
+    [SkippableFact]
+    public async Task Missing_tables_are_named_or_made()
+    {
+        var schema = Schema.OfStruct(
+            "Sale",
+            new Field("id", Schema.Int64),
+            new Field("price", LogicalTypes.DecimalSchema(2).Optional()),
+            new Field("sold at", LogicalTypes.TimestampSchema),
+            new Field("tags", Schema.OfArray(Schema.String).Optional()));
+        var record = new SinkRecord(
+            new RecordOrigin("made", 0, 0),
+            null,
+            null,
+            schema,
+            new Struct(schema)
+            {
+                ["id"] = 1L,
+                ["price"] = BigDecimal.Parse("2.50"),
+                ["sold at"] = new DateTime(2024, 5, 1, 12, 0, 0, DateTimeKind.Utc),
+                ["tags"] = new object?[] { "a" }
+            });
+        await using (var strict = await StartAsync())
+        {
+            Assert.Contains(
+                "has no table 'made'", (await Assert.ThrowsAsync<ConnectException>(() => strict.PutAsync(record))).Message, StringComparison.Ordinal);
+        }
+
+        await using var sink = await StartAsync(("auto.create", "true"));
+        await sink.PutAsync(record);
+
+        Assert.Equal("1\t2.50\t1714564800\t['a']", await server.RunAsync("SELECT id, price, toUInt32(`sold at`), tags FROM made"));
+    }
+
+    [SkippableFact]
+    public async Task Records_of_missing_tables_may_be_left_out()
+    {
+        await using var sink = await StartAsync(("suppressTableExistenceException", "true"));
+        await sink.PutAsync(Record("late", ("id", 1L)));
+        Assert.Contains("has no table 'late'", sink.Told["table late"], StringComparison.Ordinal);
+
+        await server.RunAsync("CREATE TABLE late (id Int64) ENGINE = Memory");
+        await sink.PutAsync(Record("late", ("id", 2L)));
+
+        Assert.Equal("2", await server.RunAsync("SELECT id FROM late"));
+        Assert.Null(sink.Told["table late"]);
+    }
+
+    [SkippableFact]
+    public async Task The_server_is_waited_for_and_tables_may_change()
+    {
+        await using var sink = await StartAsync();
+        await server.RunAsync("CREATE TABLE changing (id Int64, old String) ENGINE = MergeTree() ORDER BY id");
+        await sink.PutAsync(Record("changing", ("id", 1L), ("old", "a")));
+        server.Stop();
+        var record = Record("changing", ("id", 2L), ("old", "b"));
+        await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(record));
+        Assert.Contains($"Waits for http://127.0.0.1:{server.Port}", sink.Told["server"], StringComparison.Ordinal);
+
+        server.Start();
+        await server.RunAsync("ALTER TABLE changing DROP COLUMN old");
+        await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(record));
+        await sink.PutAsync(record);
+
+        Assert.Equal("1\n2", await server.RunAsync("SELECT id FROM changing ORDER BY id"));
+        Assert.Null(sink.Told["server"]);
+    }
+
+    [Fact]
+    public async Task A_batch_that_is_tried_again_has_the_same_mark()
+    {
+        // Debian's server knows no marks, so another one stands here for those that do.
+        var port = FreePorts.One();
+        using var listener = new HttpListener();
+        listener.Prefixes.Add($"http://127.0.0.1:{port}/");
+        listener.Start();
+        var inserts = new ConcurrentQueue<string>();
+        var serving = Task.Run(async () =>
+        {
+            while (inserts.Count < 3)
+            {
+                var context = await listener.GetContextAsync();
+                var statement = await new StreamReader(context.Request.InputStream).ReadToEndAsync();
+                var answer = statement.Contains("system.settings", StringComparison.Ordinal)
+                    ? "{\"data\":[[\"insert_deduplication_token\"]]}"
+                    : statement.Contains("system.columns", StringComparison.Ordinal)
+                    ? "{\"data\":[[\"id\",\"Int64\"]]}"
+                    : "";
+                if (answer.Length == 0)
+                {
+                    inserts.Enqueue(context.Request.QueryString["insert_deduplication_token"]!);
+                    (context.Response.StatusCode, answer) = inserts.Count == 1 ? (500, "Code: 241. DB::Exception: Memory limit exceeded") : (200, "");
+                }
+
+                context.Response.Close(Encoding.UTF8.GetBytes(answer), willBlock: true);
+            }
+        });
+        await using var sink = await RunningSink.StartAsync(
+            new ClickHouseSinkConnector(), ("hostname", "127.0.0.1"), ("port", $"{port}"), ("ssl", "false"));
+        var record = Record("orders", ("id", 1L));
+
+        await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(record));
+        await sink.PutAsync(record);
+        await sink.PutAsync(Record("orders", ("id", 1L)));
+        await serving;
+
+        var marks = inserts.ToArray();
+        Assert.Equal(64, marks[0].Length);
+        Assert.Equal(marks[0], marks[1]);
+        Assert.NotEqual(marks[0], marks[2]);
+    }
+
+    [Theory]
+    [InlineData("DateTime64(3, 'UTC')", "\"2024-05-01T12:00:00.250Z\"")]
+    [InlineData("LowCardinality(Nullable(String))", "\"2024-05-01T12:00:00.25Z\"")]
+    [InlineData("Int64", "1714564800250")]
+    [InlineData("Array(Tuple(`at time` DateTime, Int256))", "[[\"2024-05-01T12:00:00Z\",1714564800250]]")]
+    [InlineData("Map(String, Array(DateTime))", "{\"k\":[\"2024-05-01T12:00:00Z\"]}")]
+    [InlineData("Tuple(k DateTime, n Nullable(Decimal(10, 2)))", "{\"k\":\"2024-05-01T12:00:00Z\",\"n\":null}")]
+    public void Columns_of_newer_servers_are_known(string type, string expected)
+    {
+        object value = new DateTime(2024, 5, 1, 12, 0, 0, 250, DateTimeKind.Utc);
+        value = type[..3] switch
+        {
+            "Arr" => new object?[] { new object?[] { value, value } },
+            "Map" => new Dictionary<object, object?> { ["k"] = new object?[] { value } },
+            "Tup" => new Dictionary<object, object?> { ["k"] = value },
+            _ => value,
+        };
+
+        var line = new ValueWriter(namesElements: type[0] == 'T').Write([("x", ColumnType.Parse(type), value)]);
+
+        Assert.Equal($"{{\"x\":{expected}}}\n", Encoding.UTF8.GetString(line));
+    }
+
+    [Theory]
+    [InlineData("DateTime", 1714564800L, "2024-05-01T12:00:00Z")]
+    [InlineData("DateTime", 1714564800250L, "2024-05-01T12:00:00Z")]
+    [InlineData("DateTime64(6)", 1714564800250000L, "2024-05-01T12:00:00.250000Z")]
+    [InlineData("Date", 19844L, "2024-05-01")]
+    [InlineData("Date", 1714564800250L, "2024-05-01")]
+    public void Times_may_come_as_numbers(string type, long value, string expected) =>
+        Assert.Equal(
+            $"{{\"x\":\"{expected}\"}}\n",
+            Encoding.UTF8.GetString(new ValueWriter(namesElements: false).Write([("x", ColumnType.Parse(type), value)])));
+
+    private async Task<RunningSink> StartAsync(params (string Name, string Value)[] settings)
+    {
+        server.Start();
+        return await RunningSink.StartAsync(
+            new ClickHouseSinkConnector(), [("hostname", "127.0.0.1"), ("port", $"{server.Port}"), ("ssl", "false"), .. settings]);
+    }
+
+    private SinkRecord Record(string topic, params (string Name, object? Value)[] fields) =>
+        new(new RecordOrigin(topic, 0, _offset++), null, null, null, fields.ToDictionary(field => (object)field.Name, field => field.Value));
+}

@@ -1,0 +1,31 @@
+using Milena.Connect.Api;
+using Milena.Connectors.Files;
+using Milena.Connectors.Jdbc;
+
+namespace Milena.Connectors.Tests;
+
+/// <summary>What sources answer where a user requires exactly-once delivery.</summary>
+public sealed class ExactlyOnceSupportTests
+{
+    [Theory]
+    [InlineData("incrementing", true)]
+    [InlineData("timestamp+incrementing", true)]
+    [InlineData("timestamp", false)]
+    [InlineData("bulk", false)]
+    [InlineData("", false)]
+    public void Tables_need_a_column_that_counts(string mode, bool expected) =>
+        Assert.Equal(expected, Ask(new JdbcSourceConnector(), ("connection.url", "jdbc:sqlite:/x"), ("mode", mode)));
+
+    [Theory]
+    [InlineData("NONE", true)]
+    [InlineData("MOVE", false)]
+    [InlineData("DELETE", false)]
+    public void Folders_need_files_that_stay(string cleanup, bool expected) =>
+        Assert.Equal(expected, Ask(new SpoolDirLineDelimitedSourceConnector(), ("input.path", "/x"), ("cleanup.policy", cleanup)));
+
+    [Fact]
+    public void One_file_needs_nothing() => Assert.True(Ask(new FileStreamSourceConnector(), ("file", "/x"), ("topic", "x")));
+
+    private static bool? Ask(SourceConnector connector, params (string Name, string Value)[] settings) =>
+        connector.IsExactlyOnce(connector.Config.Parse(settings.ToDictionary(one => one.Name, one => (string?)one.Value)));
+}

@@ -1,0 +1,90 @@
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Tests.Files;
+
+public class BadFileTests
+{
+    private const string BadRow = "id,name\n1,a\n2,b,c\n3,d\n";
+
+    [Fact]
+    public async Task Nothing_is_sent_of_a_file_with_a_bad_row_and_the_next_file_is_read()
+    {
+        await using var source = await FolderSource.OfCsv().StartAsync();
+        source.Write("bad.csv", BadRow);
+        source.Write("good.csv", "id,name\n4,e\n");
+
+        Assert.Equal(["id=4 name=e"], Rows.Of(await source.ReadAsync(1)));
+
+        Assert.Equal(["bad.csv"], source.Files("error"));
+        Assert.StartsWith("bad.csv, line 3: the row has 3 cells, and the table has 2 columns.", source.Told["bad.csv"], StringComparison.Ordinal);
+        source.Write("bad.csv", BadRow.Replace("b,c", "\"b,c\"", StringComparison.Ordinal));
+        Assert.Equal(["id=1 name=a", "id=2 name=b,c", "id=3 name=d"], Rows.Of(await source.ReadAsync(3)));
+    }
+
+    [Fact]
+    public async Task Bad_rows_are_left_out_and_told_where_the_user_tolerates_them()
+    {
+        await using var source = await FolderSource.OfCsv(("errors.tolerance", "all")).StartAsync();
+        source.Write("bad.csv", BadRow);
+
+        Assert.Equal(["id=1 name=a", "id=3 name=d"], Rows.Of(await source.ReadAsync(2)));
+
+        Assert.Equal(["bad.csv"], source.Files("finished"));
+        Assert.StartsWith("1 bad record is left out. The first: bad.csv, line 3: ", source.Told["bad.csv"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_quote_that_is_never_closed_takes_one_row_and_not_the_rest_of_the_file()
+    {
+        await using var source = await FolderSource.OfCsv(("errors.tolerance", "all")).StartAsync();
+        source.Write("quote.csv", "id,name\n1,\"a\n2,b\n3,\"c\"\n");
+
+        Assert.Equal(["id=2 name=b", "id=3 name=c"], Rows.Of(await source.ReadAsync(2)));
+        Assert.Contains("line 2: a quote is opened and not closed", source.Told["quote.csv"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_task_fails_where_the_user_wants_it()
+    {
+        await using var source = await FolderSource.OfCsv(("halt.on.error", "true")).StartAsync();
+        source.Write("bad.csv", BadRow);
+
+        var failure = await Assert.ThrowsAsync<ConnectException>(source.PollAsync);
+
+        Assert.Contains("bad.csv, line 3", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(["bad.csv"], source.Files("error"));
+    }
+
+    [Fact]
+    public async Task A_new_file_that_seems_bad_is_looked_at_again()
+    {
+        await using var source = await FolderSource.OfCsv(("file.minimum.age.ms", "1")).StartAsync();
+        var path = source.Write("bad.csv", "id,name\n1,\"a");
+        File.SetLastWriteTimeUtc(path, DateTime.UtcNow.AddSeconds(-1));
+        Assert.Empty(await source.ReadAsync(0));
+        Assert.Equal(["bad.csv"], source.Files());
+
+        source.Write("bad.csv", "id,name\n1,\"a\"\n");
+        var records = new List<SourceRecord>();
+        while (records.Count == 0)
+        {
+            records.AddRange(await source.PollAsync());
+        }
+
+        Assert.Equal(["id=1 name=a"], Rows.Of(records));
+    }
+
+    [Theory]
+    [InlineData("PK\u0003\u0004rest", "workbook")]
+    [InlineData("%PDF-1.7", "PDF")]
+    public async Task Files_that_are_no_text_are_named(string text, string word)
+    {
+        await using var source = await FolderSource.OfCsv().StartAsync();
+        source.Write("table.csv", text);
+
+        Assert.Empty(await source.ReadAsync(0));
+
+        Assert.Contains(word, source.Told["table.csv"], StringComparison.Ordinal);
+        Assert.Equal(["table.csv"], source.Files("error"));
+    }
+}

@@ -1,0 +1,144 @@
+using System.Text;
+using Milena.Connect.Api;
+using Milena.Connectors.Files;
+
+namespace Milena.Connectors.Tests.Files;
+
+public sealed class FileSourceTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-file-").FullName;
+
+    private string File => Path.Combine(_folder, "lines");
+
+    [Fact]
+    public async Task Tasks_that_write_to_the_same_file_spare_the_lines_of_each_other()
+    {
+        const int Batches = 20;
+        const int Lines = 300;
+        await using var first = await StartSinkAsync();
+        await using var second = await StartSinkAsync();
+
+        await Task.WhenAll(new[] { first, second }.Select((task, index) => Task.Run(async () =>
+        {
+            for (var batch = 0; batch < Batches; batch++)
+            {
+                await PutAsync(task, [.. Enumerable.Range(batch * Lines, Lines).Select(number => LineOf(index, number))]);
+            }
+        })));
+
+        var expected = Enumerable.Range(0, Batches * Lines).SelectMany(number => new[] { LineOf(0, number), LineOf(1, number) });
+        Assert.Equal(expected.Order(StringComparer.Ordinal), System.IO.File.ReadLines(File).Order(StringComparer.Ordinal));
+
+        // So long that a batch is larger than any buffer.
+        static string LineOf(int task, int number) => $"{task}-{number}-{new string('x', 1000)}";
+    }
+
+    [Fact]
+    public async Task Half_a_line_at_the_end_of_a_file_stays_alone()
+    {
+        await System.IO.File.WriteAllTextAsync(File, "whole\nha");
+        await using var task = await StartSinkAsync();
+
+        await PutAsync(task, "half", "next");
+
+        Assert.Equal("whole\nha\nhalf\nnext\n", await System.IO.File.ReadAllTextAsync(File));
+    }
+
+    [Fact]
+    public async Task A_byte_order_mark_is_no_part_of_the_first_record()
+    {
+        await System.IO.File.WriteAllTextAsync(File, "a\r\nb\r\n", new UTF8Encoding(encoderShouldEmitUTF8Identifier: true));
+        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+
+        Assert.Equal(["61", "62"], (await source.PollAsync()).Select(record => Convert.ToHexString(Encoding.UTF8.GetBytes((string)record.Value!))));
+        Assert.Empty(source.Told);
+    }
+
+    [Fact]
+    public async Task UTF_16_is_refused_with_the_connector_that_reads_it()
+    {
+        await System.IO.File.WriteAllTextAsync(File, "a\r\nb\r\n", Encoding.Unicode);
+        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+
+        Assert.Matches("is in utf-16.*SpoolDirLineDelimitedSourceConnector", (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message);
+    }
+
+    [Fact]
+    public async Task Bytes_that_are_not_UTF_8_are_told()
+    {
+        await System.IO.File.WriteAllTextAsync(File, "a\nZoë\n", Encoding.Latin1);
+        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+
+        Assert.Equal(2, (await source.PollAsync()).Count);
+        Assert.Contains("is not in UTF-8 (the line at byte 2)", Assert.Single(source.Told).Value, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_file_that_becomes_shorter_while_it_is_read_is_told()
+    {
+        await System.IO.File.WriteAllTextAsync(File, "a\nb\nc\n");
+        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+        Assert.Equal(["a", "b", "c"], Rows.Of(await source.PollAsync()));
+
+        // As logrotate does with copytruncate.
+        await System.IO.File.WriteAllTextAsync(File, "d\n");
+
+        var failure = await Assert.ThrowsAsync<ConnectException>(source.PollAsync);
+        Assert.Contains("has 2 bytes, and 6 were read before", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_rotated_file_that_has_outgrown_the_position_is_not_read_from_its_middle(bool isRenamed, bool restarts)
+    {
+        await System.IO.File.WriteAllTextAsync(File, "a\nb\n");
+        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+        Assert.Equal(["a", "b"], Rows.Of(await source.PollAsync()));
+
+        if (isRenamed)
+        {
+            System.IO.File.Move(File, File + ".1");
+        }
+
+        await System.IO.File.WriteAllTextAsync(File, "first\nsecond\n");
+        await (restarts ? source.RestartAsync() : Task.CompletedTask);
+
+        Assert.Contains("it has been replaced", (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(5000)]
+    public async Task A_file_that_is_saved_anew_with_more_lines_is_read_on(int length)
+    {
+        var first = new string('a', length);
+        await System.IO.File.WriteAllTextAsync(File, $"{first}\n");
+        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+        Assert.Equal([first], Rows.Of(await source.PollAsync()));
+
+        System.IO.File.Move(File, File + ".old");
+        await System.IO.File.WriteAllTextAsync(File, $"{first}\nb\n");
+        Assert.Equal(["b"], Rows.Of(await source.PollAsync()));
+
+        await System.IO.File.AppendAllTextAsync(File, "c\n");
+        await source.RestartAsync();
+        Assert.Equal(["c"], Rows.Of(await source.PollAsync()));
+    }
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    private static async Task PutAsync(SinkTask task, params string[] lines) =>
+        await task.PutAsync(
+            [.. lines.Select((line, index) => new SinkRecord(new RecordOrigin("lines", 0, index), null, null, Schema.String, line, null))], default);
+
+    private async Task<SinkTask> StartSinkAsync()
+    {
+        await using var connector = new FileStreamSinkConnector();
+        var task = connector.CreateTask();
+        await task.StartAsync(null!, connector.Config.Parse(new Dictionary<string, string?> { ["file"] = File }), default);
+        return task;
+    }
+}

@@ -1,0 +1,121 @@
+using Milena.Connect.Api;
+using Milena.Connectors.Files;
+
+namespace Milena.Connectors.Tests.Files;
+
+public class FolderSettingsTests
+{
+    /// <remarks>As the documentation of the connector that people know has it.</remarks>
+    [Fact]
+    public async Task Schemas_of_existing_configurations_are_understood()
+    {
+        await using var source = await FolderSource.OfCsv(
+            ("csv.first.row.as.header", "true"),
+            ("key.schema", """{"name": "com.example.users.UserKey", "type": "STRUCT", "isOptional": false, "fieldSchemas": {"id": {"type": "INT64", "isOptional": false}}}"""),
+            ("value.schema", """
+                {"name": "com.example.users.User", "type": "STRUCT", "isOptional": false, "fieldSchemas": {
+                  "id": {"type": "INT64", "isOptional": false}, "first_name": {"type": "STRING", "isOptional": true},
+                  "last_login": {"name": "org.apache.kafka.connect.data.Timestamp", "type": "INT64", "version": 1, "isOptional": false},
+                  "balance": {"name": "org.apache.kafka.connect.data.Decimal", "type": "BYTES", "version": 1, "parameters": {"scale": "2"}, "isOptional": true}}}
+                """),
+            ("timestamp.mode", "FIELD"), ("timestamp.field", "last_login")).StartAsync();
+        source.Write("users.csv", "ID,last_login,first_name,balance,other\n1,2015-12-31T23:59:59,Jack,12.5,x\n");
+
+        var record = Assert.Single(await source.ReadAsync(1));
+
+        Assert.Equal("id=1 first_name=Jack last_login=2015-12-31T23:59:59Z balance=12.50", Rows.Of(record.Value));
+        Assert.Equal(("com.example.users.User", "id=1"), (record.ValueSchema!.Name, Rows.Of(record.Key)));
+        Assert.Equal(new DateTimeOffset(2015, 12, 31, 23, 59, 59, TimeSpan.Zero), record.Timestamp);
+    }
+
+    [Fact]
+    public async Task A_value_that_does_not_fit_the_schema_is_named_with_its_place()
+    {
+        await using var source = await FolderSource.OfCsv(("value.schema", """{"type": "STRUCT", "fieldSchemas": {"id": {"type": "INT32"}}}"""))
+            .StartAsync();
+        source.Write("a.csv", "id\n1\nx\n");
+
+        Assert.Empty(await source.ReadAsync(0));
+        Assert.StartsWith("a.csv, line 3: the column 'id' has 'x', which is no int32.", source.Told["a.csv"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Generated_schemas_of_existing_configurations_stay_texts()
+    {
+        await using var source = await FolderSource.OfCsv(("schema.generation.enabled", "true"), ("csv.first.row.as.header", "true")).StartAsync();
+        source.Write("a.csv", "id,day\n1,2025-12-31\n");
+
+        Assert.Equal("id:string day:string", Rows.TypesOf((await source.ReadAsync(1))[0]));
+    }
+
+    [Theory]
+    [InlineData("day;amount\n1/2/2025;1.234\n", "day=1/2/2025 amount=1.234", "", "", "parser.timestamp.date.formats|csv.decimal.char")]
+    [InlineData("day;amount\n1/2/2025;1.234\n", "day=2025-02-01 amount=1234", "dd/MM/yyyy", ",", "")]
+    [InlineData("day;amount\n1/2/2025;1.234\n", "day=2025-01-02 amount=1.234", "M/d/yyyy", ".", "")]
+    [InlineData("day;amount;other;sum\n1/2/2025;1.234;31/12/2025;1,5\n", "day=2025-02-01 amount=1234 other=2025-12-31 sum=1.5", "", "", "")]
+    public async Task What_may_mean_two_things_stays_a_text_and_the_status_names_the_setting(
+        string text, string expected, string format, string point, string settings)
+    {
+        await using var source = await FolderSource.OfCsv(
+            [
+                .. format.Length > 0 ? [("parser.timestamp.date.formats", format)] : Array.Empty<(string, string)>(),
+                .. point.Length > 0 ? [("csv.decimal.char", point)] : Array.Empty<(string, string)>()
+            ]).StartAsync();
+        source.Write("a.csv", text);
+
+        Assert.Equal([expected], Rows.Of(await source.ReadAsync(1)));
+        Assert.All(
+            settings.Split('|', StringSplitOptions.RemoveEmptyEntries),
+            setting => Assert.Contains(setting, source.Told["a.csv"], StringComparison.Ordinal));
+        Assert.Equal(settings.Length > 0, source.Told.ContainsKey("a.csv"));
+    }
+
+    [Fact]
+    public void Wrong_settings_are_refused_with_their_names()
+    {
+        var results = new SpoolDirCsvSourceConnector().Config.Validate(new Dictionary<string, string?>
+        {
+            ["input.file.pattern"] = "(",
+            ["csv.separator.char"] = "ab",
+            ["csv.file.charset"] = "klingon",
+            ["value.schema"] = "{}",
+            ["parser.timestamp.timezone"] = "Mars/North",
+            ["cleanup.policy"] = "BURN",
+        });
+
+        Assert.Equal(
+            [
+                "cleanup.policy", "csv.file.charset", "csv.separator.char", "input.file.pattern", "input.path", "parser.timestamp.timezone",
+                "value.schema"
+            ],
+            results.Where(result => result.Errors.Count > 0).Select(result => result.Key.Name).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_time_from_a_field_needs_the_name_of_the_field()
+    {
+        var connector = new SpoolDirCsvSourceConnector();
+
+        var problems = await connector.FindProblemsAsync(
+            connector.Config.Parse(new Dictionary<string, string?> { ["input.path"] = "in", ["timestamp.mode"] = "field" }), default);
+
+        Assert.Equal("timestamp.field", Assert.Single(problems).Name);
+    }
+
+    [Fact]
+    public async Task A_user_can_set_where_to_go_on()
+    {
+        await using var source = FolderSource.OfCsv();
+        source.Write("a.csv", "id\n1\n2\n3\n");
+        var (partition, offset) = (
+            new Dictionary<string, object?> { ["fileName"] = "a.csv" }, new Dictionary<string, object?> { ["offset"] = 2L, ["length"] = 9L });
+        var connector = new SpoolDirCsvSourceConnector();
+        connector.CheckOffset(partition, offset);
+        Assert.Throws<ConnectException>(() => connector.CheckOffset(partition, new Dictionary<string, object?> { ["offset"] = 2L }));
+        source.SetOffset(partition, offset);
+
+        await source.StartAsync();
+
+        Assert.Equal(["id=3"], Rows.Of(await source.ReadAsync(1)));
+    }
+}

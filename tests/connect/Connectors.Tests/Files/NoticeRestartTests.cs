@@ -1,0 +1,22 @@
+namespace Milena.Connectors.Tests.Files;
+
+public class NoticeRestartTests
+{
+    [Fact]
+    public async Task A_refused_file_is_named_until_it_is_gone_and_its_notice_ends_when_it_is_read()
+    {
+        await using var source = FolderSource.OfCsv(("halt.on.error", "false"));
+        source.Write("a.csv", "id,n\n1,3,50\n2,4,20\n3,5,10\n");
+        await (await source.StartAsync()).ReadAsync(0);
+        Assert.Contains("a.csv", source.Told.Keys);
+
+        await source.RestartAsync();
+        await source.ReadAsync(0);
+        Assert.Contains("such as a.csv", source.Told["refused"], StringComparison.Ordinal);
+
+        File.Delete(Path.Combine(source.Input, "error", "a.csv"));
+        source.Write("a.csv", "id,n\n1,3.5\n");
+        await source.ReadAsync(1);
+        Assert.Empty(source.Told.Keys.Intersect(["a.csv", "refused"]));
+    }
+}

@@ -1,0 +1,139 @@
+using System.Text.RegularExpressions;
+using Milena.Connect.Api;
+using Milena.Support;
+using Xunit.Abstractions;
+
+namespace Milena.Connectors.Tests.Files;
+
+/// <summary>A table is saved and read back. The result is the same table, or a notice that is about the difference.</summary>
+public class RandomTableTests(ITestOutputHelper output)
+{
+    [Fact]
+    public async Task No_file_is_misread_without_a_notice()
+    {
+        var (files, told, refused, faults) = (0, 0, 0, new List<string>());
+        foreach (var seed in TestProfile.Seeds(300, 5_000))
+        {
+            var reading = await ReadAsync(seed, isPlain: false);
+            (files, told, refused) = (files + 1, told + (reading.Notice.Length > 0 ? 1 : 0), refused + (reading.IsRefused ? 1 : 0));
+            if (reading.FindUntoldDifference() is { } difference)
+            {
+                faults.Add(reading.Describe(seed, difference));
+            }
+        }
+
+        output.WriteLine($"{files} files: {faults.Count} misread without a notice; {told} with a notice, of which {refused} are refused.");
+        Assert.True(faults.Count == 0, string.Join('\n', faults.Take(12)));
+    }
+
+    [Fact]
+    public async Task Plain_files_arrive_as_they_are_and_get_no_notice()
+    {
+        var (files, faults) = (0, new List<string>());
+        foreach (var seed in TestProfile.Seeds(100, 1_500))
+        {
+            var reading = await ReadAsync(seed, isPlain: true);
+            if (reading.HasTwoReadings)
+            {
+                continue;
+            }
+
+            files++;
+            if ((reading.Notice.Length > 0 ? "a notice" : reading.FindUntoldDifference()) is { } fault)
+            {
+                faults.Add(reading.Describe(seed, fault));
+            }
+        }
+
+        output.WriteLine($"{files} plain files: {faults.Count} misread or with a notice.");
+        Assert.True(faults.Count == 0, string.Join('\n', faults.Take(12)));
+    }
+
+    private static async Task<Reading> ReadAsync(int seed, bool isPlain)
+    {
+        var random = new Random(seed);
+        var table = RandomTable.Of(random);
+        var hasSchema = random.Next(3) == 0;
+        var saved = new SavedTable(table, random, isPlain);
+        await using var source = await FolderSource.OfCsv(
+            hasSchema ? ("value.schema", table.WriteSchema()) : ("schema.generation.types", "all")).StartAsync();
+        source.Write("t.csv", saved.Text, saved.Encoding);
+        var records = new List<SourceRecord>();
+        while (source.Files().Count > 0)
+        {
+            records.AddRange(await source.PollAsync());
+        }
+
+        var rows = records.Select(record => (Struct)record.Value!).ToList();
+        return new Reading(table, saved, hasSchema, rows, source.Told.GetValueOrDefault("t.csv", ""), source.Files("error").Count > 0);
+    }
+
+    private sealed record Reading(RandomTable Table, SavedTable Saved, bool HasSchema, List<Struct> Records, string Notice, bool IsRefused)
+    {
+        /// <summary>
+        /// Even a program's file is ambiguous if it has sizes as names, only texts of which one repeats the header, or only decimals that look like
+        /// thousands.
+        /// </summary>
+        public bool HasTwoReadings => Table.Columns[^1].Name is [>= '3' and <= '4', _]
+            || (Table.Columns.All(column => column.Type == typeof(string)) && Table.Rows.Any(row => row[0] is "name"))
+            || Table.Rows.SelectMany(row => row).OfType<decimal>().ToList() is [_, ..] numbers
+            && numbers.All(number => number.Scale == 3 && Math.Abs(number) is >= 1 and < 1000);
+
+        public string Describe(int seed, string fault) =>
+            $"Seed {seed}{(HasSchema ? ", with a schema" : "")}: {fault}. Notice: {Notice}\n{Saved.Text[..Math.Min(Saved.Text.Length, 250)]}\n";
+
+        public string? FindUntoldDifference()
+        {
+            if (Says("csv.file.charset") && !Says(Saved.Encoding.WebName))
+            {
+                // The notice names a wrong character set, which may garble any cell.
+                return null;
+            }
+
+            if (IsRefused)
+            {
+                var hasOtherCells = Saved.HasPlaceholder || (Saved.UnitsLine ?? Saved.TotalsLine ?? Saved.FooterLine) is not null;
+                var isUnclear = Says("day and month are unclear") || Says("csv.decimal.char about");
+                var hasCause = Saved.IsBroken || (HasSchema && (hasOtherCells || isUnclear));
+                return hasCause && Says(", line ") ? null : "refused without a cause";
+            }
+
+            if (Saved.IsBroken)
+            {
+                return Says("more cells") || Says("csv.separator.char") ? null : "cells are shifted";
+            }
+
+            var names = Table.Columns.Select((column, i) => HasSchema ? column.FieldName : Saved.HasHeader ? column.Name : $"column{i + 1:00}");
+            var first = Saved.UnitsLine is null ? 0 : 1;
+            var footers = Records.Count - first - Table.Rows.Count - (Saved.TotalsLine is null ? 0 : 1);
+            var hasFooter = Saved.FooterLine is not null && Records is [.., var last] && Rows.Of(last).Contains("Source", StringComparison.Ordinal);
+            if (footers != (hasFooter ? 1 : 0) || !names.SequenceEqual(Records[0].Schema.Fields.Select(field => field.Name)))
+            {
+                return Says("csv.first.row.as.header") ? null : "other names, or another number of rows";
+            }
+
+            if (new[] { Saved.UnitsLine, Saved.TotalsLine, hasFooter ? Saved.FooterLine : null }
+                .FirstOrDefault(line => line is not null && !Regex.IsMatch(Notice, $@"\b[Ll]ine {line}\b")) is { } extra)
+            {
+                return $"line {extra} is a record";
+            }
+
+            return names.SelectMany((name, i) => Table.Rows.Select((row, at) => Compare(name, row[i], Records[first + at][name])))
+                .FirstOrDefault(difference => difference is not null);
+        }
+
+        private string? Compare(string column, object? meant, object? read)
+        {
+            var isSame = (meant, read) switch
+            {
+                (decimal number, double other) => (double)number == other,
+                (long number, double other) => number == other,
+                (null, "") => true,
+                _ => Equals(meant, read),
+            };
+            return isSame || Says($"'{column}'") ? null : $"'{column}' has {Rows.Of(read)} ({read?.GetType().Name}) for {Rows.Of(meant)}";
+        }
+
+        private bool Says(string words) => Notice.Contains(words, StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,240 @@
+using System.IO.Compression;
+using System.Text;
+using System.Text.Json;
+using Milena.Connect.Api;
+using Milena.Connectors.Http;
+
+namespace Milena.Connectors.Tests.Http;
+
+public class HttpSourceTests
+{
+    [Fact]
+    public async Task An_address_and_a_topic_are_enough()
+    {
+        await using var service = await TestService.StartAsync(_ => new TestAnswer("""[{"id": 1, "name": "Åse"}]"""));
+        await using var source = await SourceOf(service.Address).StartAsync();
+
+        var record = Assert.Single(await source.ReadAsync(1));
+
+        Assert.Equal("items", record.Topic);
+        Assert.Equal("""{"id":1,"name":"Åse"}""", ((Struct)record.Value!)["value"]);
+        Assert.Contains("All records of each answer are sent", source.Told["records"], StringComparison.Ordinal);
+        Assert.Equal(1, Assert.Single(await source.ReadAsync(1)).SourceOffset.Count(one => one.Key == "key"));
+    }
+
+    [Theory]
+    [InlineData("StringKvSourceRecordMapper", """{"id":1,"tags":["a"],"size":1.5}""")]
+    [InlineData("com.github.castorm.kafka.connect.http.record.JsonSourceRecordMapper", null)]
+    public async Task Values_are_texts_or_data(string mapper, string? text)
+    {
+        await using var service = await TestService.StartAsync(_ => new TestAnswer("""{"items": {"id": 1, "tags": ["a"], "size": 1.5}}"""));
+        await using var source = await SourceOf(
+            service.Address,
+            ("http.response.record.mapper", mapper),
+            ("http.response.list.pointer", "/items"),
+            ("http.response.record.offset.pointer", "key=/id")).StartAsync();
+
+        var record = Assert.Single(await source.ReadAsync(1));
+
+        Assert.Equal("1", record.Key);
+        if (text is not null)
+        {
+            Assert.Equal(text, record.Value);
+            return;
+        }
+
+        var data = (IReadOnlyDictionary<object, object?>)record.Value!;
+        Assert.Equal((1L, 1.5, "a"), (data["id"], data["size"], ((IReadOnlyList<object?>)data["tags"]!)[0]));
+    }
+
+    [Fact]
+    public async Task Records_of_one_time_come_once_also_late_ones_and_after_a_restart()
+    {
+        var items = new List<string> { Item("b", 1), Item("a", 2), Item("c", 2) };
+        // The service answers with all from that second on, as many do.
+        await using var service = await TestService.StartAsync(_ => new TestAnswer($$"""{"items": [{{string.Join(',', items)}}]}"""));
+        await using var source = await SourceOf(service.Address, Feed).StartAsync();
+        Assert.Equal(["b", "a", "c"], Keys(await source.ReadAsync(3)));
+        Assert.Empty(await source.PollAsync());
+
+        // One that sorts before those that have come, one that is changed within the same second, and one that is older.
+        items.InsertRange(1, [Item("A", 2), Item("a", 2, "changed"), Item("z", 0)]);
+        await source.RestartAsync();
+        Assert.Equal(["A", "a"], Keys(await source.ReadAsync(2)));
+        Assert.Empty(await source.PollAsync());
+
+        await source.RestartAsync();
+        items.Add(Item("d", 3));
+        Assert.Equal(["d"], Keys(await source.ReadAsync(1)));
+    }
+
+    [Fact]
+    public async Task A_restart_in_the_middle_of_an_answer_goes_on_with_the_next_record()
+    {
+        await using var service = await TestService.StartAsync(
+            _ => new TestAnswer($$"""{"items": [{{string.Join(',', Enumerable.Range(0, 2000).Select(one => Item($"{one}", one / 1500)))}}]}"""));
+        await using var source = await SourceOf(service.Address, Feed).StartAsync();
+        var records = await source.Task.PollAsync(default);
+        Assert.Equal(2000, records.Count);
+
+        source.Store(records.Take(1234));
+        await source.RestartAsync();
+
+        Assert.Equal(Enumerable.Range(1234, 766).Select(one => $"{one}"), Keys(await source.ReadAsync(766)));
+    }
+
+    [Fact]
+    public async Task Equal_records_in_one_answer_are_all_sent()
+    {
+        var count = 2;
+        await using var service = await TestService.StartAsync(
+            _ => new TestAnswer($$"""{"items": [{{string.Join(',', Enumerable.Repeat(Item("same", 1), count))}}]}"""));
+        await using var source = await SourceOf(service.Address, Feed).StartAsync();
+        Assert.Equal(2, (await source.ReadAsync(2)).Count);
+        count = 3;
+        Assert.Single(await source.ReadAsync(1));
+    }
+
+    [Fact]
+    public async Task Offsets_of_the_connector_that_is_replaced_are_taken_over()
+    {
+        await using var service = await TestService.StartAsync(_ => new TestAnswer($$"""{"items": [{{Item("a", 1)}}, {{Item("b", 1)}}]}"""));
+        await using var source = SourceOf(service.Address, Feed);
+        source.Offsets["[]"] = """{"key": "a", "timestamp": "2026-01-01T00:00:01Z"}""";
+        await source.StartAsync();
+        Assert.Equal(["b"], Keys(await source.ReadAsync(1)));
+    }
+
+    [Fact]
+    public async Task Values_of_the_last_record_are_in_the_next_request_and_stay_values()
+    {
+        var answers = new Queue<string>(["""[{"id": "a&b=c \"d\"", "at": "2026-05-08T07:55:44.099+0000"}]""", "[]"]);
+        await using var service = await TestService.StartAsync(_ => new TestAnswer(answers.Count > 0 ? answers.Dequeue() : "[]"));
+        await using var source = SourceOf(
+            service.Address,
+            ("http.request.method", "POST"),
+            ("http.request.params",
+                "q=updated>=\"${offset.timestamp?datetime.iso?string['yyyy/MM/dd HH:mm']}\" ORDER BY updated&id=${offset.id}&max=5"),
+            ("http.request.headers", "X-Last: ${offset.id!'none'}, Accept: text/json, application/json"),
+            ("http.request.body", """{"after": "${offset.id}", "id": ${offset.id}, "since": ${offset.timestamp?datetime.iso?long}}"""),
+            ("http.offset.initial", "timestamp=2026-01-01T00:00:00Z, id=0"),
+            ("http.response.record.offset.pointer", "id=/id, timestamp=/at"));
+        await source.StartAsync();
+        await source.ReadAsync(1);
+        await source.PollAsync();
+
+        var requests = service.Requests.ToArray();
+        Assert.Equal("updated>=\"2026/01/01 00:00\" ORDER BY updated", requests[0].Query("q"));
+        Assert.Equal("""{"after": "0", "id": 0, "since": 1767225600000}""", requests[0].Body);
+        Assert.Equal(
+            ("updated>=\"2026/05/08 07:55\" ORDER BY updated", "a&b=c \"d\"", "5"),
+            (requests[1].Query("q"), requests[1].Query("id"), requests[1].Query("max")));
+        Assert.Equal(
+            ("a&b=c \"d\"", "text/json, application/json", "application/json"),
+            (requests[1].Headers["X-Last"], requests[1].Headers["Accept"], requests[1].Headers["Content-Type"]));
+        using var body = JsonDocument.Parse(requests[1].Body);
+        Assert.Equal(
+            ("a&b=c \"d\"", "a&b=c \"d\"", 1778226944099),
+            (body.RootElement.GetProperty("after").GetString(), body.RootElement.GetProperty("id").GetString(),
+                body.RootElement.GetProperty("since").GetInt64()));
+    }
+
+    [Fact]
+    public async Task Without_an_offset_parameters_that_need_one_are_left_out()
+    {
+        await using var service = await TestService.StartAsync(_ => new TestAnswer("[]"));
+        await using var source = await SourceOf(service.Address, ("http.request.params", "since=${offset.timestamp}&max=5")).StartAsync();
+        await source.PollAsync();
+        Assert.Equal("/items?max=5", Assert.Single(service.Requests).Path);
+    }
+
+    [Theory]
+    [InlineData("link")]
+    [InlineData("header")]
+    [InlineData("token")]
+    [InlineData("offset")]
+    [InlineData("number")]
+    public async Task All_pages_are_read_the_newest_first_and_nothing_is_lost_in_between(string way)
+    {
+        var newest = 9;
+        await using var service = await TestService.StartAsync(request =>
+        {
+            var page = int.Parse(request.Query("page") ?? "0");
+            var first = way == "offset" ? int.Parse(request.Query("start")!) : page * 3;
+            var items = Enumerable.Range(0, newest + 1).Reverse().Skip(first).Take(3).Select(one => Item($"{one}", one));
+            var next = first + 3 <= newest;
+            var link = way == "token" ? $"{page + 1}" : $"/items?page={page + 1}";
+            return new TestAnswer(
+                $$"""{"items": [{{string.Join(',', items)}}], "next": {{(next && way is "link" or "token" ? $"\"{link}\"" : "null")}}}""",
+                headers: next && way == "header" ? [("Link", $"</items?page=0>; rel=\"first\", <{link}>; title=\"x\"; rel=\"next\"")] : []);
+        });
+        (string, string)[] paging = way switch
+        {
+            "link" => [("http.page.next.pointer", "/next")],
+            "header" => [("http.page.next.header", "true")],
+            "token" => [("http.page.next.pointer", "/next"), ("http.page.next.param", "page")],
+            "offset" => [("http.page.offset.param", "start")],
+            _ => [("http.page.number.param", "page"), ("http.page.number.first", "0")],
+        };
+        await using var source = await SourceOf(service.Address, [.. Feed, .. paging]).StartAsync();
+
+        // Stopped after a page or two, it reads the list again.
+        source.Store(await source.Task.PollAsync(default));
+        source.Store(await source.Task.PollAsync(default));
+        await source.RestartAsync();
+        Assert.Equal(Enumerable.Range(0, 10), Keys(await source.ReadAsync(10)).Select(int.Parse).Order());
+
+        newest = 11;
+        await source.RestartAsync();
+        Assert.Equal(["10", "11"], Keys(await source.ReadAsync(2)));
+    }
+
+    [Theory]
+    [InlineData("gzip")]
+    [InlineData("br")]
+    [InlineData("iso-8859-1")]
+    [InlineData("utf-16")]
+    public async Task Compressed_answers_and_other_character_sets_are_read(string way)
+    {
+        const string Text = """[{"name": "Åse"}]""";
+        using var packed = new MemoryStream();
+        await using (Stream packer = way == "br" ? new BrotliStream(packed, CompressionMode.Compress) : new GZipStream(packed, CompressionMode.Compress))
+        {
+            await packer.WriteAsync(Encoding.UTF8.GetBytes(Text));
+        }
+
+        await using var service = await TestService.StartAsync(_ => way is "gzip" or "br"
+            ? new TestAnswer(packed.ToArray(), 200, "application/json", ("Content-Encoding", way))
+            : new TestAnswer(Encoding.GetEncoding(way).GetBytes(Text), 200, $"application/json; charset={way}"));
+        await using var source = await SourceOf(service.Address, ("http.response.record.mapper", "StringKvSourceRecordMapper")).StartAsync();
+        Assert.Equal("""{"name":"Åse"}""", Assert.Single(await source.ReadAsync(1)).Value);
+    }
+
+    internal static TestSource SourceOf(Uri address, params (string Name, string Value)[] settings)
+    {
+        var all = new Dictionary<string, string?>
+        {
+            ["http.request.url"] = new Uri(address, "/items").ToString(),
+            ["kafka.topic"] = "items",
+            ["http.timer.interval.millis"] = "0",
+            ["http.timer.catchup.interval.millis"] = "0",
+            ["http.client.read.timeout.millis"] = "120000",
+        };
+        foreach (var (name, value) in settings)
+        {
+            all[name] = value;
+        }
+
+        return new TestSource(new HttpSourceConnector(), all);
+    }
+
+    private static readonly (string, string)[] Feed =
+    [
+        ("http.response.list.pointer", "/items"), ("http.response.record.offset.pointer", "key=/id, timestamp=/at")
+    ];
+
+    private static string Item(string id, int second, string text = "") =>
+        $$"""{"id": "{{id}}", "at": "{{new DateTime(2026, 1, 1).AddSeconds(second):yyyy-MM-dd'T'HH:mm:ss}}Z", "text": "{{text}}"}""";
+
+    private static IEnumerable<string> Keys(IEnumerable<SourceRecord> records) => records.Select(record => (string)((Struct)record.Key!)["key"]!);
+}

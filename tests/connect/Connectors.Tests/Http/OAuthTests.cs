@@ -1,0 +1,74 @@
+using System.Net;
+using System.Text;
+using Milena.Connect.Api;
+using Milena.Connectors.Http;
+using Milena.Wire;
+
+namespace Milena.Connectors.Tests.Http;
+
+public sealed class OAuthTests
+{
+    private const string Id = "shop:eu 1";
+    private const string Secret = "a+b%41/ü=";
+
+    [Fact]
+    public async Task Id_and_secret_are_form_encoded_in_the_header()
+    {
+        await using var service = await StartServiceAsync(login => login.Split(':').Select(WebUtility.UrlDecode).SequenceEqual([Id, Secret]));
+        await using var sink = await StartSinkAsync(service);
+
+        await sink.PutAsync(TestSink.Record(0, "a"));
+
+        Assert.Equal(["/token", "/"], service.Requests.Select(request => request.Path));
+    }
+
+    [Fact]
+    public async Task A_service_that_does_not_decode_them_gets_them_as_they_are_from_then_on()
+    {
+        await using var service = await StartServiceAsync(login => login == $"{Id}:{Secret}");
+        await using var sink = await StartSinkAsync(service);
+
+        await sink.PutAsync(TestSink.Record(0, "a"), TestSink.Record(1, "needs a new token"));
+
+        Assert.Equal(["/token", "/token", "/", "/", "/token", "/"], service.Requests.Select(request => request.Path));
+    }
+
+    [Fact]
+    public async Task A_wrong_secret_ends_the_task()
+    {
+        await using var service = await StartServiceAsync(_ => false);
+        await using var sink = await StartSinkAsync(service);
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(TestSink.Record(0, "a")));
+
+        Assert.Contains("invalid_client", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_client_of_brokers_form_encodes_them_too()
+    {
+        await using var service = await StartServiceAsync(login => login.Split(':').Select(WebUtility.UrlDecode).SequenceEqual([Id, Secret]));
+        var settings = new Dictionary<string, string>
+        {
+            ["sasl.oauthbearer.token.endpoint.url"] = $"{service.Address}token",
+            ["sasl.oauthbearer.client.credentials.client.id"] = Id,
+            ["sasl.oauthbearer.client.credentials.client.secret"] = Secret,
+        };
+
+        Assert.Equal("t1", await SaslOptions.From(settings.GetValueOrDefault, "OAUTHBEARER").Token!(default));
+    }
+
+    private static Task<TestSink> StartSinkAsync(TestService service) => TestSink.StartAsync(
+        new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("http.authorization.type", "oauth2"),
+        ("oauth2.access.token.url", $"{service.Address}token"), ("oauth2.client.id", Id), ("oauth2.client.secret", Secret));
+
+    private static Task<TestService> StartServiceAsync(Func<string, bool> takes)
+    {
+        var tokens = 0;
+        return TestService.StartAsync(request =>
+            request.Path != "/token" ? new TestAnswer("", request.Body == "needs a new token" && tokens == 1 ? 401 : 200)
+            : takes(Encoding.UTF8.GetString(Convert.FromBase64String(request.Headers["Authorization"]["Basic ".Length..])))
+                ? new TestAnswer($$"""{"access_token": "t{{++tokens}}"}""")
+            : new TestAnswer("""{"error": "invalid_client"}""", 401));
+    }
+}

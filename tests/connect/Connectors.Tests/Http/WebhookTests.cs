@@ -1,0 +1,193 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Security.Cryptography;
+using System.Text;
+using Milena.Connect.Api;
+using Milena.Connectors.Http;
+
+namespace Milena.Connectors.Tests.Http;
+
+public class WebhookTests
+{
+    private static readonly HttpClient Client = new() { Timeout = TimeSpan.FromMinutes(2) };
+
+    [Theory]
+    [InlineData("application/json; charset=utf-8", """{"id": 7, "name": "Åse"}""")]
+    [InlineData("application/x-www-form-urlencoded", "name=%C3%85se&id=7&id=8")]
+    [InlineData("text/plain", "Åse")]
+    [InlineData("image/png", "Åse")]
+    public async Task Bodies_become_records_by_their_type(string type, string body)
+    {
+        await using var source = await StartAsync(("webhook.key.pointer", "/id"), ("webhook.headers", "X-Event"));
+        var sending = SendAsync(source, "/orders/", body, type, ("X-Event", "push"));
+
+        var record = Assert.Single(await source.ReadAsync(1));
+
+        Assert.Equal(HttpStatusCode.OK, (await sending).Status);
+        Assert.Equal(("orders", "push"), (record.Topic, Assert.Single(record.Headers).Value));
+        switch (record.Value)
+        {
+            case IReadOnlyDictionary<object, object?> data:
+                Assert.Equal("Åse", data["name"]);
+                Assert.Equal(type.Contains("json", StringComparison.Ordinal) ? "7" : null, record.Key);
+                break;
+            case byte[] bytes:
+                Assert.Equal(("image/png", "Åse"), (type, Encoding.UTF8.GetString(bytes)));
+                break;
+            default:
+                Assert.Equal("Åse", record.Value);
+                break;
+        }
+    }
+
+    [Fact]
+    public async Task The_answer_waits_until_the_record_has_arrived()
+    {
+        await using var source = await StartAsync();
+        var sending = SendAsync(source, "/orders", "1");
+        IReadOnlyList<SourceRecord> records;
+        do
+        {
+            records = await source.Task.PollAsync(default);
+        }
+        while (records.Count == 0);
+
+        Assert.Empty(await source.Task.PollAsync(default));
+        Assert.False(sending.IsCompleted);
+        await source.Task.ArrivedAsync(records, default);
+        Assert.Equal(HttpStatusCode.OK, (await sending).Status);
+    }
+
+    [Fact]
+    public async Task A_record_that_does_not_arrive_is_not_confirmed()
+    {
+        await using var source = await StartAsync(("webhook.timeout.ms", "50"));
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await SendAsync(source, "/orders", "1")).Status);
+        // Its sender repeats it.
+        Assert.Empty(await source.Task.PollAsync(default));
+        var sending = SendAsync(source, "/orders", "1");
+        await source.Task.PollAsync(default);
+        await source.RestartAsync();
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await sending).Status);
+    }
+
+    [Theory]
+    [InlineData("/orders", "{", "application/json", 400, "The body is no application/json")]
+    [InlineData("/orders", "", "application/json", 400, "The body is empty.")]
+    [InlineData("/orders", "x", "multipart/form-data; boundary=y", 415, "are not taken")]
+    [InlineData("/orders", "a long body", "text/plain", 413, "larger than 10 bytes")]
+    [InlineData("/else", "1", "application/json", 404, "no topic")]
+    public async Task Requests_that_are_wrong_are_refused_with_the_cause(string path, string body, string type, int status, string message)
+    {
+        await using var source = await StartAsync(("webhook.max.bytes", "10"));
+        var answer = await SendAsync(source, path, body, type);
+        Assert.Equal(status, (int)answer.Status);
+        Assert.Contains(message, answer.Body, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task More_requests_than_the_limit_are_asked_to_come_again()
+    {
+        await using var source = await StartAsync(("webhook.max.requests", "1"));
+        var first = SendAsync(source, "/orders", "1");
+        IReadOnlyList<SourceRecord> records;
+        do
+        {
+            records = await source.Task.PollAsync(default);
+        }
+        while (records.Count == 0);
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await SendAsync(source, "/orders", "2")).Status);
+        await source.Task.ArrivedAsync(records, default);
+        Assert.Equal(HttpStatusCode.OK, (await first).Status);
+    }
+
+    [Theory]
+    [InlineData("none", true)]
+    [InlineData("none", false)]
+    [InlineData("github", true)]
+    [InlineData("github", false)]
+    [InlineData("stripe", true)]
+    [InlineData("stripe", false)]
+    public async Task Only_senders_that_know_the_secret_are_heard(string signature, bool knowsSecret)
+    {
+        await using var source = await StartAsync(("webhook.secret", "right"), ("webhook.signature", signature));
+        var secret = knowsSecret ? "right" : "wrong";
+        var time = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+        var header = signature switch
+        {
+            "github" => ("X-Hub-Signature-256", $"sha256={Sign(secret, "1")}"),
+            "stripe" => ("Stripe-Signature", $"t={time},v1={Sign("old", $"{time}.1")},v1={Sign(secret, $"{time}.1")}"),
+            _ => ("Authorization", $"Bearer {secret}"),
+        };
+        var sending = SendAsync(source, "/orders", "1", headers: header);
+        if (knowsSecret)
+        {
+            await source.ReadAsync(1);
+        }
+
+        Assert.Equal(knowsSecret ? HttpStatusCode.OK : HttpStatusCode.Unauthorized, (await sending).Status);
+    }
+
+    [Fact]
+    public async Task An_old_signature_is_refused()
+    {
+        await using var source = await StartAsync(("webhook.secret", "right"), ("webhook.signature", "stripe"));
+        var time = DateTimeOffset.UtcNow.AddMinutes(-6).ToUnixTimeSeconds();
+        Assert.Contains(
+            "older than five minutes",
+            (await SendAsync(source, "/orders", "1", headers: ("Stripe-Signature", $"t={time},v1={Sign("right", $"{time}.1")}"))).Body,
+            StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("webhook.listen", "8089", "webhook.listen must be an address and a port")]
+    [InlineData("webhook.topics", "orders", "webhook.topics: 'orders' is no pair")]
+    [InlineData("webhook.signature", "github", "Signatures are checked with webhook.secret, which is missing.")]
+    public async Task Wrong_settings_are_told_before_the_start(string name, string value, string message)
+    {
+        var connector = new WebhookSourceConnector();
+        var config = connector.Config.Parse(new Dictionary<string, string?> { ["webhook.topics"] = "/orders=orders", [name] = value });
+        Assert.Contains(message, Assert.Single(await connector.FindProblemsAsync(config, default)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_port_that_is_taken_is_told()
+    {
+        await using var source = await StartAsync();
+        var error = await Assert.ThrowsAsync<ConnectException>(
+            () => StartAsync(("webhook.listen", source.Told["webhook"].Split("//")[1].TrimEnd('.'))));
+        Assert.Contains("cannot be listened on (webhook.listen): ", error.Message, StringComparison.Ordinal);
+    }
+
+    private static string Sign(string secret, string text) =>
+        Convert.ToHexStringLower(HMACSHA256.HashData(Encoding.UTF8.GetBytes(secret), Encoding.UTF8.GetBytes(text)));
+
+    private static Task<TestSource> StartAsync(params (string Name, string Value)[] settings)
+    {
+        var all = new Dictionary<string, string?> { ["webhook.listen"] = "127.0.0.1:0", ["webhook.topics"] = "/orders=orders, /github/*=events" };
+        foreach (var (name, value) in settings)
+        {
+            all[name] = value;
+        }
+
+        return new TestSource(new WebhookSourceConnector(), all).StartAsync();
+    }
+
+    private static async Task<(HttpStatusCode Status, string Body)> SendAsync(
+        TestSource source, string path, string body, string type = "application/json", params (string Name, string Value)[] headers)
+    {
+        using var request = new HttpRequestMessage(
+            HttpMethod.Post,
+            source.Told["webhook"]["Listens on ".Length..].TrimEnd('.') + path)
+        { Content = new ByteArrayContent(Encoding.UTF8.GetBytes(body)) };
+        request.Content.Headers.ContentType = MediaTypeHeaderValue.Parse(type);
+        foreach (var (name, value) in headers)
+        {
+            request.Headers.TryAddWithoutValidation(name, value);
+        }
+
+        using var response = await Client.SendAsync(request);
+        return (response.StatusCode, await response.Content.ReadAsStringAsync());
+    }
+}

@@ -1,0 +1,288 @@
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Tests.Jdbc;
+
+[Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
+public class JdbcSinkTests(DatabaseServers servers)
+{
+    private static readonly Schema Sale = Schema.OfStruct("sale", new Field("id", Schema.Int64), new Field("name", Schema.String.Optional()));
+
+    [SkippableTheory]
+    [InlineData(null, "123.45")]
+    [InlineData("CREATE TABLE sales (price TEXT)", """{"scale":2,"value":"MDk="}""")]
+    public async Task A_decimal_without_a_fixed_scale_is_digits_in_a_new_column_of_SQLite_and_stays_JSON_in_an_old_one(string? table, string expected)
+    {
+        var database = servers.Create("sqlite");
+        database.Run(table is null ? [] : [table]);
+        var number = Schema.OfStruct("io.debezium.data.VariableScaleDecimal", new Field("scale", Schema.Int32), new Field("value", Schema.Bytes));
+        var sale = Schema.OfStruct("sale", new Field("price", number));
+        var value = new Struct(sale) { ["price"] = new Struct(number) { ["scale"] = 2, ["value"] = new byte[] { 0x30, 0x39 } } };
+        await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
+
+        await sink.PutAsync(new SinkRecord(new RecordOrigin("sales", 0, 0), null, null, sale, value));
+
+        Assert.Equal([$"{expected},text"], database.Query("SELECT price, typeof(price) FROM sales"));
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("postgresql")]
+    [InlineData("sqlite")]
+    public async Task A_key_may_be_deleted_before_there_is_a_table(string kind)
+    {
+        var database = servers.Create(kind);
+        await using var sink = await TestSink.StartAsync(
+            database, ("insert.mode", "upsert"), ("pk.mode", "record_key"), ("pk.fields", "id"), ("delete.enabled", "true"), ("auto.create", "true"));
+
+        await sink.PutAsync(Tombstone(0, 1));
+        await sink.PutAsync(Tombstone(1, 2), Record(2, 2, "two"));
+
+        Assert.Equal(["2,two"], database.Query("SELECT id, name FROM sales"));
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("postgresql")]
+    [InlineData("sqlite")]
+    public async Task Rows_are_replaced_and_deleted_by_their_keys_in_the_order_of_the_records(string kind)
+    {
+        var database = servers.Create(kind);
+        await using var sink = await TestSink.StartAsync(
+            database, ("insert.mode", "upsert"), ("pk.mode", "record_key"), ("pk.fields", "id"), ("delete.enabled", "true"), ("auto.create", "true"));
+
+        await sink.PutAsync(
+            Record(0, 1, "one"), Record(1, 2, "two"), Record(2, 1, "ONE"), Tombstone(3, 2), Record(4, 3, null), Tombstone(5, 4),
+            Record(6, 4, "four"));
+
+        Assert.Empty(sink.Rejected);
+        Assert.Equal(["1,ONE", "3,null", "4,four"], database.Query("SELECT id, name FROM sales ORDER BY id"));
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("postgresql")]
+    [InlineData("sqlite")]
+    public async Task A_bad_record_is_rejected_and_the_others_are_written(string kind)
+    {
+        var database = servers.Create(kind);
+        database.Run("CREATE TABLE sales (id INT PRIMARY KEY, name VARCHAR(20) NOT NULL)");
+        await using var sink = await TestSink.StartAsync(database);
+
+        await sink.PutAsync([.. Enumerable.Range(0, 20).Select(offset => Record(offset, offset == 7 ? 6 : offset, offset == 13 ? null : "x"))]);
+
+        Assert.Equal([7, 13], sink.Rejected.Select(one => one.Offset));
+        Assert.Equal("18", Assert.Single(database.Query("SELECT count(*) FROM sales")));
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("postgresql")]
+    [InlineData("sqlite")]
+    public async Task Nothing_of_a_batch_is_written_when_a_bad_record_ends_the_task(string kind)
+    {
+        // The worker has committed no offset then, and the next task gets the whole batch.
+        var database = servers.Create(kind);
+        database.Run("CREATE TABLE sales (id INT, name VARCHAR(20) NOT NULL)");
+        await using var sink = await TestSink.StartAsync(database);
+        sink.EndsOnErrors = true;
+
+        await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Record(0, 0, "a"), Record(1, 1, null), Record(2, 2, "c")));
+        await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Record(0, 0, "a"), Tombstone(1, 1)));
+
+        Assert.Equal(["0"], database.Query("SELECT count(*) FROM sales"));
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("postgresql")]
+    [InlineData("sqlite")]
+    public async Task Nothing_is_written_twice_when_offsets_are_kept_with_the_rows(string kind)
+    {
+        var database = servers.Create(kind);
+        (string, string)[] settings = [("auto.create", "true"), ("milena.exactly.once", "true")];
+        await using (var sink = await TestSink.StartAsync(database, settings))
+        {
+            Assert.Null(sink.SoughtOffset);
+            await sink.PutAsync(Record(10, 1, "a"), Record(11, 2, "b"));
+        }
+
+        // This one has not heard of the first one's commit, and gets the same records again.
+        await using var second = await TestSink.StartAsync(database, settings);
+        Assert.Equal(12, second.SoughtOffset);
+        await using var third = await TestSink.StartAsync(database, settings);
+        await second.PutAsync(Record(10, 1, "a"), Record(11, 2, "b"), Record(12, 3, "c"));
+
+        // Both believe that the partition is theirs: the later one is turned back, and leaves out what is there.
+        SinkRecord[] late = [Record(12, 3, "c"), Record(13, 4, "d")];
+        await Assert.ThrowsAsync<RetriableException>(() => third.PutAsync(late));
+        await third.PutAsync(late);
+
+        Assert.Equal(["1", "2", "3", "4"], database.Query("SELECT id FROM sales ORDER BY id"));
+        Assert.Equal("shop,sales,0,14", Assert.Single(database.Query("SELECT connector, topic, partition_id, next_offset FROM milena_offsets")));
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("postgresql")]
+    [InlineData("sqlite")]
+    public async Task Values_of_all_types_are_written_and_read_again(string kind)
+    {
+        var schema = Schema.OfStruct(
+            "all",
+            new Field("Id", Schema.Int32), new Field("tiny", Schema.Int8), new Field("yes", Schema.Boolean), new Field("part", Schema.Float64),
+            new Field("number", LogicalTypes.DecimalSchema(12)),
+            new Field("data", Schema.Bytes), new Field("day", LogicalTypes.DateSchema), new Field("hour", LogicalTypes.TimeSchema),
+            new Field("born", LogicalTypes.TimestampSchema),
+            new Field("tags", Schema.OfArray(Schema.String.Optional())), new Field("gone", Schema.Bytes.Optional()));
+        var value = new Struct(schema)
+        {
+            ["Id"] = 1,
+            ["tiny"] = (sbyte)-3,
+            ["yes"] = true,
+            ["part"] = 0.1,
+            ["number"] = BigDecimal.Parse("1234567890123456789012345678.901234567891"),
+            ["data"] = new byte[] { 0, 0xff },
+            ["day"] = new DateOnly(2024, 2, 29),
+            ["hour"] = new TimeOnly(23, 59, 58),
+            ["born"] = new DateTime(2024, 7, 1, 10, 0, 0, 123, DateTimeKind.Utc),
+            ["tags"] = new object?[] { "Ærø", null },
+        };
+        var database = servers.Create(kind);
+        await using var sink = await TestSink.StartAsync(
+            database, ("auto.create", "true"), ("pk.mode", "record_value"), ("pk.fields", "Id"), ("db.timezone", "Europe/Oslo"));
+        await sink.PutAsync(new SinkRecord(new RecordOrigin("sales", 0, 0), null, null, schema, value));
+        Assert.Empty(sink.Rejected);
+
+        await using var source = await new TestSource(database.Url, ("mode", "bulk"), ("db.timezone", "Europe/Oslo")).StartAsync();
+        var read = (Struct)Assert.Single(await source.ReadAsync(1)).Value!;
+
+        Assert.Equal("""["Ærø",null]""", read["tags"]);
+        Assert.Equal([0, 0xff], (byte[])read["data"]!);
+        Assert.Null(read["gone"]);
+        Assert.Equal(0.1, read["part"]);
+        Assert.Equal(BigDecimal.Parse("1234567890123456789012345678.901234567891"), BigDecimal.Parse(read["number"]!.ToString()!).WithScale(12));
+        if (kind != "sqlite")
+        {
+            Assert.Equal([value["day"], value["hour"], value["born"]], [read["day"], read["hour"], read["born"]]);
+        }
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("postgresql")]
+    [InlineData("sqlite")]
+    public async Task Missing_columns_are_added_where_the_user_wants_that(string kind)
+    {
+        var database = servers.Create(kind);
+        database.Run("CREATE TABLE sales (id BIGINT)", "INSERT INTO sales VALUES (0)");
+        await using (var careful = await TestSink.StartAsync(database))
+        {
+            await careful.PutAsync(Record(0, 1, "a"));
+            Assert.Contains("auto.evolve=true", Assert.Single(careful.Rejected).Cause, StringComparison.Ordinal);
+        }
+
+        await using var sink = await TestSink.StartAsync(database, ("auto.evolve", "true"));
+        await sink.PutAsync(Record(0, 1, "a"));
+        Assert.Equal(["0,null", "1,a"], database.Query("SELECT id, name FROM sales ORDER BY id"));
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("postgresql")]
+    [InlineData("sqlite")]
+    public async Task Keys_may_be_the_records_places_or_fields_of_their_values(string kind)
+    {
+        var database = servers.Create(kind);
+        await using (var places = await TestSink.StartAsync(database, ("auto.create", "true"), ("pk.mode", "kafka"), ("insert.mode", "upsert"), ("table.name.format", "places_of_${topic}"), ("fields.whitelist", "name")))
+        {
+            await places.PutAsync(Record(4, 1, "a"), Record(5, 1, "b"));
+            Assert.Empty(places.Rejected);
+        }
+
+        Assert.Equal(["sales,0,4,a", "sales,0,5,b"], database.Query("SELECT * FROM places_of_sales ORDER BY __connect_offset"));
+
+        database.Run("CREATE TABLE sales (id BIGINT PRIMARY KEY, name VARCHAR(20))", "INSERT INTO sales VALUES (1, 'old')");
+        await using var changes = await TestSink.StartAsync(database, ("pk.mode", "record_value"), ("pk.fields", "id"), ("insert.mode", "update"));
+        await changes.PutAsync(Record(0, 1, "new"), Record(1, 2, "missing"));
+        Assert.Equal(["1,new"], database.Query("SELECT id, name FROM sales"));
+    }
+
+    [SkippableFact]
+    public async Task A_record_that_the_server_does_not_take_for_its_size_is_rejected()
+    {
+        // MariaDB takes 16 MiB at once by default.
+        var database = servers.Create("mariadb");
+        await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
+
+        await sink.PutAsync(
+            [
+                Record(0, 0, "a"),
+                Record(1, 1, new string('x', 20 << 20)),
+                .. Enumerable.Range(2, 8).Select(id => Record(id, id, new string('y', 3 << 20)))
+            ]);
+
+        Assert.Equal([1L], sink.Rejected.Select(one => one.Offset));
+        Assert.Equal(["9"], database.Query("SELECT count(*) FROM sales"));
+    }
+
+    [SkippableFact]
+    public async Task Json_without_a_schema_fills_tables_too()
+    {
+        var database = servers.Create("postgresql");
+        database.Run("CREATE TABLE sales (id BIGINT, price NUMERIC(10,2), doc JSONB)");
+        await using var sink = await TestSink.StartAsync(database);
+
+        await sink.PutAsync(
+            new SinkRecord(
+                new RecordOrigin("sales", 0, 0),
+                null,
+                null,
+                null,
+                new Dictionary<object, object?>
+                {
+                    ["id"] = 1L,
+                    ["price"] = 2.5,
+                    ["doc"] = new Dictionary<object, object?> { ["a"] = new object?[] { 1L } }
+                }));
+
+        Assert.Empty(sink.Rejected);
+        Assert.Equal("""1,2.50,{"a": [1]}""", Assert.Single(database.Query("SELECT id, price, doc::text FROM sales")));
+    }
+
+    [SkippableFact]
+    public async Task A_date_beyond_the_year_9999_is_a_date_in_a_list()
+    {
+        var database = servers.Create("sqlite");
+        var schema = Schema.OfStruct("sale", new Field("days", Schema.OfArray(LogicalTypes.DateSchema)));
+        var value = new Struct(schema) { ["days"] = new object?[] { new DateOnly(2026, 1, 2), 6_585_322 } };
+        await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
+
+        await sink.PutAsync(new SinkRecord(new RecordOrigin("sales", 0, 0), null, null, schema, value));
+
+        Assert.Equal("""["2026-01-02","+20000-01-01"]""", Assert.Single(database.Query("SELECT days FROM sales")));
+    }
+
+    [SkippableFact]
+    public async Task Records_wait_while_the_database_is_away()
+    {
+        var database = servers.Create("postgresql");
+        await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
+        await sink.PutAsync(Record(0, 1, "a"));
+
+        servers.StopPostgreSql();
+        var away = await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(Record(1, 2, "b")));
+        Assert.Contains("PostgreSQL at 127.0.0.1", away.Message, StringComparison.Ordinal);
+        servers.ResumePostgreSql();
+        await sink.PutAsync(Record(1, 2, "b"));
+
+        Assert.Empty(sink.Rejected);
+        Assert.Null(sink.Told["database"]);
+        Assert.Equal(["1,a", "2,b"], database.Query("SELECT id, name FROM sales ORDER BY id"));
+    }
+
+    private static SinkRecord Record(long offset, long id, string? name) =>
+        new(new RecordOrigin("sales", 0, offset), Schema.Int64, id, Sale, new Struct(Sale) { ["id"] = id, ["name"] = name });
+
+    private static SinkRecord Tombstone(long offset, long id) => new(new RecordOrigin("sales", 0, offset), Schema.Int64, id, null, null);
+}

@@ -1,0 +1,183 @@
+using System.Globalization;
+using Milena.Connect.Api;
+using Milena.Support;
+
+namespace Milena.Connectors.Tests.Jdbc;
+
+[Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
+public class RecreatedTableTests(DatabaseServers servers)
+{
+    public static TheoryData<string> Kinds() => ["mariadb", "postgresql", "sqlite"];
+
+    [SkippableTheory]
+    [MemberData(nameof(Kinds))]
+    public async Task A_missing_table_is_waited_for_and_read_whole_when_it_counts_anew(string kind)
+    {
+        var database = Create(kind);
+        await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
+        await source.ReadAsync(2);
+
+        await DropAsync(database, source);
+        database.Run(Definition(database));
+        await PollUntilAsync(source, () => source.Told.IsEmpty);
+        database.Run("INSERT INTO sales (amount) VALUES (10), (20), (30)");
+
+        Assert.Equal([10, 20, 30], Amounts(await source.ReadAsync(3)));
+        Assert.Contains("is read from its beginning", Assert.Single(source.Told).Value, StringComparison.Ordinal);
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Kinds))]
+    public async Task A_table_that_comes_back_with_its_rows_is_read_on(string kind)
+    {
+        var database = Create(kind);
+        await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
+        await source.ReadAsync(2);
+
+        await DropAsync(database, source);
+        database.Run(Definition(database), "INSERT INTO sales (amount) VALUES (1), (2), (3)");
+
+        Assert.Equal([3], Amounts(await source.ReadAsync(1)));
+        Assert.Empty(source.Told);
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb", 3)]
+    [InlineData("postgresql", 3)]
+    [InlineData("sqlite", 3)]
+    [InlineData("sqlite", 1)]
+    public async Task A_table_that_was_replaced_while_no_task_ran_is_read_whole(string kind, int rows)
+    {
+        var database = Create(kind);
+        await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
+        await source.ReadAsync(2);
+        if (kind == "mariadb")
+        {
+            // It knows the time of a table's creation in seconds.
+            const string IsOlder =
+                "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND CREATE_TIME < NOW() - INTERVAL 1 SECOND";
+            await PollUntilAsync(source, () => database.Query(IsOlder) is ["1"]);
+        }
+
+        int[] amounts = [.. Enumerable.Range(10, rows)];
+        database.Run("DROP TABLE sales", Definition(database), $"INSERT INTO sales (amount) VALUES ({string.Join("), (", amounts)})");
+        await source.RestartAsync();
+
+        Assert.Equal(amounts, Amounts(await source.ReadAsync(rows)));
+    }
+
+    [SkippableFact]
+    public async Task A_table_that_is_replaced_in_a_transaction_for_which_the_task_waits_is_read_whole()
+    {
+        const string Locks = "FROM pg_locks WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database())";
+        var database = Create("postgresql");
+        await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
+        await source.ReadAsync(2);
+
+        var loading = Task.Run(() => database.Run(
+            "BEGIN", "DROP TABLE sales", Definition(database), "INSERT INTO sales (amount) VALUES (10), (20), (30)",
+            $"DO $$ BEGIN WHILE NOT EXISTS (SELECT {Locks} AND NOT granted) LOOP PERFORM pg_sleep(0.01); END LOOP; END $$", "COMMIT"));
+        var isLocked = $"SELECT 1 {Locks} AND relation = 'sales'::regclass AND mode = 'AccessExclusiveLock'";
+        Wait.Until(() => database.Query(isLocked).Count > 0, TimeSpan.FromMinutes(1), () => "the load has locked the table");
+
+        Assert.Equal([10, 20, 30], Amounts(await source.ReadAsync(3)));
+        await loading;
+    }
+
+    [SkippableTheory]
+    [InlineData("BIGSERIAL", "")]
+    [InlineData("BIGSERIAL", "PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF sales DEFAULT")]
+    [InlineData("BIGINT GENERATED ALWAYS AS IDENTITY", "PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF sales DEFAULT")]
+    public async Task A_truncated_table_that_counts_anew_is_read_whole(string counter, string partitions)
+    {
+        var database = servers.Create("postgresql");
+        database.Run($"CREATE TABLE sales (id {counter} PRIMARY KEY, amount INT) {partitions}", "INSERT INTO sales (amount) VALUES (1), (2)");
+        await using var source = await new TestSource(database.Url, ("mode", "incrementing"), ("table.whitelist", "sales")).StartAsync();
+        await source.ReadAsync(2);
+
+        database.Run("TRUNCATE sales RESTART IDENTITY", "INSERT INTO sales (amount) VALUES (10), (20), (30)");
+
+        Assert.Equal([10, 20, 30], Amounts(await source.ReadAsync(1)));
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Kinds))]
+    public async Task Changed_rows_and_new_columns_do_not_make_another_table(string kind)
+    {
+        var database = Create(kind);
+        await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
+        await source.ReadAsync(2);
+
+        database.Run("UPDATE sales SET amount = 7", "INSERT INTO sales (amount) VALUES (3)");
+        Assert.Equal([3], Amounts(await source.ReadAsync(1)));
+
+        database.Run("ALTER TABLE sales ADD COLUMN note INT", "INSERT INTO sales (amount) VALUES (4)");
+        Assert.Equal([4], Amounts(await source.ReadAsync(1)));
+    }
+
+    [SkippableTheory]
+    [InlineData("postgresql", "UPDATE sales SET amount = 9 WHERE id = 2", "VACUUM FULL sales")]
+    [InlineData("postgresql", "DELETE FROM sales WHERE id = 2", "VACUUM FULL sales")]
+    [InlineData("sqlite", "UPDATE sales SET amount = 9 WHERE id = 2", "CREATE INDEX amounts ON sales (amount)")]
+    public async Task Upkeep_after_a_change_of_the_last_row_repeats_no_row(string kind, string change, string upkeep)
+    {
+        var database = Create(kind);
+        await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
+        await source.ReadAsync(2);
+
+        database.Run(change);
+        // A poll either waits for the table's turn or reads it.
+        for (var poll = 0; poll < 5; poll++)
+        {
+            Assert.Empty(await source.PollAsync());
+        }
+
+        database.Run(upkeep, "INSERT INTO sales (amount) VALUES (3)");
+
+        Assert.Equal([3], Amounts(await source.ReadAsync(1)));
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Kinds))]
+    public async Task A_query_waits_for_its_table(string kind)
+    {
+        var database = Create(kind);
+        await using var source = await new TestSource(database.Url, ("query", "SELECT * FROM sales"), ("incrementing.column.name", "id"))
+            .StartAsync();
+        await source.ReadAsync(2);
+
+        await DropAsync(database, source);
+        database.Run(Definition(database), "INSERT INTO sales (amount) VALUES (10), (20), (30)");
+
+        Assert.Equal([10, 20, 30], Amounts(await source.ReadAsync(3)));
+    }
+
+    private static string Definition(TestDatabase database) => $"CREATE TABLE sales (id {database.Counter}, amount INT)";
+
+    private static IEnumerable<int> Amounts(IEnumerable<SourceRecord> records) =>
+        records.Select(record => Convert.ToInt32(((Struct)record.Value!)["amount"], CultureInfo.InvariantCulture));
+
+    private static Task DropAsync(TestDatabase database, TestSource source)
+    {
+        database.Run("DROP TABLE sales");
+        return PollUntilAsync(source, () => source.Told.Values.Any(told => told.StartsWith("Waits for", StringComparison.Ordinal)));
+    }
+
+    private static async Task PollUntilAsync(TestSource source, Func<bool> condition)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while (!condition())
+        {
+            Assert.False(patience.IsCancellationRequested, $"Told: {string.Join(" ", source.Told.Values)}");
+            Assert.Empty(await source.PollAsync());
+        }
+    }
+
+    private TestDatabase Create(string kind)
+    {
+        var database = servers.Create(kind);
+        database.Run(Definition(database), "INSERT INTO sales (amount) VALUES (1), (2)");
+        return database;
+    }
+}

@@ -1,0 +1,100 @@
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Tests.Jdbc;
+
+/// <summary>Positions in tables that are read by a time column.</summary>
+[Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
+public class TimestampModeTests(DatabaseServers servers)
+{
+    private const string Sales = "CREATE TABLE sales (id INT PRIMARY KEY, updated_at TIMESTAMP NOT NULL)";
+
+    /// <summary>2024-07-01 12:00 UTC.</summary>
+    private const long NoonMs = 1_719_835_200_000;
+    private const long HourMs = 3_600_000;
+
+    [SkippableFact]
+    public async Task Rows_of_the_hour_that_comes_twice_all_arrive()
+    {
+        var database = servers.Create("mariadb");
+        database.Run(Sales, "INSERT INTO sales VALUES (1, '2024-10-27 00:50:00')");
+        using var server = new MariaDbSettings(database, MariaDbSettings.Oslo);
+        await using var source = await new TestSource(database.Url).StartAsync();
+        Assert.Equal(new DateTime(2024, 10, 27, 0, 50, 0), ((Struct)Assert.Single(await source.ReadAsync(1)).Value!)["updated_at"]);
+
+        database.Run("SET time_zone = '+00:00'", "INSERT INTO sales VALUES (2, '2024-10-27 01:10:00'), (3, '2024-10-27 02:10:00')");
+        await source.RestartAsync();
+
+        Assert.Equal([2, 3], Ids(await source.ReadAsync(1)));
+    }
+
+    /// <param name="storedHours">How far the offset is from the moment of the second row, which was read last.</param>
+    [SkippableTheory]
+    [InlineData("+09:00", "UTC", 9, new[] { 3 })]
+    [InlineData("+09:00", "Asia/Tokyo", 0, new[] { 3 })]
+    [InlineData("+00:00", "-05:00", 5, new[] { 3 })]
+    [InlineData(MariaDbSettings.Oslo, "UTC", 2, new[] { 3 })]
+    [InlineData("-05:00", "UTC", -5, new[] { 1, 2, 3 })]
+    [InlineData("-05:00", "UTC", 0, new[] { 3 })]
+    public async Task An_offset_that_was_taken_by_the_servers_clock_skips_no_row(string zone, string setting, int storedHours, int[] expected)
+    {
+        var database = servers.Create("mariadb");
+        database.Run(Sales, "INSERT INTO sales VALUES (1, '2024-07-01 11:00:00'), (2, '2024-07-01 12:00:00'), (3, '2024-07-01 12:00:01')");
+        using var server = new MariaDbSettings(database, zone);
+        await using var source = new TestSource(database.Url, ("db.timezone", setting));
+        source.Offsets[TestSource.KeyOf(new Dictionary<string, object?> { ["table"] = "sales" })] =
+            new Dictionary<string, object?> { ["timestamp"] = NoonMs + (storedHours * HourMs), ["incrementing"] = 2L };
+        await source.StartAsync();
+
+        Assert.Equal(expected, Ids(await source.ReadAsync(1)));
+
+        database.Run("SET time_zone = '+00:00'", "INSERT INTO sales VALUES (4, '2024-07-01 12:00:02')");
+        await source.RestartAsync();
+        Assert.Equal([4], Ids(await source.ReadAsync(1)));
+    }
+
+    [SkippableFact]
+    public async Task A_worker_that_reads_offsets_by_the_servers_clock_skips_no_row()
+    {
+        var database = servers.Create("mariadb");
+        database.Run(Sales, "INSERT INTO sales VALUES (1, '2024-07-01 12:00:00')");
+        using var server = new MariaDbSettings(database, "-05:00");
+        await using var source = await new TestSource(database.Url).StartAsync();
+
+        Assert.Equal(NoonMs - (5 * HourMs), Assert.Single(await source.ReadAsync(1)).SourceOffset["timestamp"]);
+    }
+
+    [SkippableTheory]
+    [InlineData("+09:00")]
+    [InlineData("-05:00")]
+    public async Task Times_of_the_servers_clock_and_moments_tell_changes_together(string zone)
+    {
+        var database = servers.Create("mariadb");
+        using var server = new MariaDbSettings(database, zone);
+        database.Run(
+            "CREATE TABLE sales (id INT PRIMARY KEY, updated_at TIMESTAMP NULL, created_at DATETIME NOT NULL)",
+            "INSERT INTO sales VALUES (1, NOW() - INTERVAL 3 MINUTE, NOW() - INTERVAL 1 DAY)");
+        await using var source = await new TestSource(database.Url, ("db.timezone", "UTC")).StartAsync();
+        Assert.Equal([1], Ids(await source.ReadAsync(1)));
+
+        database.Run("INSERT INTO sales VALUES (2, NULL, NOW() - INTERVAL 2 MINUTE), (3, NOW() - INTERVAL 1 MINUTE, NOW() - INTERVAL 1 DAY)");
+
+        Assert.Equal([2, 3], Ids(await source.ReadAsync(1)));
+    }
+
+    [SkippableFact]
+    public async Task A_task_continues_behind_times_before_the_year_1()
+    {
+        var database = servers.Create("postgresql");
+        database.Run(Sales, "INSERT INTO sales VALUES (1, '-infinity'), (2, '-infinity'), (3, '0044-03-15 12:00:00.000001 BC'), (4, '0001-01-02')");
+        await using var source = await new TestSource(database.Url, ("batch.max.rows", "1"), ("db.timezone", "Europe/Oslo")).StartAsync();
+
+        for (var id = 1; id <= 4; id++)
+        {
+            Assert.Equal([id], Ids(await source.ReadAsync(1)));
+            await source.RestartAsync();
+        }
+    }
+
+    private static IEnumerable<int> Ids(IEnumerable<SourceRecord> records) => records.Select(record => (int)((Struct)record.Value!)["id"]!);
+}

@@ -1,0 +1,255 @@
+using System.Globalization;
+using Milena.Connect.Api;
+using Milena.Support;
+
+namespace Milena.Connectors.Tests.Jdbc;
+
+/// <summary>What goes in comes out, or an error names the value and the cure. Each type has a column, and each value a row.</summary>
+[Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
+public class TypeRoundTripTests(DatabaseServers servers)
+{
+    private static readonly (string, string) InOslo = ("db.timezone", "Europe/Oslo");
+
+    public static TheoryData<string, int> Runs()
+    {
+        var runs = new TheoryData<string, int>();
+        foreach (var kind in new[] { "mariadb", "postgresql", "sqlite" })
+        {
+            foreach (var seed in TestProfile.Seeds(usual: 2, nightly: 100))
+            {
+                runs.Add(kind, seed);
+            }
+        }
+
+        return runs;
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Runs))]
+    public async Task Values_of_a_table_reach_records_and_another_table(string kind, int seed)
+    {
+        var database = servers.Create(kind);
+        var samples = new ColumnSamples(kind, seed).All();
+        var cells = samples.SelectMany((sample, at) => sample.Values.Select(one => (Column: $"c{at}", sample.Type, one.Sql, one.Value))).ToList();
+        var columns = string.Join(", ", samples.Select((sample, at) => $"c{at} {sample.Type} NULL"));
+        database.Run([
+            .. new[] { "things", "copies", "plain_copies" }.Select(table => $"CREATE TABLE {table} (id INT PRIMARY KEY, {columns})"), "BEGIN",
+            .. cells.Select((cell, id) => $"INSERT INTO things (id, {cell.Column}) VALUES ({id}, {cell.Sql})"), "COMMIT"]);
+        using var server = new MariaDbSettings(database, MariaDbSettings.Oslo, seed % 2 == 0 ? "" : "NO_BACKSLASH_ESCAPES");
+
+        var rows = await ReadAsync(database, "things", cells.Count, InOslo);
+        AssertSame(rows);
+
+        await WriteAsync("copies", rows);
+        AssertSame(await ReadAsync(database, "copies", cells.Count, InOslo));
+
+        var plain = await ReadAsync(database, "things", cells.Count, InOslo, ("milena.column.types", "plain"));
+        Assert.All(plain[0].Schema.Fields, field => Assert.Null(field.Schema.Name));
+        await WriteAsync("plain_copies", plain);
+        AssertSame(await ReadAsync(database, "plain_copies", cells.Count, InOslo));
+
+        void AssertSame(IReadOnlyList<Struct> read) => AssertNone(cells.Zip(read)
+            .Where(pair => !DataValues.AreEqual(pair.First.Value, pair.Second[pair.First.Column]))
+            .Select(pair =>
+                $"{pair.First.Type} {pair.First.Sql}: {JavaText.Of(pair.Second[pair.First.Column])}, not {JavaText.Of(pair.First.Value)}"));
+
+        async Task WriteAsync(string table, IReadOnlyList<Struct> values)
+        {
+            await using var sink = await TestSink.StartAsync(database, ("table.name.format", table), InOslo);
+            await sink.PutAsync([.. values.Select((value, offset) => Record(offset, value))]);
+            AssertNone(sink.Rejected.Select(one => $"{cells[(int)one.Offset]}: {one.Cause}").Concat(sink.Told.Values.OfType<string>()));
+        }
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Runs))]
+    public async Task Values_of_records_reach_the_table_that_a_sink_makes_or_are_refused_by_name(string kind, int seed)
+    {
+        var database = servers.Create(kind);
+        var samples = new ColumnSamples(kind, seed).OfRecords();
+        var cells = samples.SelectMany((sample, at) => sample.Values.Select(value => (Column: $"c{at}", sample.Schema, Value: value))).ToList();
+        var schema = Schema.OfStruct("thing", [new("id", Schema.Int32), .. samples.Select((one, at) => new Field($"c{at}", one.Schema.Optional()))]);
+        using var server = new MariaDbSettings(database, MariaDbSettings.Oslo, seed % 2 == 0 ? "" : "NO_BACKSLASH_ESCAPES");
+        await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
+
+        await sink.PutAsync([.. cells.Select((cell, id) => Record(id, new Struct(schema) { ["id"] = id, [cell.Column] = cell.Value }))]);
+
+        Assert.Equal(cells.Index().Where(one => !HasRoom(one.Item.Schema, one.Item.Value)).Select(one => (long)one.Index),
+            sink.Rejected.Select(one => one.Offset));
+        Assert.All(sink.Rejected, one => Assert.Matches($"'{cells[(int)one.Offset].Column}'.* cannot hold \\S+.*fields.whitelist", one.Cause));
+        if (kind == "sqlite")
+        {
+            // The sink keeps decimals and times as texts there. A view would lose the names of types, so a second table gives them back.
+            database.Run(
+                "ALTER TABLE sales RENAME TO texts",
+                "CREATE TABLE sales (id INT, c0 INT, c1 INT, c2 INT, c3 INT, c4 REAL, c5 REAL, c6 TEXT, c7 TEXT, c8 TEXT, c9 BLOB, "
+                + "c10 DATE, c11 TIME, c12 DATETIME)",
+                "INSERT INTO sales SELECT * FROM texts");
+        }
+
+        var rows = await ReadAsync(database, "sales", cells.Count - sink.Rejected.Count);
+        AssertNone(rows.Select(row => (Sent: cells[Convert.ToInt32(row["id"], CultureInfo.InvariantCulture)], Row: row))
+            .Where(one => !DataValues.AreEqual(one.Sent.Value, As(one.Sent.Value, one.Row[one.Sent.Column])))
+            .Select(one => $"{one.Sent.Schema}: {JavaText.Of(one.Row[one.Sent.Column])}, not {JavaText.Of(one.Sent.Value)}"));
+
+        bool HasRoom(Schema type, object value) => (kind, type.Name, value) switch
+        {
+            ("postgresql", _, string text) => !text.Contains('\0'),
+            ("sqlite", _, float.NaN or double.NaN) => false,
+            ("mariadb", _, float or double) => double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)),
+            ("mariadb", _, BigDecimal number) => number.Unscaled < System.Numerics.BigInteger.Pow(10, 65),
+            ("mariadb", LogicalTypes.Date, int day) => day is < 0 and >= ColumnSamples.FirstDay - 306,
+            ("mariadb", LogicalTypes.Timestamp, long ms) => ms is < 0 and >= (ColumnSamples.FirstDay - 306) * ColumnSamples.DayMs,
+            _ => true,
+        };
+
+        // A database may have a wider type than the record.
+        static object? As(object sent, object? read) => sent switch
+        {
+            BigDecimal number => BigDecimal.Parse($"{read}").WithScale(number.Scale),
+            sbyte or short or int or float => Convert.ChangeType(read, sent.GetType(), CultureInfo.InvariantCulture),
+            _ => read,
+        };
+    }
+
+    [SkippableTheory]
+    [InlineData("postgresql", "NUMERIC", "'NaN'", "NaN", "CAST")]
+    [InlineData("mariadb", "TIME", "'-838:59:59'", "-838:59:59", "milena.column.types")]
+    [InlineData("mariadb", "BIGINT UNSIGNED", "18446744073709551615", "18446744073709551615", "bigint.unsigned.mapping")]
+    [InlineData("sqlite", "INTEGER", "2.5", "2.5", "CAST")]
+    [InlineData("sqlite", "INTEGER", "'many'", "many", "CAST")]
+    [InlineData("sqlite", "TEXT", "x'ff00'", "FF00", "CAST")]
+    public async Task A_value_that_its_field_cannot_hold_is_named(string kind, string type, string sql, string shown, string cure)
+    {
+        var database = servers.Create(kind);
+        database.Run($"CREATE TABLE things (id INT, odd {type})", $"INSERT INTO things VALUES (1, {sql})");
+
+        var refused = await Assert.ThrowsAsync<DataException>(() => ReadAsync(database, "things", 1));
+
+        Assert.Matches($"'odd'.*{shown}.*{cure}", refused.Message);
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("postgresql")]
+    [InlineData("sqlite")]
+    public async Task A_table_that_was_made_by_its_first_values_loses_no_digits_of_later_ones(string kind)
+    {
+        var database = servers.Create(kind);
+        await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
+        (object Price, object Weight)[] sales = [(10L, 0.5), (2.5, 0.5), ("0.1", 0.5), (3.0, 2L), (4L, 9_007_199_254_740_993L), ("many", 0.5)];
+
+        await sink.PutAsync([.. sales.Select((sale, id) => Json(id, ("price", sale.Price), ("weight", sale.Weight)))]);
+
+        // SQLite keeps any value in an INTEGER column.
+        Assert.Equal(kind == "sqlite" ? ["10", "2.5", "0.1", "3", "many"] : ["10", "3"], database.Query("SELECT price FROM sales ORDER BY id"));
+        Assert.All(sink.Rejected, one => Assert.Contains(
+            JavaText.Of(one.Offset == 4 ? sales[4].Weight : sales[one.Offset].Price), one.Cause, StringComparison.Ordinal));
+        Assert.All(sink.Rejected, one => Assert.Contains("ALTER TABLE", one.Cause, StringComparison.Ordinal));
+        if (kind != "sqlite")
+        {
+            database.Run($"ALTER TABLE sales {(kind == "mariadb" ? "MODIFY price" : "ALTER price TYPE")} DECIMAL(30,17)");
+            await sink.PutAsync(Json(9, ("price", 0.1 + 0.2), ("weight", 0.5)));
+            Assert.Equal(["0.30000000000000004"], database.Query("SELECT price FROM sales WHERE id = 9"));
+        }
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("postgresql")]
+    public async Task Values_that_their_columns_change_are_told(string kind)
+    {
+        var database = servers.Create(kind);
+        database.Run("CREATE TABLE sales (id INT, price DECIMAL(10,2), part FLOAT4, name TEXT)");
+        await using var sink = await TestSink.StartAsync(database);
+
+        await sink.PutAsync(Json(0, ("price", 19.999), ("part", 0.123456789), ("name", "cut \ud83d")));
+
+        Assert.Equal(["20.00,cut \uFFFD"], database.Query("SELECT price, name FROM sales"));
+        Assert.Contains("19.999", sink.Told["column sales.price"], StringComparison.Ordinal);
+        Assert.Contains("0.123456789", sink.Told["column sales.part"], StringComparison.Ordinal);
+        Assert.Contains("half", sink.Told["column sales.name"], StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task PostgreSql_names_the_values_that_it_has_no_room_for()
+    {
+        var database = servers.Create("postgresql");
+        database.Run("CREATE TABLE sales (id INT, small SMALLINT, name VARCHAR(3))");
+        await using var sink = await TestSink.StartAsync(database);
+
+        await sink.PutAsync(Json(0, ("small", 1e6)), Json(1, ("name", "Alice")), Json(2, ("name", "😀😀😀 ")));
+
+        Assert.Matches("1000000.*ALTER TABLE.*Alice.*ALTER TABLE", string.Concat(sink.Rejected.Select(one => one.Cause)));
+        Assert.Equal(["😀😀😀"], database.Query("SELECT name FROM sales"));
+    }
+
+    [SkippableFact]
+    public async Task A_lenient_MariaDb_cuts_values_only_if_the_url_says_so()
+    {
+        var database = servers.Create("mariadb");
+        database.Run("CREATE TABLE sales (id INT, small TINYINT, name VARCHAR(3), day DATE)");
+        SinkRecord[] records = [Json(0, ("small", 300L)), Json(1, ("name", "Alice")), Json(2, ("day", 20115L))];
+        await using var sink = await TestSink.StartAsync(database);
+        await using var lenient = await TestSink.StartAsync(new TestDatabase("mariadb", $"{database.Url}&jdbcCompliantTruncation=false"));
+
+        await sink.PutAsync(records);
+        await lenient.PutAsync(records[..2]);
+
+        Assert.Matches("cannot hold 300.*cannot hold Alice.*cannot hold 20115", string.Concat(sink.Rejected.Select(one => one.Cause)));
+        Assert.Equal(["127,null", "null,Ali"], database.Query("SELECT small, name FROM sales ORDER BY id"));
+    }
+
+    [SkippableFact]
+    public async Task Prices_and_dates_are_readable_on_request_and_the_status_says_how()
+    {
+        var database = servers.Create("postgresql");
+        database.Run(
+            "CREATE TABLE things (id INT, price NUMERIC(10,2), free NUMERIC, day DATE, hour TIME, born TIMESTAMP, moment TIMESTAMPTZ, until DATE)",
+            "INSERT INTO things VALUES (1, 0.14, 2.50, '2026-11-02', '09:30', '2026-11-02 09:30:00.5', '2026-11-02 09:30+01', 'infinity')");
+        await using var source = await new TestSource(database.Url, ("mode", "bulk")).StartAsync();
+
+        var usual = (Struct)(await source.ReadAsync(1))[0].Value!;
+        var plain = (await ReadAsync(database, "things", 1, ("milena.column.types", "plain")))[0];
+        var mixed = (await ReadAsync(database, "things", 1, ("milena.column.types", "plain"), ("numeric.mapping", "none")))[0];
+
+        Assert.Equal([BigDecimal.Parse("0.14"), new DateOnly(2026, 11, 2), DateOnly.MaxValue], [usual["price"], usual["day"], usual["until"]]);
+        Assert.Contains("milena.column.types=plain", source.Told["types"], StringComparison.Ordinal);
+        Assert.Equal(
+            "Struct{id=1,price=0.14,free=2.50,day=2026-11-02,hour=09:30:00,born=2026-11-02T09:30:00.5,moment=2026-11-02T08:30:00Z,until=infinity}",
+            JavaText.Of(plain));
+        Assert.Equal([0.14, usual["price"]], [plain["price"], mixed["price"]]);
+    }
+
+    [SkippableFact]
+    public async Task The_infinite_times_of_Javas_driver_are_written_as_such()
+    {
+        var database = servers.Create("postgresql");
+        var schema = Schema.OfStruct("sale", new Field("day", LogicalTypes.DateSchema), new Field("moment", LogicalTypes.TimestampSchema));
+        await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"), InOslo);
+
+        await sink.PutAsync(Record(0, new Struct(schema) { ["day"] = int.MinValue, ["moment"] = 9_223_372_036_825_200_000 }));
+
+        Assert.Equal(["-infinity,infinity"], database.Query("SELECT day::text, moment::text FROM sales"));
+    }
+
+    private static void AssertNone(IEnumerable<string> faults)
+    {
+        var text = string.Join('\n', faults);
+        Assert.True(text.Length == 0, text);
+    }
+
+    private static SinkRecord Record(long offset, object value) =>
+        new(new RecordOrigin("sales", 0, offset), null, null, (value as Struct)?.Schema, value);
+
+    private static SinkRecord Json(long id, params (string Name, object Value)[] fields) =>
+        Record(id, fields.Prepend((Name: "id", Value: id)).ToDictionary(field => (object)field.Name, field => (object?)field.Value));
+
+    private static async Task<IReadOnlyList<Struct>> ReadAsync(TestDatabase database, string table, int count, params (string, string)[] settings)
+    {
+        await using var source = await new TestSource(
+            database.Url, [("table.whitelist", table), ("mode", "incrementing"), ("incrementing.column.name", "id"), .. settings]).StartAsync();
+        return [.. (await source.ReadAsync(count)).Select(record => (Struct)record.Value!)];
+    }
+}

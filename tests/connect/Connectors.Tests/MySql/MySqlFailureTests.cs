@@ -1,0 +1,106 @@
+using Milena.Connectors.Tests.Jdbc;
+using Milena.Support;
+
+namespace Milena.Connectors.Tests.MySql;
+
+public sealed class MySqlFailureTests
+{
+    private const string Nightly = "it starts servers of its own; PROFILE=nightly has it";
+
+    [SkippableTheory]
+    [InlineData("mariadb", "--binlog-checksum=CRC32")]
+    [InlineData("mysql", "--gtid-mode=OFF")]
+    [InlineData("mysql", "--binlog-checksum=NONE")]
+    public async Task Changes_go_on_when_a_killed_server_is_back(string kind, string option)
+    {
+        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        using var server = new MySqlServer(kind, option, "--innodb-flush-log-at-trx-commit=1");
+        await using var db = new CapturedServer(server.Create("shop"));
+        await db.StartWithTableAsync();
+        db.Run("INSERT INTO t VALUES (1, 'a')");
+        await db.ExpectAsync("c 1|a");
+
+        server.Kill();
+        server.Start();
+        db.Run("INSERT INTO t VALUES (2, 'b')");
+
+        await db.ExpectAsync("c 2|b");
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("mysql")]
+    public async Task A_replica_that_takes_over_continues_in_the_middle_of_a_transaction(string kind)
+    {
+        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        using var primary = new MySqlServer(kind);
+        using var replica = new MySqlServer(kind, "--log-bin=other", "--relay-log=relay", "--binlog-row-event-max-size=256");
+        await using var db = new CapturedServer(primary.Create("shop"), "MINIMAL");
+        await db.StartWithTableAsync();
+        var text = new string('x', 200);
+        db.Run($"INSERT INTO t VALUES (1, '{text}'), (2, '{text}'), (3, '{text}')");
+        var records = await db.ExpectAsync($"c 1|{text}", $"c 2|{text}", $"c 3|{text}");
+
+        db.Set(("database.port", $"{replica.Port}"));
+        await db.RestartAsync(records[1].SourceOffset);
+        Assert.Contains("the server lacks transactions that were read already", await db.FailAsync());
+
+        replica.Open().Run(
+            db.IsMariaDb
+                ? $"CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = {primary.Port}, MASTER_USER = 'root', MASTER_USE_GTID = slave_pos"
+                : $"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {primary.Port}, SOURCE_USER = 'root', "
+                    + "SOURCE_AUTO_POSITION = 1",
+            "START REPLICA");
+        var executed = db.IsMariaDb ? "SELECT @@gtid_binlog_pos" : "SELECT @@gtid_executed";
+        Wait.Until(() => replica.Open().Query(executed)[0] == db.Query(executed), TimeSpan.FromMinutes(1), () => "the replica has caught up");
+        primary.Kill();
+        replica.Open("shop").Run("STOP REPLICA", "INSERT INTO t VALUES (4, 'new')");
+        await db.RestartAsync(records[1].SourceOffset);
+
+        await db.ExpectAsync($"c 3|{text}", "c 4|new");
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb", "--binlog-checksum=CRC32", false)]
+    [InlineData("mariadb", "--binlog-checksum=CRC32", true)]
+    [InlineData("mysql", "--gtid-mode=ON", false)]
+    [InlineData("mysql", "--gtid-mode=OFF", true)]
+    public async Task A_reset_log_is_noticed_when_it_has_passed_the_offset(string kind, string option, bool rotates)
+    {
+        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        using var server = new MySqlServer(kind, option);
+        await using var db = new CapturedServer(server.Create("shop"));
+        await db.StartWithTableAsync();
+        db.Run(rotates ? "FLUSH BINARY LOGS" : "DO 0", "INSERT INTO t VALUES (1, 'a')");
+        await db.ExpectAsync("c 1|a");
+        await db.DisposeAsync();
+        // The server keeps the time of a file in seconds.
+        var now = db.Query("SELECT UNIX_TIMESTAMP()");
+        Wait.Until(() => db.Query("SELECT UNIX_TIMESTAMP()") != now, TimeSpan.FromMinutes(1), () => "the next second");
+        db.Run(db.IsMariaDb ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS", "DELETE FROM t");
+        db.Run([.. Enumerable.Range(2, 9).Select(id => $"INSERT INTO t VALUES ({id}, 'new')")]);
+
+        await db.StartAsync();
+        Assert.StartsWith("Changes are missed: the server's log was reset", await db.FailAsync());
+
+        db.Set(("snapshot.mode", "when_needed"));
+        await db.RestartAsync();
+        await db.ExpectAsync([.. Enumerable.Range(2, 9).Select(id => $"r {id}|new")]);
+        db.Run("INSERT INTO t VALUES (11, 'b')");
+        await db.RestartAsync();
+        await db.ExpectAsync("c 11|b");
+    }
+
+    [SkippableFact]
+    public async Task A_table_that_is_truncated_in_capitals_has_its_usual_topic_where_the_server_ignores_case()
+    {
+        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        using var server = new MySqlServer("mariadb", "--lower-case-table-names=1");
+        await using var db = new CapturedServer(server.Create("shop"), "FULL", ("skipped.operations", "none"));
+        await db.StartWithTableAsync();
+
+        db.Run("TRUNCATE SHOP.T");
+
+        Assert.Equal("shop.shop.t", Assert.Single(await db.ExpectAsync("t ")).Topic);
+    }
+}

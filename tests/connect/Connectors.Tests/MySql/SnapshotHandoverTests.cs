@@ -1,0 +1,134 @@
+using Milena.Connect.Api;
+using Milena.Connectors.Tests.Jdbc;
+
+namespace Milena.Connectors.Tests.MySql;
+
+[Collection(DatabaseServers.Name)]
+public sealed class SnapshotHandoverTests(DatabaseServers servers)
+{
+    public static TheoryData<string> Kinds => ["mariadb", "mysql"];
+
+    [SkippableTheory]
+    [MemberData(nameof(Kinds))]
+    public async Task A_table_that_is_swapped_for_its_copy_during_the_snapshot_keeps_its_rows(string kind)
+    {
+        await using var db = new CapturedServer(servers.Create(kind), "FULL", ("max.batch.size", "1"), ("table.exclude.list", @".*\._.*"));
+        db.Run(
+            "CREATE TABLE a (id INT PRIMARY KEY)", "INSERT INTO a VALUES (1), (2), (3)", "CREATE TABLE t LIKE a", "INSERT INTO t VALUES (8), (9)",
+            "CREATE TABLE _t_gho LIKE t", "INSERT INTO _t_gho VALUES (8)");
+        await db.StartAsync();
+        await db.ExpectAsync("r 1");
+
+        db.Run("INSERT INTO _t_gho VALUES (9)", "RENAME TABLE t TO _t_del, _t_gho TO t", "INSERT INTO t VALUES (10)");
+
+        Assert.Contains("r 9", await db.ReadUntilAsync("c 10"));
+    }
+
+    [SkippableFact]
+    public async Task A_snapshot_waits_for_an_XA_transaction_that_is_prepared()
+    {
+        await using var db = new CapturedServer(servers.Create("mariadb"), "FULL", ("max.batch.size", "1"));
+        db.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)");
+        await using var writer = await db.OpenAsync();
+        foreach (var statement in new[] { "XA START 'w'", $"INSERT INTO {db.Name}.t VALUES (2)", "XA END 'w'", "XA PREPARE 'w'" })
+        {
+            await writer.QueryAsync(statement, default);
+        }
+
+        await db.StartAsync();
+        try
+        {
+            Assert.Contains("XA transaction is prepared", await db.WaitForRetryAsync());
+        }
+        finally
+        {
+            await writer.QueryAsync("XA COMMIT 'w'", default);
+        }
+
+        await db.ExpectAsync("r 1", "r 2");
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Kinds))]
+    public async Task With_always_each_start_reads_the_rows_and_then_the_changes_since_the_last_run(string kind)
+    {
+        await using var db = new CapturedServer(servers.Create(kind), "FULL", ("snapshot.mode", "always"), ("snapshot.locking.mode", "none"));
+        await db.StartWithTableAsync();
+        await db.DisposeAsync();
+        db.Run("INSERT INTO t VALUES (1, 'a')", "DELETE FROM t WHERE id = 0");
+
+        await db.StartAsync();
+
+        await db.ExpectAsync("r 1|a", "c 1|a", "d 0|old", "tombstone 0");
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Kinds))]
+    public async Task Changes_can_follow_later_on_a_snapshot_of_initial_only(string kind)
+    {
+        await using var db = new CapturedServer(servers.Create(kind), "FULL", ("snapshot.mode", "initial_only"));
+        await db.StartWithTableAsync();
+        db.Run("INSERT INTO t VALUES (1, 'a')");
+        await db.RestartAsync();
+        await db.WaitForOffsetAsync(_ => db.Notes.GetValueOrDefault("snapshot")?.Contains("no changes follow", StringComparison.Ordinal) == true);
+
+        db.Set(("snapshot.mode", "initial"));
+        await db.RestartAsync();
+
+        await db.ExpectAsync("c 1|a");
+    }
+
+    [SkippableFact]
+    public async Task A_new_snapshot_that_cannot_replay_the_deletes_says_so()
+    {
+        await using var db = new CapturedServer(servers.Create("mariadb"), "FULL", ("snapshot.mode", "always"));
+        db.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)");
+
+        await db.RestartAsync(new Dictionary<string, object?> { ["file"] = "purged.000001", ["pos"] = 4L });
+
+        await db.ExpectAsync("r 1");
+        Assert.Contains("stay in their topics", db.Notes.GetValueOrDefault("missed"));
+    }
+
+    [SkippableFact]
+    public async Task Transactions_of_several_GTID_domains_come_once_over_a_restart()
+    {
+        // The domains stay on the shared server, as they would on any.
+        await using var db = new CapturedServer(servers.Create("mariadb"));
+        await db.StartWithTableAsync();
+        db.Run("SET gtid_domain_id = 7", "INSERT INTO t VALUES (1, 'a'), (2, 'b')", "SET gtid_domain_id = 0", "INSERT INTO t VALUES (3, 'c')");
+        var records = await db.ExpectAsync("c 1|a", "c 2|b", "c 3|c");
+
+        await db.RestartAsync(records[0].SourceOffset);
+        await db.ExpectAsync("c 2|b", "c 3|c");
+        await db.RestartAsync();
+        db.Run("INSERT INTO t VALUES (4, 'd')");
+        await db.ExpectAsync("c 4|d");
+    }
+
+    [SkippableTheory]
+    [InlineData("FULL", "(id INT PRIMARY KEY, h INT INVISIBLE DEFAULT 5, v INT AS (id * 2) VIRTUAL, s INT AS (id + 1) STORED)", "(id) VALUES (1)")]
+    [InlineData("NO_LOG", "(id INT PRIMARY KEY, h INT INVISIBLE DEFAULT 5, v INT AS (id * 2) VIRTUAL, s INT AS (id + 1) STORED)", "(id) VALUES (1)")]
+    [InlineData("FULL", "(id TEXT NOT NULL, n INT, UNIQUE (id))", "VALUES ('a', 1)")]
+    [InlineData("FULL", "(id VARCHAR(9) NOT NULL, n INT NOT NULL, UNIQUE (id(3)), UNIQUE (n))", "VALUES ('abcd', 1)")]
+    [InlineData("FULL", "(a INT NOT NULL, b INT NOT NULL, UNIQUE (b, a), UNIQUE (a, b))", "VALUES (1, 2)")]
+    [InlineData("FULL", "(id INT, s DATE, e DATE, PERIOD FOR p(s, e), PRIMARY KEY (id, p WITHOUT OVERLAPS))", "VALUES (1, 20200101, 20210101)")]
+    [InlineData("FULL", "(a UUID, b UUID)", "VALUES ('123e4567-e89b-12d3-a456-426655440000', '123e4567-e89b-72d3-a456-426655440000')")]
+    [InlineData("FULL", "(a SET('', 'x', 'y'), b SET('x', '', 'y'))", "VALUES (3, 7)")]
+    [InlineData("NO_LOG", "(a ENUM('a\\\\b', 'it''s', 'x,y', 'ü'), b ENUM('a\\\\b', 'it''s'), `c``.d ü` INT)", "VALUES (1, 2, 3)")]
+    [InlineData("FULL", "(a BIT(3), b BIT(11), y YEAR(2), u INT UNSIGNED, c CHAR(5) CHARSET utf32) ENGINE=MyISAM", "VALUES (5, 999, 24, 4e9, 'a ')")]
+    [InlineData("NO_LOG", "(id INT PRIMARY KEY, a INT); CREATE TABLE T (x INT, y INT PRIMARY KEY, z INT)", "VALUES (1, 2)")]
+    [InlineData("FULL", "(id INT, v DECIMAL(4,1) AS (id / 3) VIRTUAL, w TEXT AS (REPEAT('x', id)) VIRTUAL) ENGINE = Aria", "(id) VALUES (2)")]
+    public async Task A_row_and_its_key_are_the_same_in_the_snapshot_and_in_the_log(string metadata, string table, string row)
+    {
+        await using var db = new CapturedServer(servers.Create("mariadb"), metadata, ("tombstones.on.delete", "false"));
+        db.Run([.. $"CREATE TABLE t {table}".Split(';'), $"INSERT INTO t {row}"]);
+        await db.StartAsync();
+        var read = Assert.Single(await db.ReadAsync(1));
+        var (key, shown) = (CapturedServer.Show((Struct?)read.Key), CapturedServer.Show(read)[2..]);
+
+        db.Run("DELETE FROM t", $"INSERT INTO t {row}");
+
+        Assert.All(await db.ExpectAsync($"d {shown}", $"c {shown}"), record => Assert.Equal(key, CapturedServer.Show((Struct?)record.Key)));
+    }
+}

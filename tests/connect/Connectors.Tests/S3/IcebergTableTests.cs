@@ -1,0 +1,299 @@
+using System.Text;
+using Milena.Connect.Api;
+using Milena.Connectors.S3.Iceberg;
+using Milena.ObjectStorage;
+using Milena.Support;
+
+namespace Milena.Connectors.Tests.S3;
+
+[Trait("Set", "Full")]
+public sealed class IcebergTableTests(TestStores stores) : IClassFixture<TestStores>, IAsyncLifetime
+{
+    private readonly GcsMock _mock = new();
+    private TestStore _store = null!;
+    private Bucket _bucket = null!;
+
+    private IcebergReader Table => new(_bucket);
+
+    public async Task InitializeAsync() => Use(await stores.CreateAsync(_mock));
+
+    public Task DisposeAsync()
+    {
+        _bucket.Dispose();
+        return Task.CompletedTask;
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(TestStores.All), MemberType = typeof(TestStores))]
+    public async Task A_task_that_starts_behind_the_table_and_cuts_other_objects_adds_each_record_once(string store)
+    {
+        Skip.IfNot(store == TestStores.Google || TestProfile.IsNightly, "it starts a server; PROFILE=nightly has it");
+        Use(await stores.CreateAsync(store));
+        await using (var first = await StartAsync(3))
+        {
+            await first.PutAsync(Records.Range(0, 7));
+            Assert.Equal(6, await first.CommitAsync(7));
+            Assert.Equal(store == TestStores.Amazon, first.Told.ContainsKey("iceberg"));
+        }
+
+        await using var second = await StartAsync(4);
+        await second.PutAsync(Records.Range(0, 5));
+        Assert.Contains("before the offset 6 are skipped", second.Told["table orders orders-0"]);
+        await second.PutAsync(Records.Range(5, 5));
+
+        Assert.Equal(Ids(10), await Table.IdsAsync());
+    }
+
+    /// <summary>The store carries out the request, and the task does not learn it. It then dies, or tries again.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_task_that_loses_the_answer_to_any_write_of_two_tables_adds_each_record_once(bool dies)
+    {
+        // Two objects, and then for each table a manifest, a list, a version and the hint. The probe of the store comes before them.
+        foreach (var lost in TestProfile.IsNightly ? Enumerable.Range(1, 10) : [5])
+        {
+            var (folder, writes) = (("milena.iceberg.dir", $"{lost}/iceberg"), -2);
+            var records = Records.Range(0, 4).Select((one, at) => one with { Topic = at % 2 == 0 ? "even" : "odd" }).ToList();
+            await using var first = await StartAsync(4, folder, ("topics.dir", $"{lost}/topics"));
+            _mock.After = request => request.Method == "POST" && ++writes == lost ? GcsMock.Error(400, "Lost.") : null;
+            await Assert.ThrowsAnyAsync<ConnectException>(() => first.PutAsync(records));
+            Assert.Equal(0, await first.CommitAsync(4));
+
+            await using var second = await StartAsync(1, folder, ("topics.dir", $"{lost}/topics"));
+            await (dies ? second : first).PutAsync(records);
+
+            using var bucket = _store.Open($"{lost}/");
+            Assert.Equal([0, 2], await new IcebergReader(bucket, "even").IdsAsync());
+            Assert.Equal([1, 3], await new IcebergReader(bucket, "odd").IdsAsync());
+        }
+    }
+
+    [Fact]
+    public async Task Tasks_that_commit_at_the_same_time_lose_nothing()
+    {
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(partition => Task.Run(async () =>
+        {
+            await using var sink = await StartAsync(2, ("tasks.max", "3"));
+            await sink.PutAsync(RecordsOf(partition, 8));
+        })));
+
+        Assert.Equal(Ids(24), await Table.IdsAsync());
+        // For each commit a version, a list and a manifest; and the hint.
+        Assert.Equal((12 * 3) + 1, (await _bucket.ListAsync("iceberg/", () => { }, default)).Count);
+    }
+
+    [Fact]
+    public async Task Of_two_tasks_that_have_the_same_partition_the_slower_one_fails()
+    {
+        await using var replaced = await StartAsync(5);
+        await using var owner = await StartAsync(2);
+        await replaced.PutAsync(Records.Range(0, 4));
+        await owner.PutAsync(Records.Range(0, 2));
+
+        var failure = await Assert.ThrowsAsync<ConnectException>(() => replaced.PutAsync(Records.Plain(4)));
+
+        Assert.StartsWith("Another task has written", failure.Message);
+        await owner.PutAsync(Records.Range(2, 4));
+        Assert.Equal(Ids(6), await Table.IdsAsync());
+    }
+
+    [Fact]
+    public async Task Records_of_a_topic_that_was_created_again_are_added()
+    {
+        await using var first = await StartAsync(3);
+        await first.PutAsync(Records.Range(0, 3));
+        await using var second = await StartAsync(2);
+
+        await second.PutAsync(
+            Records.Of(0, null, Records.Plain(3).Value, Records.Noon.AddDays(1)), Records.Of(1, null, Records.Plain(4).Value, Records.Noon));
+
+        Assert.Equal(Ids(5), await Table.IdsAsync());
+    }
+
+    [Fact]
+    public async Task Columns_follow_values_without_a_schema_and_a_contradiction_rejects_its_record()
+    {
+        await using var sink = await StartAsync(2, ("partitioner.class", "FieldPartitioner"), ("partition.field.name", "id"));
+
+        await sink.PutAsync(
+            Records.Plain(0, ("price", 1L), ("later", null)), Records.Plain(1, ("price", 1.5)),
+            Records.Plain(2, ("price", 2L), ("later", 7L)), Records.Plain(3, ("price", "free")), Records.Plain(4, ("PRICE", 1L)), Records.Plain(5),
+            Records.Plain(6, ("later", 7.5)), Records.Plain(7), Records.Plain(8));
+
+        Assert.Equal("id long, price double, later long", await Table.ColumnsAsync());
+        Assert.Equal([3, 4, 6], sink.Rejected.Select(one => one.Offset));
+        Assert.StartsWith("The field 'later' is double here, and long in the table.", sink.Rejected[^1].Cause);
+        Assert.Equal([0, 1, 2, 5, 7, 8], await Table.IdsAsync());
+    }
+
+    [Fact]
+    public async Task A_whole_number_is_never_rounded_to_fit_a_column_of_fractions()
+    {
+        const long Odd = (1L << 53) + 1;
+        await using var sink = await StartAsync(3);
+
+        await sink.PutAsync(
+            Records.Plain(0, ("price", 1.5), ("serial", 1L)), Records.Plain(1, ("price", Odd)), Records.Plain(2, ("serial", Odd)),
+            Records.Plain(3, ("serial", 0.5)), Records.Plain(4, ("serial", 2L)),
+            Records.Plain(5, ("price", Odd)), Records.Plain(6, ("price", Odd - 1)), Records.Plain(7, ("serial", long.MaxValue)), Records.Plain(8));
+
+        Assert.Equal([1, 3, 5], sink.Rejected.Select(one => one.Offset));
+        Assert.Equal("id long, price double, serial long", await Table.ColumnsAsync());
+        Assert.Equal([0, 2, 4, 6, 7, 8], await Table.IdsAsync());
+    }
+
+    [Fact]
+    public async Task A_value_in_the_name_of_a_folder_does_not_end_the_address_of_an_object()
+    {
+        await using var sink = await StartAsync(1, ("partitioner.class", "FieldPartitioner"), ("partition.field.name", "tag"));
+
+        await sink.PutAsync(Records.Plain(0, ("tag", @"#a?b\c")));
+
+        Assert.Contains("/tag=%23a%3Fb%5Cc/", Assert.Single(await _bucket.ListAsync("topics/", () => { }, default)).Name);
+        Assert.Equal([0], await Table.IdsAsync());
+    }
+
+    [SkippableFact]
+    public async Task Manifests_are_merged_and_the_files_of_old_versions_are_deleted()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it makes many commits; PROFILE=nightly has it");
+        const int Kept = 3, Commits = IcebergTable.MergedManifests + Kept + 1;
+        await using var sink = await StartAsync(1, ("milena.iceberg.dir", "first"));
+        await sink.PutAsync(Records.Plain(0));
+        var stored = Assert.Single(await _bucket.ListAsync("topics/", () => { }, default));
+        var table = new IcebergTable(new TableFolder(_bucket, "iceberg/orders", Kept));
+        var file = new DataFile(stored.Name, 1, stored.Size, Records.Order);
+
+        foreach (var at in Enumerable.Range(0, Commits))
+        {
+            await table.CommitAsync([file], TestSink.Partition, at == 0 ? null : new Mark(at, 0, ""), new Mark(at + 1, 0, ""), default);
+        }
+
+        Assert.Equal(Commits, (await Table.IdsAsync()).Count);
+        Assert.Equal(Kept + 1, (await Table.ManifestsAsync(^1)).Count);
+        Assert.Equal((2 * Kept) + Kept + 1 + 1, (await _bucket.ListAsync("iceberg/", () => { }, default)).Count);
+    }
+
+    [Fact]
+    public async Task A_table_that_another_program_has_changed_and_other_formats_are_refused()
+    {
+        await using var sink = await StartAsync(1);
+        await sink.PutAsync(Records.Plain(0));
+        var copy = Encoding.UTF8.GetBytes((await Table.MetadataAsync()).ToJsonString());
+        await _bucket.PutAsync("iceberg/orders/metadata/v2.metadata.json", new MemoryStream(copy), default);
+
+        Assert.StartsWith("Another program", (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Plain(1)))).Message);
+        Assert.Single(await _store.Sink.FindProblemsAsync(_store.Configure(_store.Sink, ("milena.iceberg.enabled", "true")), default));
+    }
+
+    [SkippableFact]
+    public async Task Several_tasks_are_refused_where_the_store_ignores_conditions()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it starts a server; PROFILE=nightly has it");
+        Use(await stores.CreateAsync(TestStores.Amazon));
+        await using var sink = await StartAsync(1, ("tasks.max", "2"));
+
+        Assert.Contains("tasks.max=1", (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Plain(0)))).Message);
+    }
+
+    [SkippableFact]
+    public async Task Pyiceberg_and_DuckDB_read_every_type_through_changes_of_the_schema()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it starts Python; PROFILE=nightly has it");
+        var narrow = Schema.OfStruct("Item", new Field("n", Schema.Int16));
+        var wide = Schema.OfStruct("Item", new Field("n", Schema.Int64), new Field("s", Schema.String));
+        (string Name, Schema Schema, object Value)[] before =
+        [
+            ("id", Schema.Int32, 0), ("part", Schema.Float32, 0.5f), ("gone away", Schema.Boolean, true),
+            ("raw", Schema.Bytes, new byte[] { 65, 255 }),
+            ("day", LogicalTypes.DateSchema, new DateOnly(1969, 12, 31)), ("hour", LogicalTypes.TimeSchema, new TimeOnly(23, 59, 59, 999)),
+            ("moment", LogicalTypes.TimestampSchema, Records.Noon.UtcDateTime.AddMilliseconds(1)),
+            ("price", LogicalTypes.DecimalSchema(2), BigDecimal.Parse("-123456789012345678901234567890123456.78")),
+            ("items", Schema.OfArray(narrow), new object?[] { new Struct(narrow) { ["n"] = (short)1 } }),
+            ("tags", Schema.OfMap(Schema.String, Schema.Int32), new Dictionary<object, object?> { ["é"] = 2 }),
+        ];
+        (string Name, Schema Schema, object Value)[] after =
+        [
+            ("city", Schema.String, "Tromsø"), ("id", Schema.Int64, long.MaxValue), ("part", Schema.Float64, 0.1),
+            ("items", Schema.OfArray(wide), new object?[] { new Struct(wide) { ["n"] = long.MinValue, ["s"] = "new" } }),
+        ];
+        await using var sink = await StartAsync(1);
+
+        await sink.PutAsync(
+            RecordOf(0, before), RecordOf(1, after), RecordOf(2, [("id", Schema.Int32, 1)]), RecordOf(3, [("id", Schema.String, "")]));
+
+        Assert.Equal(3, Assert.Single(sink.Rejected).Offset);
+        string[] rows =
+        [
+            """{"id":0,"part":0.5,"gone away":true,"raw":"A\\xFF","day":"1969-12-31","hour":"23:59:59.999","moment":"2026-05-01 12:00:00.001+00","""
+                + """ "price":"-123456789012345678901234567890123456.78","items":[{"n":1,"s":null}],"tags":{"é":2},"city":null}"""[1..],
+            """{"id":9223372036854775807,"part":0.1,"gone away":null,"raw":null,"day":null,"hour":null,"moment":null,"price":null,"""
+                + """ "items":[{"n":-9223372036854775808,"s":"new"}],"tags":null,"city":"Tromsø"}"""[1..],
+        ];
+        const string Query = "SELECT * REPLACE (price::text AS price) FROM {0} WHERE id <> 1";
+        Assert.Equal(
+            [rows[0], rows[0], rows[1], rows[1]],
+            await Table.QueryAsync($"{Query.Replace("{0}", "t")} UNION ALL BY NAME {Query.Replace("{0}", "files")} ORDER BY id"));
+
+        static SinkRecord RecordOf(long offset, (string Name, Schema Schema, object Value)[] fields)
+        {
+            var value = new Struct(Schema.OfStruct("Order", [.. fields.Select(one => new Field(one.Name, one.Schema))]));
+            Array.ForEach(fields, one => value[one.Name] = one.Value);
+            return Records.Of(offset, value.Schema, value);
+        }
+    }
+
+    [SkippableFact]
+    public async Task Pyiceberg_and_DuckDB_find_each_record_once_after_many_commits_of_tasks_that_die()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it starts Python; PROFILE=nightly has it");
+        const int Each = 80, Tasks = 3;
+        var chance = new Random(1);
+        _mock.After = _ => chance.Next(60) == 0 ? GcsMock.Error(400, "Lost.") : null;
+
+        await Task.WhenAll(Enumerable.Range(0, Tasks).Select(partition => Task.Run(async () =>
+        {
+            var records = RecordsOf(partition, Each);
+            for (var run = 0; ; run++)
+            {
+                // Odd runs cut other objects, and may leave the last record waiting.
+                await using var sink = await StartAsync(1 + (run % 2), ("tasks.max", $"{Tasks}"), ("milena.iceberg.kept.versions", "100"));
+                var failure = await Record.ExceptionAsync(() => sink.PutAsync(records));
+                if (failure is null && run % 2 == 0)
+                {
+                    return;
+                }
+
+                Assert.Contains("Lost.", failure?.Message ?? "Lost.");
+            }
+        })));
+
+        _mock.After = _ => null;
+        Assert.Equal(TableVersion.Snapshots, (await Table.MetadataAsync())["snapshots"]!.AsArray().Count);
+        Assert.NotEmpty(await Table.ManifestsAsync(0));
+        Assert.Equal(
+            [$$"""{"rows":{{Each * Tasks}},"ids":{{Each * Tasks}}}"""],
+            await Table.QueryAsync("SELECT COUNT(*) AS rows, COUNT(DISTINCT id) AS ids FROM t"));
+    }
+
+    private static IEnumerable<long> Ids(int count) => Enumerable.Range(0, count).Select(id => (long)id);
+
+    /// <summary>Their ids differ from those of the other partitions.</summary>
+    private static List<SinkRecord> RecordsOf(int partition, int count) =>
+    [
+        .. Records.Range(partition * count, count)
+            .Select((one, offset) => new SinkRecord(new RecordOrigin("orders", partition, offset), null, null, null, one.Value, Records.Noon))
+    ];
+
+    private void Use(TestStore store)
+    {
+        _bucket?.Dispose();
+        (_store, _bucket) = (store, store.Open(""));
+    }
+
+    private Task<TestSink> StartAsync(int flushSize, params (string Name, string? Value)[] settings) => TestSink.StartUncheckedAsync(
+        _store.Configure(
+            _store.Sink, [("format.class", "ParquetFormat"), ("milena.iceberg.enabled", "true"), ("flush.size", $"{flushSize}"), .. settings]),
+        _store.Kind);
+}

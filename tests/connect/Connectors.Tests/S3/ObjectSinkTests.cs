@@ -1,0 +1,116 @@
+using System.Xml.Linq;
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Tests.S3;
+
+[Trait("Set", "Full")]
+public sealed class ObjectSinkTests(ObjectServer server) : IClassFixture<ObjectServer>
+{
+    [SkippableFact]
+    public async Task An_object_has_the_name_of_its_first_record_and_a_line_for_each()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "3"));
+        await sink.PutAsync(Records.Range(7, 7));
+        Assert.Equal(
+            ["topics/orders/partition=0/orders+0+0000000007.json", "topics/orders/partition=0/orders+0+0000000010.json"], await bucket.KeysAsync());
+        Assert.Equal(["{\"id\":10}", "{\"id\":11}", "{\"id\":12}"], await bucket.LinesAsync("topics/orders/partition=0/orders+0+0000000010.json"));
+        Assert.True(sink.WantsCommit);
+        Assert.Equal(13, await sink.CommitAsync(14));
+    }
+
+    [SkippableFact]
+    public async Task A_task_that_starts_again_writes_the_same_objects()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        long committed;
+        await using (var first = await TestSink.StartAsync(bucket, ("flush.size", "10")))
+        {
+            await first.PutAsync(Records.Range(0, 15));
+            committed = await first.CommitAsync(15);
+            // These two objects are written, and nothing is committed any more.
+            await first.PutAsync(Records.Range(15, 18));
+        }
+
+        await using var second = await TestSink.StartAsync(bucket, ("flush.size", "10"));
+        await second.PutAsync(Records.Range(committed, 50 - (int)committed));
+        Assert.Equal(50, await second.CommitAsync(50));
+        Assert.Equal(Enumerable.Range(0, 50), await bucket.NumbersAsync());
+    }
+
+    [SkippableFact]
+    public async Task Access_encryption_and_tags_are_asked_for()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        using var store = new FaultyStore(bucket.Url);
+        await using var sink = await TestSink.StartAsync(
+            bucket,
+            ("store.url", store.Url), ("flush.size", "2"), ("s3.acl.canned", "bucket-owner-full-control"), ("s3.ssea.name", "aws:kms"),
+            ("s3.sse.kms.key.id", "my-key"),
+            ("s3.object.tagging", "true"), ("s3.object.tagging.key.value.pairs", "team:sales"), ("s3.object.behavior.on.tagging.error", "fail"));
+        await sink.PutAsync(Records.Range(3, 2));
+        var headers = store.Headers.Single(
+            one => one.Key.StartsWith("PUT", StringComparison.Ordinal) && !one.Key.EndsWith("tagging", StringComparison.Ordinal)).Value;
+        Assert.Equal(
+            ("bucket-owner-full-control", "aws:kms", "my-key"),
+            (headers["x-amz-acl"], headers["x-amz-server-side-encryption"], headers["x-amz-server-side-encryption-aws-kms-key-id"]));
+        var tags = XDocument.Parse(Assert.Single(store.Tags).Value).Descendants().Where(tag => tag.Name.LocalName == "Tag")
+            .Select(tag => string.Join('=', tag.Elements().Select(part => part.Value)));
+        Assert.Equal(["endOffset=4", "recordCount=2", "startOffset=3", "team=sales"], tags.Order(StringComparer.Ordinal));
+    }
+
+    /// <summary>Tasks die at any moment, also between an object and its commit, and while the store has trouble.</summary>
+    [SkippableTheory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task No_record_is_missing_or_there_twice_however_often_tasks_die(int seed)
+    {
+        const int Count = 600;
+        using var bucket = await server.CreateBucketAsync();
+        using var store = new FaultyStore(bucket.Url);
+        var random = new Random(seed);
+        (string, string)[] settings =
+        [
+            ("store.url", store.Url),
+            ("flush.size", "40"),
+            ("s3.part.retries", "0"),
+            ("partitioner.class", "FieldPartitioner"),
+            ("partition.field.name", "city")
+        ];
+        for (var committed = 0L; committed < Count;)
+        {
+            store.Fault = (_, _) => null;
+            await using var sink = await TestSink.StartAsync(bucket, settings);
+            store.Fault = (method, _) => method == "PUT" && random.Next(8) == 0 ? (500, "InternalError") : null;
+            var (next, death, records) = (committed, random.Next(1, 12), Array.Empty<SinkRecord>());
+            for (var i = 0; i < death && next < Count; i++)
+            {
+                if (records.Length == 0)
+                {
+                    records =
+                    [
+                        .. Enumerable.Range((int)next, (int)Math.Min(random.Next(1, 100), Count - next))
+                            .Select(id => Records.Plain(id, ("city", $"city-{id * 7 % 5}")))
+                    ];
+                }
+
+                try
+                {
+                    await sink.PutAsync(records);
+                    next += records.Length;
+                    records = [];
+                }
+                catch (RetriableException)
+                {
+                    // A worker gives the same records again, unless it dies.
+                    continue;
+                }
+
+                committed = random.Next(3) == 0 ? await sink.CommitAsync(next) : committed;
+            }
+        }
+
+        Assert.Equal(Enumerable.Range(0, Count), (await bucket.NumbersAsync()).Order());
+    }
+}

@@ -1,0 +1,350 @@
+using System.Text;
+using Milena.Connect.Api;
+using Milena.Connectors.S3;
+using Milena.Connectors.Tests.Http;
+
+namespace Milena.Connectors.Tests.S3;
+
+public sealed class ObjectSourceTests(TestStores stores) : IClassFixture<TestStores>
+{
+    private const string Series = "topics/orders/partition=0/orders+0+";
+
+    private static readonly Schema Place = Schema.OfStruct(
+        "Place", new Field("city", Schema.String.Optional()), new Field("codes", Schema.OfArray(Schema.Int32)));
+
+    private static readonly Schema All = Schema.OfStruct(
+        "All",
+        new Field("id", Schema.Int64),
+        new Field("small", Schema.Int16.Optional()),
+        new Field("text", Schema.String.Optional()),
+        new Field("single", Schema.Float32.Optional()),
+        new Field("score", Schema.Float64.Optional()),
+        new Field("active", Schema.Boolean.Optional()),
+        new Field("picture", Schema.Bytes.Optional()),
+        new Field("balance", LogicalTypes.DecimalSchema(2).Optional()),
+        new Field("born", LogicalTypes.DateSchema.Optional()),
+        new Field("wakes", LogicalTypes.TimeSchema.Optional()),
+        new Field("seen", LogicalTypes.TimestampSchema.Optional()),
+        new Field("home", Place.Optional()),
+        new Field("others", Schema.OfArray(Place.Optional()).Optional()),
+        new Field("grid", Schema.OfArray(Schema.OfArray(Schema.String.Optional()).Optional()).Optional()),
+        new Field("limits", Schema.OfMap(Schema.String, Schema.Int32.Optional()).Optional()),
+        new Field("byNumber", Schema.OfMap(Schema.Int32, Schema.OfMap(Schema.Int64, Schema.String)).Optional()));
+
+    [Theory]
+    [InlineData("JsonFormat", "gcs.compression.type", "none")]
+    [InlineData("JsonFormat", "gcs.compression.type", "gzip")]
+    [InlineData("AvroFormat", "avro.codec", "null")]
+    [InlineData("AvroFormat", "avro.codec", "deflate")]
+    [InlineData("AvroFormat", "avro.codec", "snappy")]
+    [InlineData("ParquetFormat", "parquet.codec", "none")]
+    [InlineData("ParquetFormat", "parquet.codec", "snappy")]
+    [InlineData("ParquetFormat", "parquet.codec", "gzip")]
+    [InlineData("ParquetFormat", "parquet.codec", "zstd")]
+    [InlineData("ParquetFormat", "parquet.codec", "brotli")]
+    [InlineData("ParquetFormat", "parquet.codec", "lz4_raw")]
+    public async Task Values_keys_and_headers_come_back_from_every_format(string format, string setting, string codec)
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        Header[] headers = [new("source", null, "web"), new("source", null, null)];
+        var written = Values().Select((value, at) => Records.Of(at, All, value) with { Headers = headers[..(at % 3)] }).ToList();
+        await WriteAsync(
+            store, written, ("format.class", format), (setting, codec), ("json.decimal.format", "NUMERIC"), ("store.kafka.keys", "true"),
+            ("keys.format.class", format), ("store.kafka.headers", "true"), ("headers.format.class", format));
+
+        var read = await new TestSource(store).ReadAsync();
+
+        Assert.Equal(written.Select(TextOf), read.Select(TextOf));
+        Assert.All(read, record => Assert.Equal(("orders", 0), (record.Topic, record.Partition)));
+        if (format != "JsonFormat")
+        {
+            Assert.Equal(All.Fields.Skip(2).Take(9).Select(TypeOf), read[0].ValueSchema!.Fields.Skip(2).Take(9).Select(TypeOf));
+            read.ForEach(record => ((Struct)record.Value!).Validate());
+        }
+
+        static (string, SchemaType, string?) TypeOf(Field field) => (field.Name, field.Schema.Type, field.Schema.Name);
+
+        static string TextOf(ConnectRecord record) =>
+            $"{record.Key} {string.Join(',', record.Headers.Select(one => (one.Name, one.Value)))} "
+            + new PlainJson().ToText(record.ValueSchema, record.Value);
+    }
+
+    [Theory]
+    [InlineData("none")]
+    [InlineData("gzip")]
+    public async Task Bytes_come_back_as_they_were(string compression)
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        byte[][] values = [[0, 10, 255], [], [.. Enumerable.Repeat((byte)'<', 100_000)], [1]];
+        (string, string?)[] shape = [("format.bytearray.separator", "<|>"), ("format.bytearray.extension", ".raw"), ("topics.dir", "")];
+        await WriteAsync(
+            store,
+            [.. values.Select((value, at) => Records.Of(at, Schema.Bytes, value))],
+            [("format.class", "ByteArrayFormat"), ("gcs.compression.type", compression), .. shape]);
+
+        Assert.Equal(values, (await new TestSource(store, shape).ReadAsync()).Select(record => (byte[])record.Value!));
+    }
+
+    [SkippableTheory]
+    [Trait("Set", "Full")]
+    [MemberData(nameof(TestStores.All), MemberType = typeof(TestStores))]
+    public async Task Each_record_comes_once_and_in_order_however_often_tasks_die(string kind)
+    {
+        var store = await stores.CreateAsync(kind);
+        // Without zeros in front, names do not sort as offsets do.
+        await using var sink = await store.StartSinkAsync(("flush.size", "4"), ("filename.offset.zero.pad.width", "0"));
+        var (source, read) = (new TestSource(store), new List<long>());
+        await sink.PutAsync(Records.Range(0, 12));
+        foreach (var most in new[] { 1, 3, 5 })
+        {
+            read.AddRange(await source.ReadIdsAsync(most));
+        }
+
+        await sink.PutAsync(Records.Range(12, 4));
+        read.AddRange(await source.ReadIdsAsync());
+
+        Assert.Equal(Enumerable.Range(0, 16).Select(id => (long)id), read);
+        Assert.Empty(await source.ReadAsync());
+    }
+
+    [Fact]
+    public async Task Objects_that_a_sink_writes_again_in_other_sizes_repeat_and_skip_nothing()
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        var source = new TestSource(store);
+        await WriteAsync(store, Records.Range(0, 3));
+        await WriteAsync(store, Records.Range(3, 3));
+        Assert.Equal([0, 1, 2, 3, 4, 5], await source.ReadIdsAsync());
+
+        await WriteAsync(store, Records.Range(0, 8));
+        await WriteAsync(store, Records.Range(8, 3));
+        Assert.Equal([6], await source.ReadIdsAsync(1));
+        Assert.Equal([7, 8, 9, 10], await source.ReadIdsAsync());
+
+        await WriteAsync(store, Records.Range(8, 1));
+        await WriteAsync(store, Records.Range(9, 3));
+        Assert.Equal([11], await source.ReadIdsAsync());
+    }
+
+    [Fact]
+    public async Task An_object_that_a_listing_misses_is_read_before_the_one_that_it_shows()
+    {
+        var mock = new GcsMock();
+        var store = await stores.CreateAsync(mock);
+        await WriteAsync(store, Records.Range(0, 1));
+        await WriteAsync(store, Records.Range(1, 1));
+        var listings = 0;
+        mock.After = request => request.Query("prefix") == "topics/" && ++listings == 1
+            ? new TestAnswer($$"""{"items": [{"name": "{{Series}}0000000001.json", "size": "9", "timeCreated": "2026-05-01T12:00:02Z"}]}""")
+            : null;
+
+        Assert.Equal([0, 1], await new TestSource(store).ReadIdsAsync());
+    }
+
+    [Fact]
+    public async Task Tasks_share_partitions_and_a_folder_that_is_late_is_still_read()
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        (string, string?)[] byCity = [("partitioner.class", "FieldPartitioner"), ("partition.field.name", "city")];
+        var source = new TestSource(store, ("restore.topics", "orders"));
+        await WriteAsync(store, [Of("orders", 0, 5, "Rome"), Of("orders", 0, 6, "Oslo")], byCity);
+        await WriteAsync(store, [Of("orders", 1, 7, "Rome")], byCity);
+        await WriteAsync(store, [Of("orders.old", 0, 8, "Rome")], byCity);
+
+        var read = await source.ReadAsync(tasks: 2);
+        Assert.Equal([(0, 5L), (0, 6L), (1, 7L)], read.OrderBy(one => one.Partition).Select(one => (one.Partition!.Value, TestSource.IdOf(one))));
+
+        await WriteAsync(store, [Of("orders", 0, 4, "Bern")], byCity);
+        Assert.Equal([4], await source.ReadIdsAsync());
+
+        static SinkRecord Of(string topic, int partition, long offset, string city) =>
+            new(new RecordOrigin(topic, partition, offset), null, null, null, Records.Plain(offset, ("city", city)).Value, Records.Noon);
+    }
+
+    [Fact]
+    public async Task Values_wait_for_their_keys_and_tombstones_come_back()
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        (string, string?)[] withKeys = [("store.kafka.keys", "true"), ("behavior.on.null.values", "write")];
+        var source = new TestSource(store);
+        await WriteAsync(store, [Records.Plain(0), Records.Of(1, null, null)], withKeys);
+        await WriteAsync(store, Records.Range(2, 1));
+
+        Assert.Equal([("key-0", false), ("key-1", true)], (await source.ReadAsync()).Select(one => ((string)one.Key!, one.IsTombstone)));
+        Assert.StartsWith($"{Series}0000000002.json waits", source.Told["waiting"], StringComparison.Ordinal);
+
+        await WriteAsync(store, Records.Range(2, 1), withKeys);
+        Assert.Equal("key-2", Assert.Single(await source.ReadAsync()).Key);
+        Assert.Null(source.Told["waiting"]);
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(1, true)]
+    public async Task A_first_object_is_not_read_without_its_keys_and_headers_when_the_sink_dies_between_them(int written, bool isTombstone)
+    {
+        var mock = new GcsMock();
+        var (store, writes) = (await stores.CreateAsync(mock), 0);
+        (string, string?)[] whole = [("store.kafka.keys", "true"), ("store.kafka.headers", "true"), ("behavior.on.null.values", "write")];
+        SinkRecord[] records = [(isTombstone ? Records.Of(0, null, null) : Records.Plain(0)) with { Headers = [new("source", null, "web")] }];
+        var source = new TestSource(store);
+        mock.After = request => request.Method == "POST" && ++writes == written ? GcsMock.Error(400, "Lost.") : null;
+        await Assert.ThrowsAsync<ConnectException>(() => WriteAsync(store, records, whole));
+
+        var read = await source.ReadAsync();
+        await WriteAsync(store, records, whole);
+        read.AddRange(await source.ReadAsync());
+
+        Assert.Equal([("key-0", 1)], read.Select(one => ((string?)one.Key, one.Headers.Count)));
+    }
+
+    [Fact]
+    public async Task Bytes_that_hold_the_separator_do_not_make_the_source_skip_the_next_objects()
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        var source = new TestSource(store);
+        foreach (var (offset, text) in Enumerable.Index(["a\nb\nc", "d\ne", "f"]))
+        {
+            await WriteAsync(store, [Records.Of(offset, Schema.String, text)], ("format.class", "ByteArrayFormat"));
+        }
+
+        List<SourceRecord> read = [.. await source.ReadAsync(2), .. await source.ReadAsync(2), .. await source.ReadAsync()];
+
+        Assert.Equal("abcdef", string.Concat(read.Select(one => Encoding.UTF8.GetString((byte[])one.Value!))));
+    }
+
+    [Theory]
+    [InlineData("a\nb", "value", "none")]
+    [InlineData("key", "a\nb", "gzip")]
+    public async Task No_value_gets_the_key_of_another_because_bytes_hold_the_separator(string key, string value, string compression)
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        (string, string?)[] bytes =
+        [
+            ("format.class", "ByteArrayFormat"), ("store.kafka.keys", "true"), ("keys.format.class", "ByteArrayFormat"),
+            ("gcs.compression.type", compression),
+        ];
+        await WriteAsync(store, [Of(0, "first", "whole")], bytes);
+        await WriteAsync(store, [Of(1, key, value), .. Enumerable.Range(2, 4).Select(offset => Of(offset, "key", "value"))], bytes);
+        var source = new TestSource(store);
+
+        Assert.Equal("first"u8.ToArray(), Assert.Single(await source.ReadAsync(1)).Key);
+        Assert.Contains("separator", (await Assert.ThrowsAsync<ConnectException>(() => source.ReadAsync(1))).Message, StringComparison.Ordinal);
+
+        static SinkRecord Of(int offset, string key, string value) =>
+            new(new RecordOrigin("orders", 0, offset), Schema.String, key, Schema.String, value, Records.Noon);
+    }
+
+    [Fact]
+    public async Task Records_go_to_their_own_topic_when_its_name_holds_the_delimiter_of_folders()
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        (string, string?) flat = ("directory.delim", "_");
+        string[] topics = ["orders", "orders_old"];
+        foreach (var topic in topics)
+        {
+            await WriteAsync(store, [new(new RecordOrigin(topic, 0, 0), null, null, null, Records.Plain(0).Value, Records.Noon)], flat);
+        }
+
+        Assert.Equal(topics, (await new TestSource(store, flat).ReadAsync()).Select(one => one.Topic).Order(StringComparer.Ordinal));
+        Assert.Equal("orders", Assert.Single(await new TestSource(store, flat, ("restore.topics", "orders")).ReadAsync()).Topic);
+    }
+
+    [Theory]
+    [InlineData(".json", "{\"id\": 0}\n{\"id\"")]
+    [InlineData(".json", "{\"id\": 0}}\n")]
+    [InlineData(".json.gz", "no gzip")]
+    [InlineData(".avro", "Obj\u0001")]
+    [InlineData(".snappy.parquet", "PAR1 and no more than PAR1")]
+    public async Task A_damaged_object_ends_the_task_and_is_named(string ending, string content)
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        using var bucket = store.Open("");
+        await bucket.PutAsync($"{Series}0{ending}", new MemoryStream(Encoding.UTF8.GetBytes(content)), default);
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => new TestSource(store).ReadAsync());
+        Assert.StartsWith($"The object {Series}0{ending} cannot be read", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_store_that_is_away_is_waited_for_and_foreign_objects_are_named()
+    {
+        var mock = new GcsMock();
+        var store = await stores.CreateAsync(mock);
+        await WriteAsync(store, Records.Range(0, 2));
+        using var bucket = store.Open("");
+        await bucket.PutAsync("topics/orders/notes.txt", new MemoryStream([1]), default);
+        var (connector, context) = (new GcsSourceConnector(), new TestSource(store));
+        await using var task = connector.CreateTask();
+        await task.StartAsync(context, store.Configure(connector, ("gcs.part.retries", "0")), default);
+
+        mock.After = request => request.Query("alt") is null ? null : GcsMock.Error(503, "Backend Error");
+        await Assert.ThrowsAsync<RetriableException>(() => task.PollAsync(default).AsTask());
+        mock.After = _ => null;
+
+        Assert.Equal([0, 1], (await task.PollAsync(default)).Select(TestSource.IdOf));
+        Assert.Contains("topics/orders/notes.txt", context.Told["objects"], StringComparison.Ordinal);
+    }
+
+    [SkippableTheory]
+    [InlineData("JsonFormat")]
+    [InlineData("AvroFormat")]
+    [InlineData("ParquetFormat")]
+    public async Task An_object_with_many_parts_blocks_and_row_groups_comes_back(string format)
+    {
+        Skip.IfNot(Support.TestProfile.IsNightly, "Each object has 24 MB.");
+        var store = await stores.CreateAsync(TestStores.Microsoft);
+        var texts = Enumerable.Range(0, 2400).Select(_ => System.Security.Cryptography.RandomNumberGenerator.GetHexString(10_000)).ToList();
+        await WriteAsync(
+            store, [.. texts.Select((text, at) => Records.WithSchema(at, text))], ("format.class", format), ("azblob.block.size", "5242880"));
+
+        var read = await new TestSource(store).ReadAsync();
+        Assert.Equal(texts, read.Select(one => one.Value is Struct row ? row["city"] : ((Dictionary<object, object?>)one.Value!)["city"]));
+    }
+
+    /// <summary>Writes one object for each folder.</summary>
+    private static async Task WriteAsync(TestStore store, IReadOnlyList<SinkRecord> records, params (string, string?)[] settings)
+    {
+        await using var sink = await store.StartSinkAsync([("flush.size", $"{records.Count}"), .. settings]);
+        await sink.PutAsync(records);
+        Assert.Empty(sink.Rejected);
+    }
+
+    private static IEnumerable<Struct> Values()
+    {
+        var rome = new Struct(Place) { ["city"] = "Rome", ["codes"] = new List<object?> { 1, 2 } };
+        var nowhere = new Struct(Place) { ["codes"] = new List<object?>() };
+        yield return new Struct(All)
+        {
+            ["id"] = long.MinValue,
+            ["small"] = (short)-3,
+            ["text"] = "two\nlines, ü and 😀",
+            ["single"] = 1.5f,
+            ["score"] = 0.1 + 0.2,
+            ["active"] = true,
+            ["picture"] = new byte[] { 0, 255 },
+            ["balance"] = BigDecimal.Parse("-123456789012345678901234567890123.45"),
+            ["born"] = new DateOnly(1960, 2, 3),
+            ["wakes"] = new TimeOnly(6, 30, 0, 123),
+            ["seen"] = new DateTime(1969, 5, 1, 12, 0, 0, 456, DateTimeKind.Utc),
+            ["home"] = rome,
+            ["others"] = new List<object?> { rome, null, nowhere, rome },
+            ["grid"] = new List<object?> { new List<object?> { "a", null, "" }, null, new List<object?>(), new List<object?> { "b" } },
+            ["limits"] = new Dictionary<object, object?> { ["day"] = 5, ["night"] = null },
+            ["byNumber"] = new Dictionary<object, object?> { [1] = new Dictionary<object, object?> { [2L] = "x", [3L] = "y" } },
+        };
+        yield return new Struct(All) { ["id"] = 1L };
+        yield return new Struct(All)
+        {
+            ["id"] = 2L,
+            ["text"] = "",
+            ["picture"] = Array.Empty<byte>(),
+            ["balance"] = BigDecimal.Parse("0.25"),
+            ["home"] = nowhere,
+            ["others"] = new List<object?>(),
+            ["grid"] = new List<object?> { new List<object?> { null } },
+            ["limits"] = new Dictionary<object, object?>(),
+        };
+    }
+}

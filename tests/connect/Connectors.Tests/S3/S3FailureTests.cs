@@ -1,0 +1,162 @@
+using System.Net;
+using System.Net.Sockets;
+using Milena.Connect.Api;
+using Milena.Connectors.S3;
+using Milena.Support;
+
+namespace Milena.Connectors.Tests.S3;
+
+[Trait("Set", "Full")]
+public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectServer>
+{
+    [SkippableFact]
+    public async Task An_overloaded_store_gets_the_same_records_again_and_the_status_tells()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        using var store = new FaultyStore(bucket.Url);
+        await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "2"), ("s3.part.retries", "0"));
+        store.Fault = (method, _) => method == "PUT" ? (503, "SlowDown") : null;
+        var records = Records.Range(0, 5);
+        await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(records));
+        Assert.Contains("overloaded", sink.Told["store"], StringComparison.Ordinal);
+        store.Fault = (_, _) => null;
+        await sink.PutAsync(records);
+        Assert.Null(sink.Told["store"]);
+        Assert.Equal([0, 1, 2, 3], await bucket.NumbersAsync());
+        Assert.Equal(4, await sink.CommitAsync(5));
+    }
+
+    [SkippableFact]
+    public async Task A_store_that_hangs_up_is_waited_for()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        using var over = new CancellationTokenSource();
+        var hangingUp = HangUpAsync(listener, over.Token);
+        var config = TestSink.Configure(bucket, ("store.url", $"http://{listener.LocalEndpoint}"), ("flush.size", "1"), ("s3.part.retries", "0"));
+        Assert.Empty(await new S3SinkConnector().FindProblemsAsync(config, default));
+        await using (var sink = await TestSink.StartUncheckedAsync(config))
+        {
+            await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(Records.Range(0, 1)));
+            Assert.Contains("cannot be reached", sink.Told["store"], StringComparison.Ordinal);
+            Assert.Equal(0, await sink.CommitAsync(1));
+        }
+
+        await over.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => hangingUp);
+    }
+
+    [SkippableFact]
+    public async Task A_proxy_gets_the_requests()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        using var proxy = new TcpListener(IPAddress.Loopback, 0);
+        proxy.Start();
+        var first = ReadFirstLineAsync(proxy);
+        await using var sink = await TestSink.StartUncheckedAsync(
+            TestSink.Configure(bucket, ("s3.proxy.url", $"http://{proxy.LocalEndpoint}"), ("flush.size", "1"), ("s3.part.retries", "0")));
+        await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(Records.Range(0, 1)));
+        Assert.Contains($" {bucket.Url}/{bucket.Name}", await first, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task A_store_that_takes_long_is_told_of()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        using var store = new FaultyStore(bucket.Url);
+        await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "1"));
+        var open = new TaskCompletionSource();
+        store.Gate = open.Task;
+        var putting = sink.PutAsync(Records.Range(0, 1));
+        // Again and again, as the sink may not look at the clock yet.
+        Wait.Until(TellsAfterSeconds, TimeSpan.FromMinutes(2), () => "the status tells of a slow store");
+        Assert.Contains("slow", sink.Told["store"], StringComparison.Ordinal);
+        open.SetResult();
+        await putting;
+        Assert.Null(sink.Told["store"]);
+
+        bool TellsAfterSeconds()
+        {
+            sink.Clock.Advance(TimeSpan.FromSeconds(11));
+            return sink.Told.GetValueOrDefault("store") is not null;
+        }
+    }
+
+    [SkippableFact]
+    public async Task Credentials_that_may_not_write_end_the_task_with_the_cause()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        using var store = new FaultyStore(bucket.Url) { Fault = (method, _) => method == "PUT" ? (403, "AccessDenied") : null };
+        await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "1"));
+        var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Range(0, 1)));
+        Assert.Contains("s3:PutObject", error.Message, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task A_bucket_that_does_not_exist_is_found_before_the_connector_starts()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        using var other = new TestBucket(
+            new Amazon.S3.AmazonS3Client(
+                "none", "none", new Amazon.S3.AmazonS3Config { ServiceURL = bucket.Url, AuthenticationRegion = "us-west-2" }),
+            "nowhere",
+            bucket.Url);
+        var config = TestSink.Configure(other, ("flush.size", "1"));
+        var problem = Assert.Single(await new S3SinkConnector().FindProblemsAsync(config, default));
+        Assert.Equal("s3.bucket.name", problem.Name);
+        await using var sink = await TestSink.StartUncheckedAsync(config);
+        var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Range(0, 1)));
+        Assert.Contains("does not exist", error.Message, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task Large_objects_go_in_parts_and_a_failure_leaves_none_behind()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        using var store = new FaultyStore(bucket.Url);
+        await using var sink = await TestSink.StartAsync(
+            bucket, ("store.url", store.Url), ("flush.size", "12"), ("s3.part.size", "5242880"), ("s3.part.retries", "0"));
+        store.Fault = (_, path) => path.Contains("partNumber=2", StringComparison.Ordinal) ? (500, "InternalError") : null;
+        var text = new string('x', 1024 * 1024);
+        SinkRecord[] records = [.. Enumerable.Range(0, 12).Select(i => Records.Plain(i, ("text", text)))];
+        await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(records));
+        Assert.Contains(store.Requests, request => request.Contains("partNumber=1", StringComparison.Ordinal));
+        Assert.Empty(store.Unfinished);
+        Assert.Empty(await bucket.KeysAsync());
+        store.Fault = (_, _) => null;
+        await sink.PutAsync(records);
+        Assert.Equal(Enumerable.Range(0, 12), await bucket.NumbersAsync());
+        Assert.Contains(store.Requests, request => request.Contains("partNumber=3", StringComparison.Ordinal));
+        Assert.Empty(store.Unfinished);
+    }
+
+    [SkippableFact]
+    public async Task Parts_that_a_killed_task_has_sent_are_removed_by_the_next()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        using var store = new FaultyStore(bucket.Url);
+        store.Unfinished["left"] = "topics/orders/partition=0/orders+0+0000000000.json";
+        store.Unfinished["of-another"] = "topics/orders/partition=0/orders+0+0000000000.json.old";
+        await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "1"));
+        await sink.PutAsync(Records.Range(0, 1));
+        Assert.Equal(["of-another"], store.Unfinished.Keys);
+    }
+
+    private static async Task<string?> ReadFirstLineAsync(TcpListener listener)
+    {
+        using var client = await listener.AcceptTcpClientAsync();
+        using var reader = new StreamReader(client.GetStream());
+        var line = await reader.ReadLineAsync();
+        listener.Stop();
+        return line;
+    }
+
+    private static async Task HangUpAsync(TcpListener listener, CancellationToken over)
+    {
+        while (true)
+        {
+            (await listener.AcceptTcpClientAsync(over)).Dispose();
+        }
+    }
+}

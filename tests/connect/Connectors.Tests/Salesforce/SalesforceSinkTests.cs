@@ -1,0 +1,131 @@
+using Milena.Connect.Api;
+using Milena.Connectors.Salesforce;
+using Milena.Connectors.Tests.Http;
+using static Milena.Connectors.Tests.Http.TestSink;
+
+namespace Milena.Connectors.Tests.Salesforce;
+
+public class SalesforceSinkTests
+{
+    [Fact]
+    public async Task Records_say_themselves_what_is_done_with_them()
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        var (changed, gone, alsoGone) = (salesforce.Save(0, "old"), salesforce.Save(0, "gone"), salesforce.Save(0, "also gone"));
+        await using var sink = await StartAsync(salesforce);
+
+        await sink.PutAsync(
+            Record(
+                0,
+                Lead(
+                    "new",
+                    "created",
+                    ("Score__c", (BigDecimal)1.50m),
+                    ("Born__c", 10957),
+                    ("Called__c", 1767225600000L),
+                    ("SystemModstamp", "read-only"))),
+            Record(1, Lead("changed", "updated", ("Id", changed))),
+            Record(2, Lead("", "deleted", ("Id", gone))),
+            Record(3, null, alsoGone),
+            Record(4, Lead("", "created")),
+            Record(5, Lead("x", "created", ("Unknown__c", 1L))),
+            Record(6, "text"));
+
+        Assert.Equal(["changed", "new"], salesforce.Leads.Values.Select(lead => lead["LastName"]).Order());
+        var added = salesforce.Leads.Values.Single(lead => Equals(lead["LastName"], "new"));
+        Assert.Equal((1.5, "2000-01-01", "2026-01-01T00:00:00.000Z"), (added["Score__c"], added["Born__c"], added["Called__c"]));
+        Assert.Equal([5L, 6, 4], sink.Rejected.Select(one => one.Offset));
+        Assert.Equal(
+            "Salesforce refuses the record: REQUIRED_FIELD_MISSING: Required fields are missing: [LastName] (LastName)", sink.Rejected[^1].Cause);
+        Assert.StartsWith("Lead has no field 'Unknown__c'", sink.Rejected[0].Cause, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_value_that_Salesforce_cannot_take_rejects_its_record_alone()
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        await using var sink = await StartAsync(salesforce);
+        (string Field, object Value)[] values = [("Score__c", double.NaN), ("Born__c", int.MaxValue), ("Called__c", long.MinValue), ("Score__c", 1)];
+
+        await sink.PutAsync([.. values.Select((one, index) => Record(index, Lead("cut \ud83d", "created", one)))]);
+
+        Assert.Equal(["NaN", $"{int.MaxValue}", $"{long.MinValue}"], sink.Rejected.Select(one => one.Cause.Split(' ')[0]));
+        Assert.Single(salesforce.Leads);
+    }
+
+    [Fact]
+    public async Task Records_are_found_by_an_external_id()
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        (string, string)[] byKey = [("salesforce.use.custom.id.field", "true"), ("salesforce.custom.id.field.name", "Key__c")];
+        await using (var sink = await StartAsync(salesforce, [.. byKey, ("salesforce.sink.object.operation", "upsert")]))
+        {
+            // The second 'a' must not be in one request with the first.
+            await sink.PutAsync([.. new[] { "a", "b'", "a" }.Select((key, index) => Record(index, Lead($"L{index}", null, ("Key__c", key))))]);
+        }
+
+        Assert.Equal(
+            [("a", "L2"), ("b'", "L1")], salesforce.Leads.Values.Select(lead => ((string, string))(lead["Key__c"]!, lead["LastName"]!)).Order());
+        await using (var sink = await StartAsync(salesforce, [.. byKey]))
+        {
+            await sink.PutAsync(
+                Record(3, Lead("updated", "updated", ("Key__c", "b'"))), Record(4, Lead("x", "updated", ("Key__c", "c"))), Record(5, null, "a"));
+            Assert.Equal("There is no Lead whose Key__c is 'c'.", Assert.Single(sink.Rejected).Cause);
+        }
+
+        Assert.Equal("updated", Assert.Single(salesforce.Leads.Values)["LastName"]);
+    }
+
+    [Fact]
+    public async Task Two_hundred_records_make_one_request_and_none_is_written_twice_when_Salesforce_is_busy()
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        await using var sink = await StartAsync(salesforce, ("salesforce.version", "65.0"));
+        await sink.PutAsync(Record(0, Lead("first", "created")));
+        var before = salesforce.Requests.Count;
+        var records = Enumerable.Range(1, 450).Select(one => Record(one, Lead($"L{one}", "created"))).ToList();
+        salesforce.Errors.Enqueue((503, "SERVER_UNAVAILABLE"));
+
+        Assert.Equal(2, await sink.PutUntilTakenAsync(records));
+
+        Assert.Equal(451, salesforce.Leads.Count);
+        Assert.Equal(4, salesforce.Requests.Count - before);
+    }
+
+    [Fact]
+    public async Task An_upsert_without_an_external_id_is_refused_before_the_start()
+    {
+        var connector = new SalesforceSObjectSinkConnector();
+        var config = connector.Config.Parse(
+            new Dictionary<string, string?>
+            {
+                ["salesforce.object"] = "Lead",
+                ["salesforce.consumer.key"] = "app",
+                ["salesforce.consumer.secret"] = "s",
+                ["salesforce.sink.object.operation"] = "upsert"
+            });
+        Assert.Contains(
+            "needs salesforce.use.custom.id.field=true",
+            Assert.Single(await connector.FindProblemsAsync(config, default)).Message,
+            StringComparison.Ordinal);
+    }
+
+    private static Task<TestSink> StartAsync(StandIn salesforce, params (string Name, string Value)[] settings) =>
+        TestSink.StartAsync(new SalesforceSObjectSinkConnector(), [.. salesforce.Settings(settings).Select(one => (one.Key, one.Value!))]);
+
+    private static Dictionary<object, object?> Lead(string name, string? eventType, params (string Name, object Value)[] fields)
+    {
+        var lead = new Dictionary<object, object?> { ["LastName"] = name };
+        if (eventType is not null)
+        {
+            (lead["_EventType"], lead["_ObjectType"]) = (eventType, "Lead");
+        }
+
+        foreach (var (field, value) in fields)
+        {
+            lead[field] = value;
+        }
+
+        return lead;
+    }
+}

@@ -1,0 +1,190 @@
+using System.Security.Cryptography;
+using Milena.Connect.Api;
+using Milena.Connectors.Salesforce;
+using Milena.Connectors.Tests.Http;
+
+namespace Milena.Connectors.Tests.Salesforce;
+
+[Trait("Set", "Full")]
+public class SalesforceSourceTests
+{
+    private const string Change = """{"ChangeEventHeader": {"entityName": "Lead", "recordIds": [IDS], "changeType": "TYPE", "commitTimestamp": 1767225600000}, "LastName": "NAME"}""";
+
+    [Fact]
+    public async Task Records_come_once_with_their_types_also_those_of_one_time()
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        salesforce.PageSize = 3;
+        var ids = Enumerable.Range(0, 8).Select(one => salesforce.Save(one / 5, $"L{one}")).ToList();
+        await using var source = await new TestSource(new SalesforceQuerySourceConnector(), salesforce.Settings()).StartAsync();
+
+        // Stopped within an answer of several pages, it goes on behind the last record that arrived.
+        var first = await source.ReadAsync(3);
+        await source.RestartAsync();
+        var all = first.Concat(await source.ReadAsync(5)).ToList();
+
+        Assert.Equal(ids, all.Select(record => record.Key));
+        var value = (Struct)all[0].Value!;
+        Assert.Equal(
+            ("sf-lead", "L0", "created", "Lead", new DateTime(2026, 1, 1)),
+            (all[0].Topic, value["LastName"], value["_EventType"], value["_ObjectType"], value["SystemModstamp"]));
+        Assert.Empty(await source.PollAsync());
+
+        salesforce.Save(9, "new");
+        salesforce.Save(10, "changed", ids[0]);
+        salesforce.Save(11, "gone", ids[1], isDeleted: true);
+        await source.RestartAsync();
+        Assert.Equal(
+            [("new", "created"), ("changed", "updated"), ("gone", "deleted")],
+            (await source.ReadAsync(3))
+                .Select(record => ((string, string))(((Struct)record.Value!)["LastName"]!, ((Struct)record.Value!)["_EventType"]!)));
+    }
+
+    [Fact]
+    public async Task Fields_a_condition_and_a_first_day_can_be_named()
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        salesforce.Save(-5, "old");
+        salesforce.Save(1, "a");
+        salesforce.Save(2, "b");
+        await using var source = await new TestSource(
+            new SalesforceQuerySourceConnector(),
+            salesforce.Settings(
+                ("salesforce.fields", "lastname"),
+                ("salesforce.condition", "LastName = 'b' OR LastName = 'old'"),
+                ("salesforce.since", "2026-01-01"))).StartAsync();
+        var value = (Struct)Assert.Single(await source.ReadAsync(1)).Value!;
+        Assert.Equal(["Id", "LastName", "_ObjectType", "_EventType"], value.Schema.Fields.Select(field => field.Name));
+        Assert.Equal("b", value["LastName"]);
+    }
+
+    [Theory]
+    [InlineData("PASSWORD")]
+    [InlineData("CLIENT_CREDENTIALS")]
+    [InlineData("JWT_BEARER")]
+    public async Task Each_way_to_log_in_works_and_a_session_that_ends_is_renewed(string grant)
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        var file = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(
+                file,
+                salesforce.Key.ExportEncryptedPkcs8PrivateKeyPem(
+                    "open", new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000)));
+            await using var source = await new TestSource(
+                new SalesforceQuerySourceConnector(),
+                salesforce.Settings(
+                    ("salesforce.grant.type", grant),
+                    ("salesforce.jwt.keystore.path", file),
+                    ("salesforce.jwt.keystore.password", "open"))).StartAsync();
+            salesforce.Save(1, "a");
+            await source.ReadAsync(1);
+            salesforce.EndSessions();
+            salesforce.Save(2, "b");
+            await source.ReadAsync(1);
+            Assert.Equal(2, salesforce.Logins.Count);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    [Fact]
+    public async Task A_wrong_password_and_a_limit_that_is_reached_are_told()
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        await using (var source = await new TestSource(new SalesforceQuerySourceConnector(), salesforce.Settings(("salesforce.password", "wrong"))).StartAsync())
+        {
+            var refusal = await Assert.ThrowsAsync<ConnectException>(source.PollAsync);
+            Assert.Equal("No login: Salesforce answered 400 invalid_grant: authentication failure", refusal.Message);
+        }
+
+        await using var other = await new TestSource(new SalesforceQuerySourceConnector(), salesforce.Settings(("salesforce.version", "65.0")))
+            .StartAsync();
+        salesforce.Errors.Enqueue((403, "REQUEST_LIMIT_EXCEEDED"));
+        await Assert.ThrowsAsync<RetriableException>(other.PollAsync);
+        Assert.Contains("REQUEST_LIMIT_EXCEEDED", other.Told["Salesforce"], StringComparison.Ordinal);
+        salesforce.Save(1, "a");
+        await other.ReadAsync(1);
+        Assert.False(other.Told.ContainsKey("Salesforce"));
+    }
+
+    [Fact]
+    public async Task Changes_come_as_events_and_go_on_after_interruptions()
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        salesforce.Publish("/data/ChangeEvents", Event("CREATE", "early", "00Q1"));
+        await using var source = await new TestSource(
+            new SalesforceCdcSourceConnector(),
+            salesforce.Settings(("salesforce.cdc.channel", "ChangeEvents"), ("salesforce.initial.start", "all"))).StartAsync();
+        Assert.Equal([("00Q1", "created")], Changes(await source.ReadAsync(1)));
+
+        salesforce.Publish("/data/ChangeEvents", Event("UPDATE", "both", "00Q1", "00Q2"));
+        Assert.Equal([("00Q1", "updated"), ("00Q2", "updated")], Changes(await source.ReadAsync(2)));
+
+        salesforce.ForgetClients();
+        salesforce.Publish("/data/ChangeEvents", Event("DELETE", "", "00Q2"));
+        await Assert.ThrowsAsync<RetriableException>(() => source.ReadAsync(1));
+        Assert.Contains("403::Unknown client", source.Told["Salesforce"], StringComparison.Ordinal);
+        Assert.Equal([("00Q2", "deleted")], Changes(await source.ReadAsync(1)));
+
+        salesforce.Publish("/data/ChangeEvents", Event("CREATE", "while away", "00Q3"));
+        await source.RestartAsync();
+        Assert.Equal([("00Q3", "created")], Changes(await source.ReadAsync(1)));
+    }
+
+    [Fact]
+    public async Task Events_that_are_not_kept_any_more_are_told()
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        for (var i = 0; i < 5; i++)
+        {
+            salesforce.Publish("/event/Login__e", $$"""{"User__c": "u{{i}}", "CreatedDate": "2026-01-01T00:00:00.000Z"}""");
+        }
+
+        salesforce.FirstEvent = 4;
+        await using var source = new TestSource(
+            new SalesforcePlatformEventSourceConnector(), salesforce.Settings(("salesforce.platform.event.name", "Login__e")));
+        source.Offsets["""[{"Key":"channel","Value":"/event/Login__e"}]"""] = """{"replayId": 1}""";
+        await source.StartAsync();
+        var records = await source.ReadAsync(2);
+        Assert.Equal(["u3", "u4"], records.Select(record => ((IReadOnlyDictionary<object, object?>)record.Value!)["User__c"]));
+        Assert.Equal("sf-login__e", records[0].Topic);
+        Assert.StartsWith("Salesforce does not keep the last event any more.", source.Told["replay"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Notifications_of_a_PushTopic_come_with_their_types()
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        salesforce.Notify("Leads", "created", """{"Id": "00Q1", "Name": "a"}""");
+        salesforce.Notify("Leads", "deleted", """{"Id": "00Q1"}""");
+        await using var source = await new TestSource(
+            new SalesforcePushTopicSourceConnector(),
+            salesforce.Settings(("salesforce.push.topic.name", "Leads"), ("salesforce.initial.start", "all"))).StartAsync();
+        var records = await source.ReadAsync(2);
+        Assert.Equal([("00Q1", "created"), ("00Q1", "deleted")], Changes(records));
+        Assert.Equal(("sf-lead", new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)), (records[0].Topic, records[0].Timestamp));
+    }
+
+    [Fact]
+    public async Task A_channel_that_does_not_exist_ends_the_task()
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        await using var source = await new TestSource(
+            new SalesforceCdcSourceConnector(), salesforce.Settings(("salesforce.cdc.name", "UnknownChangeEvent"))).StartAsync();
+        Assert.Contains(
+            "refuses the subscription to /data/UnknownChangeEvent: 404::",
+            (await Assert.ThrowsAsync<ConnectException>(() => source.ReadAsync(1))).Message,
+            StringComparison.Ordinal);
+    }
+
+    private static string Event(string type, string name, params string[] ids) =>
+        Change.Replace("IDS", string.Join(',', ids.Select(id => $"\"{id}\"")), StringComparison.Ordinal)
+            .Replace("TYPE", type, StringComparison.Ordinal).Replace("NAME", name, StringComparison.Ordinal);
+
+    private static IEnumerable<(string, string)> Changes(IEnumerable<SourceRecord> records) =>
+        records.Select(record => ((string)record.Key!, (string)((IReadOnlyDictionary<object, object?>)record.Value!)["_EventType"]!));
+}

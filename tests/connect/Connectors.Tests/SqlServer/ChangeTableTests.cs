@@ -1,0 +1,220 @@
+using System.Text.Json;
+using Milena.Connect.Api;
+using Milena.Connectors.SqlServer;
+using Milena.Connectors.Tests.MySql;
+
+namespace Milena.Connectors.Tests.SqlServer;
+
+/// <summary>Against the stand-in, or against the server of <c>with-a-real-server.sh</c>.</summary>
+public sealed class ChangeTableTests
+{
+    [Fact]
+    public async Task Rows_come_first_and_then_their_changes_in_the_envelope_of_Debezium()
+    {
+        await using var db = new CapturedTables();
+        db.Commit("CREATE TABLE dbo.forgotten (id int)");
+        await db.StartWithTableAsync();
+
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (1, 'a')", "UPDATE dbo.t SET a = 'b' WHERE id = 1", "DELETE FROM dbo.t WHERE id = 0");
+
+        var update = (await db.ExpectAsync("c 1|a", "u 1|b", "d 0|old", "tombstone 0"))[1];
+        var source = (Struct)((Struct)update.Value!)["source"]!;
+        Assert.Equal(($"live.{db.Name}.dbo.t", $"live.{db.Name}.dbo.t.Envelope"), (update.Topic, update.ValueSchema!.Name));
+        Assert.Equal($$"""{"server":"live","database":"{{db.Name}}"}""", JsonSerializer.Serialize(update.SourcePartition));
+        Assert.Equal("1|a", Before(update));
+        Assert.Equal(
+            ["sqlserver", db.Name, "dbo", "t", update.SourceOffset["change_lsn"], update.SourceOffset["commit_lsn"], 2L],
+            source.Schema.Fields.Where((_, at) => at is 1 or 5 or > 8).Select(field => source[field.Name]));
+        Assert.Matches("^[0-9a-f]{8}:[0-9a-f]{8}:[0-9a-f]{4}$", (string)source["commit_lsn"]!);
+        var committed = DateTimeOffset.FromUnixTimeMilliseconds((long)source["ts_ms"]!);
+        var expected = db.StandIn is null ? DateTimeOffset.UtcNow : new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+        Assert.InRange(committed, expected.AddMinutes(-10), expected.AddMinutes(10));
+        Assert.EndsWith("dbo.forgotten.", db.Notes["capture"]);
+    }
+
+    [Theory]
+    [InlineData("1")]
+    [InlineData("2048")]
+    public async Task A_restart_behind_any_change_of_a_transaction_over_two_tables_repeats_and_skips_nothing(string batch)
+    {
+        await using var db = new CapturedTables(
+            ("max.batch.size", batch), ("provide.transaction.metadata", "true"), ("tombstones.on.delete", "false"));
+        db.Create("other");
+        await db.StartWithTableAsync();
+        db.Commit(
+            "INSERT INTO dbo.t (id, a) VALUES (1, 'a')", "INSERT INTO dbo.other (id, a) VALUES (7, 'x')", "UPDATE dbo.t SET a = 'b' WHERE id = 1",
+            "UPDATE dbo.t SET id = id + 1", "UPDATE dbo.other SET a = 'y'");
+        db.Commit("DELETE FROM dbo.other");
+
+        // The row 1 must be deleted before the former row 0 takes its key.
+        string[] all =
+            ["BEGIN ", "c 1|a", "c 7|x", "u 1|b", "d 0|old", "d 1|b", "c 1|old", "c 2|b", "u 7|y", "END 8", "BEGIN ", "d 7|y", "END 1"];
+        var records = await db.ExpectAsync(all);
+
+        foreach (var at in Enumerable.Range(0, all.Length - 1).Where(at => all[at] != "BEGIN "))
+        {
+            await db.RestartAsync(records[at].SourceOffset);
+            await db.ExpectAsync(all[(at + 1)..]);
+        }
+    }
+
+    [Fact]
+    public async Task An_offset_of_Debezium_continues_with_its_transaction_or_behind_it()
+    {
+        await using var db = new CapturedTables();
+        await db.StartWithTableAsync();
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (1, 'a'), (2, 'b')");
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (3, 'c')");
+        var own = (await db.ExpectAsync("c 1|a", "c 2|b", "c 3|c"))[0].SourceOffset;
+        var offset = own.Where(one => one.Key is "commit_lsn" or "change_lsn" or "event_serial_no").ToDictionary();
+
+        await db.RestartAsync(offset);
+        await db.ExpectAsync("c 1|a", "c 2|b", "c 3|c");
+
+        await db.RestartAsync(
+            new Dictionary<string, object?>(offset) { ["change_lsn"] = "NULL", ["snapshot"] = "INITIAL", ["snapshot_completed"] = true });
+        await db.ExpectAsync("c 3|c");
+
+        await db.RestartAsync(new Dictionary<string, object?>(offset) { ["commit_lsn"] = "00000000:00000000:0001" });
+        Assert.StartsWith("Changes are missed: the server does not know the commit", await db.FailAsync());
+    }
+
+    [Fact]
+    public async Task A_snapshot_that_was_cut_off_is_read_again_and_followed_by_the_deletes_since_its_start()
+    {
+        await using var db = new CapturedTables(("max.batch.size", "1"));
+        db.Create();
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (1, 'a'), (2, 'b')");
+        await db.StartAsync();
+        await db.ExpectAsync("r 1|a");
+        await db.DisposeAsync();
+
+        db.Commit("DELETE FROM dbo.t WHERE id = 1");
+        await db.StartAsync();
+
+        await db.ExpectAsync("r 2|b", "d 1|a", "tombstone 1");
+    }
+
+    [Fact]
+    public async Task A_second_change_table_takes_over_with_its_columns_and_a_new_table_joins()
+    {
+        await using var db = new CapturedTables();
+        await db.StartWithTableAsync();
+        await db.DisposeAsync();
+        db.Commit("ALTER TABLE dbo.t ADD b int NOT NULL DEFAULT 5");
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (1, 'a')");
+        db.Enable("t", "t2");
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (2, 'b')");
+
+        await db.StartAsync();
+        var row = (Struct)((Struct)(await db.ExpectAsync("c 1|a", "c 2|b|5"))[1].Value!)["after"]!;
+        Assert.Equal(5, row.Schema.FieldOf("b")!.Schema.Default);
+
+        db.Disable("t", "t");
+        db.Commit("ALTER TABLE dbo.t DROP COLUMN a");
+        db.Create("late", "n int, twice AS n * 2");
+        db.Commit("INSERT INTO dbo.t (id) VALUES (3)", "INSERT INTO dbo.late (n) VALUES (4)");
+        Assert.Null((await db.ExpectAsync("c 3|null|5", "c 4"))[1].Key);
+    }
+
+    [Fact]
+    public async Task Null_in_an_old_change_stays_null_when_its_column_is_NOT_NULL_by_now()
+    {
+        await using var db = new CapturedTables();
+        await db.StartWithTableAsync();
+        await db.DisposeAsync();
+        db.Commit("INSERT INTO dbo.t (id) VALUES (1)", "UPDATE dbo.t SET a = 'set' WHERE id = 1");
+        db.Commit("ALTER TABLE dbo.t ALTER COLUMN a nvarchar(50) NOT NULL");
+
+        await db.StartAsync();
+
+        Assert.Equal("1|null", Before((await db.ExpectAsync("c 1|null", "u 1|set"))[1]));
+    }
+
+    [Fact]
+    public async Task Large_values_that_the_server_leaves_out_of_old_rows_are_filled_in_or_marked()
+    {
+        await using var db = new CapturedTables(("unavailable.value.placeholder", "?"), ("tombstones.on.delete", "false"));
+        db.Create("t", "id int PRIMARY KEY, n int, large nvarchar(max), ancient text");
+        db.Commit("INSERT INTO dbo.t (id, n, ancient) VALUES (1, 1, 'x')");
+        await db.StartAsync();
+        await db.ExpectAsync("r 1|1|null|x");
+
+        db.Commit("UPDATE dbo.t SET large = 'L'", "UPDATE dbo.t SET n = 2", "UPDATE dbo.t SET ancient = 'y'", "DELETE FROM dbo.t");
+
+        var records = await db.ExpectAsync("u 1|1|L|x", "u 1|2|L|x", "u 1|2|L|y", "d 1|2|L|?");
+        Assert.Equal(["1|1|null|x", "1|1|L|x", "1|2|L|?"], records.Take(3).Select(Before));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Changes_that_were_cleaned_up_or_not_captured_are_not_passed_over_in_silence(bool isCleanedUp)
+    {
+        await using var db = new CapturedTables();
+        db.Create("other");
+        await db.StartWithTableAsync();
+        await db.DisposeAsync();
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (1, 'a')");
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (2, 'b')");
+        if (isCleanedUp)
+        {
+            db.CleanUp("t");
+        }
+        else
+        {
+            db.Disable("t", "t");
+            db.Enable("t", "t");
+        }
+
+        await db.StartAsync();
+        Assert.StartsWith("Changes are missed: the changes of dbo.t after", await db.FailAsync());
+
+        db.Set(("snapshot.mode", "when_needed"));
+        await db.RestartAsync();
+        await db.ExpectAsync("r 0|old", "r 1|a", "r 2|b");
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (3, 'c')");
+        await db.ExpectAsync("c 3|c");
+    }
+
+    [SkippableFact]
+    public async Task A_cleanup_between_the_check_and_the_page_is_noticed()
+    {
+        Skip.If(RealServer.IsGiven, "only the stand-in can clean up at that moment");
+        await using var db = new CapturedTables();
+        await db.StartWithTableAsync();
+        await db.DisposeAsync();
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (1, 'a')");
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (2, 'b')");
+        db.StandIn!.Before = statement =>
+        {
+            if (statement.Contains("[t_CT]", StringComparison.Ordinal))
+            {
+                db.CleanUp("t");
+            }
+        };
+
+        await db.StartAsync();
+
+        Assert.StartsWith("Changes are missed", await db.FailAsync());
+    }
+
+    [Fact]
+    public async Task Each_database_gets_a_task_and_wrong_settings_and_offsets_are_refused()
+    {
+        await using var db = new CapturedTables(("database.names", "a,b"), ("driver.sendStringParametersAsUnicode", "false"));
+        await using var connector = new SqlServerConnector();
+        await connector.StartAsync(db, connector.Config.Parse(db.Settings), default);
+
+        Assert.Equal(["a", "b"], (await connector.DivideAsync(3, default)).Select(task => task["database.names"]));
+        Assert.Contains("tasks.max", (await Assert.ThrowsAsync<ConfigException>(async () => await connector.DivideAsync(1, default))).Message);
+        Assert.Contains("driver.sendStringParametersAsUnicode", db.Notes["settings"]);
+        var partition = new Dictionary<string, object?> { ["server"] = "live", ["database"] = "a" };
+        Assert.Throws<ConnectException>(() => connector.CheckOffset(partition, new Dictionary<string, object?> { ["commit_lsn"] = "27" }));
+        Assert.Throws<ConnectException>(() => connector.CheckOffset(new Dictionary<string, object?> { ["server"] = "live" }, null));
+        db.Set(("database.names", "a,A"), ("driver.trustStore", "trusted.jks"));
+        Assert.Equal(2, (await connector.FindProblemsAsync(connector.Config.Parse(db.Settings), default)).Count);
+    }
+
+    private static string Before(SourceRecord record) => CapturedServer.Show((Struct?)((Struct)record.Value!)["before"]);
+}

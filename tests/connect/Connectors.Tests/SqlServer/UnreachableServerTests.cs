@@ -1,0 +1,36 @@
+using Milena.Connect.Api;
+using Milena.Connectors.Jdbc;
+using Milena.Connectors.SqlServer;
+using Milena.Connectors.Tests.Http;
+using Milena.Support;
+
+namespace Milena.Connectors.Tests.SqlServer;
+
+/// <summary>With the real driver, and a port on which nothing listens.</summary>
+public sealed class UnreachableServerTests
+{
+    [Fact]
+    public async Task The_source_waits_for_it_or_says_what_the_driver_needs()
+    {
+        var settings = new Dictionary<string, string?>
+        {
+            ["database.hostname"] = "127.0.0.1",
+            ["database.port"] = $"{FreePorts.One()}",
+            ["database.user"] = "capture",
+            ["database.names"] = "shop",
+            ["topic.prefix"] = "live",
+        };
+        await using var source = await new TestSource(new SqlServerConnector(), settings).StartAsync();
+
+        var failure = await Assert.ThrowsAnyAsync<ConnectException>(() => source.ReadAsync(1));
+
+        if (AppContext.TryGetSwitch("System.Globalization.Invariant", out var isInvariant) && isInvariant)
+        {
+            Assert.EndsWith(new SqlServerDialect().Needs!, failure.Message);
+        }
+        else
+        {
+            Assert.IsType<RetriableException>(failure);
+        }
+    }
+}

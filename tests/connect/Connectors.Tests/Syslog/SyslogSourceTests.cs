@@ -1,0 +1,137 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Milena.Connect.Api;
+using Milena.Connectors.Syslog;
+using Milena.Connectors.Tests.Mqtt;
+using Milena.Support;
+
+namespace Milena.Connectors.Tests.Syslog;
+
+public class SyslogSourceTests
+{
+    private readonly int _port = FreePorts.One();
+
+    [SkippableTheory]
+    [InlineData("UDP", "RFC5424", "-d", "--rfc5424")]
+    [InlineData("UDP", "RFC3164", "-d", "--rfc3164")]
+    [InlineData("TCP", "RFC5424", "-T", "--rfc5424", "--octet-count")]
+    [InlineData("TCP", "RFC3164", "-T", "--rfc3164")]
+    public async Task Messages_of_logger_become_records(string protocol, string type, params string[] options)
+    {
+        Need("/usr/bin/logger", "bsdutils");
+        await using var source = await Source(protocol).StartAsync();
+
+        Run("/usr/bin/logger", ["-n", "127.0.0.1", "-P", $"{_port}", .. options, "-t", "shop", "-p", "local0.warning", "Größe: 5"]);
+        var record = Assert.Single(await source.ReadAsync(1));
+
+        var value = (Struct)record.Value!;
+        Assert.Equal(
+            ("syslog", type, 16, 4, "shop", "Größe: 5", "127.0.0.1"),
+            (record.Topic, value["type"], value["facility"], value["level"], value["tag"] ?? value["appName"], value["message"],
+                value["remoteAddress"]));
+        Assert.Equal(record.Key, value["host"]);
+        Assert.InRange((DateTime)value["date"]!, DateTime.UtcNow.AddMinutes(-1), DateTime.UtcNow.AddMinutes(1));
+    }
+
+    [SkippableFact]
+    public async Task Messages_of_rsyslog_become_records()
+    {
+        Need("/usr/sbin/rsyslogd", "rsyslog");
+        await using var source = await Source("TCP").StartAsync();
+        var folder = Directory.CreateTempSubdirectory("milena-rsyslog-").FullName;
+        File.WriteAllText(
+            Path.Combine(folder, "conf"),
+            $"global(workDirectory=\"{folder}\")\nmodule(load=\"imuxsock\" SysSock.Use=\"off\")\ninput(type=\"imuxsock\" Socket=\"{folder}/log\")\n"
+            + $"*.* action(type=\"omfwd\" target=\"127.0.0.1\" port=\"{_port}\" protocol=\"tcp\" TCP_Framing=\"octet-counted\" template=\"RSYSLOG_SyslogProtocol23Format\")\n");
+        using var program = Process.Start("/usr/sbin/rsyslogd", ["-n", "-f", Path.Combine(folder, "conf"), "-i", Path.Combine(folder, "pid")]);
+        try
+        {
+            Wait.Until(() => File.Exists(Path.Combine(folder, "log")), TimeSpan.FromMinutes(2), () => "rsyslogd listens");
+            Run("/usr/bin/logger", "-u", Path.Combine(folder, "log"), "-t", "shop", "one");
+            var records = await source.ReadUntilAsync(
+                read => read.Any(record => (string?)((Struct)record.Value!)["message"] == "one"), "a message comes");
+
+            Assert.Contains(records, record => (string?)((Struct)record.Value!)["appName"] == "shop");
+        }
+        finally
+        {
+            program.Kill();
+            await program.WaitForExitAsync();
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    [Fact]
+    public async Task Large_messages_arrive_whole_and_larger_ones_in_parts()
+    {
+        await using var source = await Source("TCP").StartAsync();
+        using (var sender = new TcpClient("127.0.0.1", _port))
+        {
+            var stream = sender.GetStream();
+            await stream.WriteAsync(Encoding.ASCII.GetBytes($"<13>{new string('a', 65_536)}\n<13>{new string('b', Framing.MostBytes)}\n<13>cut"));
+        }
+
+        var messages = (await source.ReadAsync(4)).Select(record => (string)((Struct)record.Value!)["message"]!).ToList();
+
+        Assert.Equal([65_536, Framing.MostBytes - 4, 4, 3], messages.Select(message => message.Length));
+        Assert.Equal("cut", messages[3]);
+    }
+
+    [Fact]
+    public async Task Connections_may_be_secure()
+    {
+        var folder = Directory.CreateTempSubdirectory("milena-syslog-").FullName;
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var certificate = new CertificateRequest("CN=logs", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        File.WriteAllText(Path.Combine(folder, "logs.pem"), certificate.ExportCertificatePem());
+        File.WriteAllText(Path.Combine(folder, "logs.key"), key.ExportPkcs8PrivateKeyPem());
+        await using var source = await Source(
+            "TCPSSL",
+            ("syslog.ssl.cert.chain.path", Path.Combine(folder, "logs.pem")),
+            ("syslog.ssl.key.path", Path.Combine(folder, "logs.key"))).StartAsync();
+
+        using (var sender = new TcpClient("127.0.0.1", _port))
+        {
+            await using var stream = new SslStream(sender.GetStream(), false, (_, server, _, _) => server!.Subject == "CN=logs");
+            await stream.AuthenticateAsClientAsync("logs");
+            await stream.WriteAsync("8 <13>safe"u8.ToArray());
+            await stream.ShutdownAsync();
+        }
+
+        Assert.Equal("safe", ((Struct)Assert.Single(await source.ReadAsync(1)).Value!)["message"]);
+        Directory.Delete(folder, recursive: true);
+    }
+
+    [Fact]
+    public async Task A_port_in_use_is_named()
+    {
+        using var other = new UdpClient(new IPEndPoint(IPAddress.Loopback, _port));
+        await using var source = Source("UDP");
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => source.StartAsync());
+
+        Assert.Contains($"cannot listen on 127.0.0.1:{_port} (UDP)", error.Message, StringComparison.Ordinal);
+    }
+
+    private static void Need(string program, string package)
+    {
+        Assert.True(File.Exists(program) || Environment.GetEnvironmentVariable("CI") is null, $"The package {package} is missing.");
+        Skip.IfNot(File.Exists(program), $"the package {package} is missing");
+    }
+
+    private static void Run(string program, params string[] arguments)
+    {
+        using var process = Process.Start(program, arguments);
+        Assert.True(process.WaitForExit(TimeSpan.FromMinutes(2)), $"{program} does not end.");
+        Assert.Equal(0, process.ExitCode);
+    }
+
+    private RunningSource Source(string protocol, params (string Name, string Value)[] settings) =>
+        new(() => new SyslogSourceConnector(), [("syslog.port", $"{_port}"), ("syslog.listener", protocol), .. settings]);
+}

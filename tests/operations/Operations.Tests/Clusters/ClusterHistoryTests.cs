@@ -1,0 +1,112 @@
+using Milena.Operations.Clusters;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Clusters;
+
+public sealed class ClusterHistoryTests
+{
+    private static readonly Guid Id = Guid.Parse("11111111-1111-1111-1111-111111111111");
+
+    private readonly ManualTime _time = new();
+    private long _end;
+    private int _looks;
+
+    [Fact]
+    public async Task Rates_are_those_since_an_earlier_look()
+    {
+        await using var history = Begin();
+        await LookAfterAsync(history, seconds: 0, written: 0);
+        var survey = await LookAfterAsync(history, seconds: 20, written: 100);
+        Assert.Equal(5, Assert.Single(survey.Topics).RecordsPerSecond);
+        Assert.Equal(50, survey.BytesPerSecond);
+    }
+
+    [Fact]
+    public async Task A_short_time_between_two_looks_does_not_make_a_rate()
+    {
+        await using var history = Begin();
+        await LookAfterAsync(history, seconds: 0, written: 0);
+        await LookAfterAsync(history, seconds: 20, written: 100);
+        var survey = await LookAfterAsync(history, seconds: 5, written: 100);
+        Assert.Equal(8, survey.RecordsPerSecond);
+    }
+
+    [Fact]
+    public async Task An_answer_is_given_again_until_it_is_old_or_something_has_changed()
+    {
+        await using var history = Begin();
+        var first = await history.SurveyAsync();
+        Assert.Same(first, await history.SurveyAsync());
+        history.Changed();
+        Assert.NotSame(first, await history.SurveyAsync());
+        Assert.Equal(2, Volatile.Read(ref _looks));
+    }
+
+    [Fact]
+    public async Task The_last_hour_is_told_in_equal_steps()
+    {
+        await using var history = Begin();
+        await LookAfterAsync(history, seconds: 0, written: 0);
+        Assert.Empty(history.LastHour());
+        await LookAfterAsync(history, seconds: 60, written: 600);
+        await LookAfterAsync(history, seconds: 60, written: 1200);
+        Assert.Equal([10, 10, 20, 20], history.LastHour(steps: 4).Select(step => step.RecordsPerSecond));
+
+        // What is older than an hour is forgotten.
+        for (var minute = 0; minute < 60; minute++)
+        {
+            await LookAfterAsync(history, seconds: 60, written: 60);
+        }
+
+        Assert.All(history.LastHour(), step => Assert.Equal(1, step.RecordsPerSecond, 9));
+    }
+
+    [Fact]
+    public async Task A_topic_that_was_created_anew_begins_without_a_rate()
+    {
+        var id = Id;
+        await using var history = new ClusterHistory((_, _) => Task.FromResult(Survey(id, 100)), _time);
+        await history.SurveyAsync();
+        id = Guid.Parse("22222222-2222-2222-2222-222222222222");
+        var survey = await LookAfterAsync(history, seconds: 20, written: 0);
+        Assert.Null(Assert.Single(survey.Topics).RecordsPerSecond);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_look_before_the_topics_or_their_leaders_are_there_makes_no_rate(bool hasTopic)
+    {
+        await using var history = new ClusterHistory(
+            (before, _) => Task.FromResult(before is not null ? Survey(Id, _end) : hasTopic ? Survey(Id, -1) : Survey(Id, 0) with { Topics = [] }),
+            _time);
+        Assert.Null((await history.SurveyAsync()).RecordsPerSecond);
+        var survey = await LookAfterAsync(history, seconds: 20, written: 1000);
+        Assert.Null(survey.RecordsPerSecond);
+        Assert.Null(Assert.Single(survey.Topics).RecordsPerSecond);
+        Assert.Empty(history.LastHour());
+
+        Assert.Equal(50, (await LookAfterAsync(history, seconds: 2, written: 100)).RecordsPerSecond);
+        Assert.All(history.LastHour(), step => Assert.Equal(50, step.RecordsPerSecond, 9));
+    }
+
+    private ClusterHistory Begin() => new(
+        (_, _) =>
+        {
+            Interlocked.Increment(ref _looks);
+            return Task.FromResult(Survey(Id, Interlocked.Read(ref _end)));
+        },
+        _time);
+
+    private Task<ClusterSurvey> LookAfterAsync(ClusterHistory history, int seconds, long written)
+    {
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+        Interlocked.Add(ref _end, written);
+        history.Changed();
+        return history.SurveyAsync();
+    }
+
+    private ClusterSurvey Survey(Guid id, long end) => new(
+        _time.GetUtcNow(), "cluster", 1, [], [new TopicState("orders", id, false, 1, 0, 0) { Numbers = [new PartitionNumbers(1, 0, end, end * 10)] }],
+        HasNumbers: true);
+}

@@ -1,0 +1,149 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Connectors;
+using Milena.Operations.Diagnostics;
+using Milena.Operations.Groups;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Diagnostics;
+
+/// <summary>What a node remembers from one look at its cluster to the next.</summary>
+public sealed class AlertTests
+{
+    private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
+    private static readonly Facts Well = new() { Brokers = [new(1), new(2)] }, Away = new() { Brokers = [new(1), new(2, IsFenced: true)] };
+
+    private readonly AlertBook _book = new(hold: TimeSpan.FromSeconds(10));
+
+    [Fact]
+    public void Are_told_once_each_when_they_have_lasted()
+    {
+        Look(0, Away);
+        Assert.Equal("SilentBrokers 2", Assert.Single(_book.Present).Id);
+        Assert.Empty(Untold(9));
+        Look(10, Away);
+        // The receiver does not take it: it is still there a second later.
+        Assert.Single(Untold(10));
+        Tell(11, since: 0, until: null);
+
+        Look(20, Well);
+        Assert.Empty(_book.Present);
+        Assert.Empty(Untold(29));
+        Tell(30, since: 0, until: 20);
+
+        Look(40, Away);
+        Tell(50, since: 40, until: null);
+    }
+
+    [Fact]
+    public void Are_joined_by_one_that_says_that_nothing_new_is_heard()
+    {
+        Look(0, Away);
+        Look(10, Away with { Problem = "silence" });
+        Assert.Equal(["SilentBrokers 2", "SilentCluster"], _book.Present.Select(alert => alert.Id));
+        Look(20, Away);
+        Assert.Equal("SilentBrokers 2", Assert.Single(_book.Present).Id);
+    }
+
+    [Fact]
+    public void Are_not_told_when_they_come_and_go()
+    {
+        Look(0, Away);
+        Look(5, Well);
+        Look(6, Away);
+        Assert.Empty(Untold(15));
+        Tell(16, since: 6, until: null);
+        Look(20, Well);
+        Look(25, Away);
+        Assert.Empty(Untold(100));
+        Assert.Equal(Start.AddSeconds(6), Assert.Single(_book.Present).Since);
+    }
+
+    [Fact]
+    public void Are_told_again_when_they_become_serious()
+    {
+        Look(0, Certificate(days: 13));
+        Tell(10, since: 0, until: null);
+        Look(20, Certificate(days: 0.5));
+        Tell(20, since: 0, until: null);
+        Look(30, Certificate(days: 13));
+        Assert.Empty(Untold(100));
+
+        static Facts Certificate(double days) =>
+            new() { At = Start, Brokers = [new(1) { Report = new() { Certificates = [new("SSL", Start.AddDays(days))] } }] };
+    }
+
+    [Fact]
+    public void Last_while_the_cluster_does_not_tell()
+    {
+        var full = new Facts { Brokers = [new(1) { Directories = [new("/data", HasFailed: true)] }], Groups = [new(1, new("late", []))] };
+        var silent = new Facts { Brokers = [new(1, IsFenced: true)], GroupsProblem = "silence" }.Following(full);
+        Assert.Equal((full.Groups, full.Brokers[0].Directories), (silent.Groups, silent.Brokers[0].Directories));
+    }
+
+    [Fact]
+    public void Of_connectors_last_while_their_worker_does_not_answer()
+    {
+        var failed = new Facts { Connectors = new([new("shop", Condition.Failed)]) };
+        Look(0, new Facts { Connectors = new([], "silence") }.Following(failed));
+        Assert.Equal(["FailedConnectors shop", "SilentServices Connectors"], _book.Present.Select(alert => alert.Id));
+
+        var served = failed with { Brokers = [new(1), new(2) { Report = new() { HasConnectors = true } }] };
+        Look(10, Away.Following(Away.Following(served)));
+        Assert.Equal(["FailedConnectors shop", "SilentBrokers 2", "SilentServices Connectors"], _book.Present.Select(alert => alert.Id).Order());
+    }
+
+    [Fact]
+    public void That_end_while_their_start_is_sent_are_told_to_have_passed()
+    {
+        Look(0, Away);
+        var sending = Assert.Single(Untold(10));
+        Look(11, Well);
+        _book.MarkTold(sending);
+        Look(12, Well);
+        Tell(22, since: 0, until: 12);
+    }
+
+    [Fact]
+    public async Task Are_not_current_while_a_look_is_under_way_and_all_that_ask_share_it()
+    {
+        var (answer, looks) = (new TaskCompletionSource<Facts>(), 0);
+        await using var watch = new ClusterWatch(
+            _ => ++looks == 1 ? answer.Task : throw new IOException("silence"), _book, TimeSpan.FromHours(1), new ManualTime());
+        Assert.False((await watch.JudgeAsync(TimeSpan.Zero)).IsCurrent);
+        var waiting = watch.JudgeAsync(Timeout.InfiniteTimeSpan);
+        answer.SetResult(Away);
+        Assert.Equal("SilentBrokers 2", Assert.Single((await waiting).Alerts).Id);
+        Assert.True((await watch.JudgeAsync(TimeSpan.Zero)).IsCurrent);
+        Assert.Equal(1, looks);
+
+        await watch.LookAsync();
+        Assert.Equal(["SilentBrokers 2", "SilentCluster"], _book.Present.Select(alert => alert.Id));
+    }
+
+    [Theory]
+    [InlineData("orders", "here 9")]
+    [InlineData("__consumer_offsets", "here 0, gone 9")]
+    [InlineData("others", "here 0")]
+    public void Of_late_groups_last_while_a_partition_has_no_leader_to_tell(string topic, string expected)
+    {
+        var before = new Facts { Groups = [Group("here", end: 9), Group("gone", end: 9)] };
+        var leaderless = new TopicDescription(topic, default, false, [new PartitionDescription(0, null, 0, [1], [], [], null)], null);
+        var now = new Facts { Groups = [Group("here", end: null)], Topics = [new(leaderless, new Dictionary<string, string>())] }.Following(before);
+        Assert.Equal(expected, string.Join(", ", now.Groups.Select(group => $"{group.Lag.Group} {group.Lag.Records}")));
+
+        static GroupFacts Group(string name, long? end) => new(null, new GroupLag(name, [new PartitionLag(new TopicPartition("orders", 0), 0, end)]));
+    }
+
+    private void Look(int second, Facts facts) => _book.Enter(facts, Start.AddSeconds(second));
+
+    private IReadOnlyList<Alert> Untold(int second) => _book.Untold(Start.AddSeconds(second));
+
+    private void Tell(int second, int since, int? until)
+    {
+        var alert = Assert.Single(Untold(second));
+        Assert.Equal((Start.AddSeconds(since), until is { } end ? Start.AddSeconds(end) : null), (alert.Since, alert.Until));
+        _book.MarkTold(alert);
+        Assert.Empty(Untold(second + 100));
+    }
+}

@@ -1,0 +1,230 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Connectors;
+using Milena.Operations.Diagnostics;
+using Milena.Operations.Groups;
+
+namespace Milena.Operations.Tests.Diagnostics;
+
+/// <summary>Each check on facts that are bad, and on the nearest ones that are not.</summary>
+public sealed class CheckTests
+{
+    private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
+    private static readonly BrokerFacts[] Three = [new(1), new(2), new(3)];
+
+    [Fact]
+    public void Health()
+    {
+        Finds<LeaderlessPartitions>(Danger.Serious, "t-0", Topics(Topic(leader: null)), Topics(Topic()));
+        Finds<MissingReplicas>(Danger.Warning, "t-0", Topics(Topic(inSync: [1, 2], settings: ("min.insync.replicas", "2"))), Topics(Topic()));
+        Finds<MissingReplicas>(
+            Danger.Serious,
+            "refuse records: t-0",
+            Topics(Topic(inSync: [1], settings: ("min.insync.replicas", "2"))),
+            Topics(Topic(leader: null, inSync: [])));
+        Finds<SilentBrokers>(Danger.Serious, "Broker 2", Brokers(new(1), new(2, IsFenced: true)), Brokers(Three));
+        Finds<SilentBrokers>(Danger.Warning, "1 does not answer clients", Brokers(new BrokerFacts(1) { IsSilent = true }), Brokers(Three));
+        Finds<MissingReports>(Danger.Notice, "not looked at", Brokers(Three), Brokers(new(1) { Report = new() }, new(2)));
+        Finds<SilentCluster>(Danger.Serious, "out of date: silence", new Facts { Problem = "silence" }, new Facts { GroupsProblem = "silence" });
+        Finds<FailedDirectories>(Danger.Serious, "/b of broker 1", Brokers(In(new("/a"), new("/b", HasFailed: true))), Brokers(In(new("/a"))));
+        Finds<QuorumWithoutLeader>(Danger.Serious, "no leader", new Facts { QuorumLeader = -1 }, new Facts { QuorumLeader = 1 });
+        Finds<SilentTier>(Danger.Warning, "used: t.", new Facts { WithoutTier = ["t"] }, Topics(Topic()));
+        Finds<LeftRecords>(Danger.Warning, "file:///old", Brokers(new(1) { LeftTierStore = "file:///old" }, new(2)), Brokers(Three));
+        Finds<AbandonedGroups>(Danger.Notice, "g (5 unread)", Group(members: 0, read: 5), Group(members: 1, read: 5));
+        Finds<AbandonedGroups>(Danger.Notice, "g (1 unread)", Group(members: 0, read: 9), Group(members: 0, read: 10));
+        Finds<MixedVersions>(
+            Danger.Warning,
+            "1, 3 differ from 2",
+            Brokers(new(1, Versions: "a"), new(2, Versions: "b"), new(3, Versions: "a")),
+            Brokers(new(1, Versions: "a"), new(2), new(3, Versions: "a")));
+    }
+
+    [Fact]
+    public void Work()
+    {
+        Finds<FailedConnectors>(Danger.Serious, "shop has failed", Connector(Condition.Failed), Connector(Condition.Running));
+        Finds<FailedConnectors>(
+            Danger.Serious, "is retrying since 1970-01-01 14:02 UTC: it is away.", Connector(Condition.Retrying), Connector(Condition.Paused));
+        Finds<FailedConnectors>(Danger.Warning, "does not run yet", Connector(Condition.Unassigned), Connector(Condition.Stopped));
+        Finds<FailedQueries>(Danger.Serious, "Q1 has failed.", Query(Condition.Failed), Query(Condition.Running));
+        Finds<ExpiringCertificates>(Danger.Warning, "SSL of broker 1 expires on 1970-01-04 12:00 UTC", Certificate(3.5), Certificate(14));
+        Finds<ExpiringCertificates>(Danger.Serious, "has expired", Certificate(-1), Certificate(20));
+        var late = Group(members: 1, read: 5);
+        Finds<LateGroups>(Danger.Warning, "g has more than 4 unread", late with { Limits = new(4, null) }, late with { Limits = new(5, null) });
+        Finds<LateGroups>(Danger.Warning, "beyond the end of t-0", Group(members: 1, read: 11), Group(members: 1, read: 10));
+        Finds<LateGroups>(Danger.Warning, "has missed records of t-0", Beginning(at: 7), Beginning(at: 6));
+        Facts Beginning(long at) => late with { Starts = new Dictionary<TopicPartition, long> { [new("t", 0)] = at } };
+        Finds<LateGroups>(Danger.Warning, "older than 15 minutes", late with { At = Start.AddMinutes(16) }, late with { At = Start.AddMinutes(15) });
+    }
+
+    [Theory]
+    [InlineData("RUNNING", "RUNNING FAILED", Condition.Failed)]
+    [InlineData("PAUSED", "FAILED", Condition.Failed)]
+    [InlineData("RUNNING", "RUNNING retrying UNASSIGNED", Condition.Retrying)]
+    [InlineData("retrying", "", Condition.Retrying)]
+    [InlineData("RUNNING", "RUNNING UNASSIGNED", Condition.Unassigned)]
+    [InlineData("RUNNING", "", Condition.Unassigned)]
+    [InlineData("PAUSED", "retrying", Condition.Paused)]
+    [InlineData("STOPPED", "", Condition.Stopped)]
+    [InlineData("RUNNING", "RUNNING RUNNING", Condition.Running)]
+    public void A_connector_is_as_well_as_its_worst_task(string connector, string tasks, Condition expected)
+    {
+        var status = new ConnectorStatus(
+            "shop", "sink", "", Job(connector), [.. tasks.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Job)]);
+        Assert.Equal((expected, expected == Condition.Retrying ? "away" : null), (status.Condition, status.Reason));
+
+        static JobState Job(string state) => state == "retrying"
+            ? new("RUNNING", "", null, new Dictionary<string, string>(), new Retrying(Start, "away"))
+            : new(state, "", null, new Dictionary<string, string>());
+    }
+
+    [Fact]
+    public void A_task_that_restarts_after_a_failure_keeps_its_verdict()
+    {
+        const string trace = "Milena.ConnectException: Tolerance exceeded in error handler: stage 'TASK_PUT' with class 'a.B': No table.";
+        var runs = new JobState("RUNNING", "", null, new Dictionary<string, string>());
+        JobState[] tasks = [new("FAILED", "", $"{trace}\n   at Put()", runs.Notes), new("RUNNING", "", null, runs.Notes, new(Start, trace, true))];
+        Assert.All(tasks, task => Assert.Equal(
+            "The connector shop has failed: A record fails in TASK_PUT: No table.",
+            FailedConnectors.Of(ConnectorFacts.Of(new ConnectorStatus("shop", "sink", "", runs, [task])))!.Problem));
+    }
+
+    [Fact]
+    public void No_advice_deletes_the_group_of_a_connector_or_query_and_other_advice_says_what_deleting_costs()
+    {
+        var abandoned = Group(members: 0, read: 5);
+        foreach (var facts in new[] { abandoned, abandoned with { At = Start.AddDays(1) }, abandoned with { Limits = new(1, null) } })
+        {
+            Assert.Contains("reads records twice or skips them", Assert.Single(Checks.Look(facts)).Remedy);
+            var unclaimed = facts with { Groups = [facts.Groups[0] with { Lag = facts.Groups[0].Lag with { Group = "connect-shop" } }] };
+            Assert.DoesNotContain("delete", string.Concat(Checks.Look(unclaimed)));
+            foreach (var condition in Enum.GetValues<Condition>())
+            {
+                Assert.DoesNotContain("delete", string.Concat(Checks.Look(facts with { Connectors = Connector(condition).Connectors })));
+                Assert.DoesNotContain("delete", string.Concat(Checks.Look(facts with { Queries = Query(condition).Queries })));
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("to-shop", "to-shop")]
+    [InlineData("it's $(c); d", @"'it'\''s $(c); d'")]
+    [InlineData("--yes", "-- --yes")]
+    public void A_name_stays_one_word_in_a_remedy(string name, string word) =>
+        Assert.EndsWith($"restart {word}", FailedConnectors.Of(new ConnectorFacts(name, Condition.Failed))!.Remedy);
+
+    [Fact]
+    public void Settings()
+    {
+        var single = Topics(Topic(replicas: [1]));
+        Finds<SingleCopies>(Danger.Warning, "t.", single with { Brokers = Three }, single with { Brokers = Three[..2] });
+        Finds<NoBrokerToSpare>(
+            Danger.Warning, "t.", Topics(Topic(settings: ("min.insync.replicas", "3"))), Topics(Topic(settings: ("min.insync.replicas", "2"))));
+        Finds<UncleanElections>(
+            Danger.Warning,
+            "t.",
+            Topics(Topic(settings: ("unclean.leader.election.enable", "true"))),
+            Topics(Topic(settings: ("unclean.leader.election.enable", "false"))));
+        var (creates, rules) = (("auto.create.topics.enable", "true"), ("authorizer.class.name", "Standard"));
+        Finds<AutomaticTopics>(Danger.Notice, "access rules", Brokers(With(creates, rules)), Brokers(With(creates)));
+    }
+
+    [Theory]
+    [InlineData("PLAINTEXT://0.0.0.0:9092", "", true)]
+    [InlineData("PLAINTEXT://:9092", "", true)]
+    [InlineData("PLAINTEXT://127.0.0.1:9092", "", false)]
+    [InlineData("PLAINTEXT://[::1]:9092", "", false)]
+    [InlineData("CLIENTS://10.0.0.1:9092", "CLIENTS:PLAINTEXT,OTHERS:SASL_SSL", true)]
+    [InlineData("OTHERS://10.0.0.1:9092", "CLIENTS:PLAINTEXT,OTHERS:SASL_SSL", false)]
+    [InlineData("SSL://10.0.0.1:9092", "", true)]
+    public void Listeners(string listener, string map, bool isOpen)
+    {
+        var found = new OpenListeners()
+            .Look(Brokers(With(("listeners", $"SASL_SSL://0.0.0.0:1,{listener}"), ("listener.security.protocol.map", map)))).ToList();
+        Assert.Equal(
+            isOpen ? [$"The listener {listener} of broker 1 is open to other machines and asks for no login."] : [],
+            found.Select(finding => finding.Problem));
+    }
+
+    [Fact]
+    public void Machines()
+    {
+        Finds<OpenFiles>(Danger.Serious, "1024", Machine(new(OpenFiles: 1024)), Machine(new(OpenFiles: 1 << 20)));
+        Finds<OpenFiles>(Danger.Warning, "65536", Machine(new(OpenFiles: 65536)), Machine(new()));
+        Finds<FreeMemory>(Danger.Warning, "5", Machine(new(MemoryBytes: 100, AvailableBytes: 5)), Machine(new(MemoryBytes: 100, AvailableBytes: 50)));
+        Finds<HugePages>(Danger.Notice, "huge pages", Machine(new(HugePages: "always")), Machine(new(HugePages: "madvise")));
+        Finds<FileSystems>(
+            Danger.Serious,
+            "/data lies in memory",
+            Machine(new(Data: new("/data", "tmpfs", 100, 50))),
+            Machine(new(Data: new("/data", "ext4", 100, 50))));
+        Finds<FullDisks>(
+            Danger.Serious, "/data", Machine(new(Data: new("/data", "ext4", 100, 4))), Machine(new(Data: new("/data", "ext4", 100, 50))));
+        Finds<FullDisks>(
+            Danger.Warning, "/a of broker 1", Brokers(In(new("/a", false, 100, 10))), Brokers(In(new("/a", false, 100, 50, GrowthPerHour: 0.1))));
+        Finds<RefusedRecords>(
+            Danger.Serious,
+            "/a: its disk has 9 MiB",
+            Brokers(In(new("/a", FreeBytes: 9 << 20, ReservedBytes: 10 << 20))),
+            Brokers(In(new("/a", FreeBytes: 10 << 20, ReservedBytes: 10 << 20), new("/b", FreeBytes: 0))));
+        Finds<FullDisks>(Danger.Serious, "lasts 5 hours", Brokers(In(new("/a", false, 100, 50, GrowthPerHour: 10))), Brokers(In(new("/a"))));
+    }
+
+    [Fact]
+    public void Damaged_records_are_named_with_their_partition_and_offsets()
+    {
+        static Facts With(params DamageFacts[] damage) => Brokers(In(new("/a")) with { Report = new NodeReport { Damage = damage } });
+        var damage = new DamageFacts("orders-0", 5, 8, "a batch with a wrong CRC", IsLost: false, HasOtherReplicas: true);
+        Finds<DamagedRecords>(Danger.Warning, "cannot read the records of orders-0 at offsets 5 to 7", With(damage), With());
+        Finds<DamagedRecords>(Danger.Serious, "orders-0 at offsets 5 to 7", With(damage with { HasOtherReplicas = false }), With());
+        Finds<DamagedRecords>(Danger.Serious, "has lost the records", With(damage with { IsLost = true }), With());
+        var one = With(damage);
+        var both = one with { Brokers = [one.Brokers[0], one.Brokers[0] with { Id = 99 }] };
+        Assert.Equal([Danger.Serious, Danger.Serious], new DamagedRecords().Look(both).Select(finding => finding.Danger));
+    }
+
+    [Fact]
+    public void The_greatest_danger_comes_first() => Assert.Equal(
+        [Danger.Serious, Danger.Warning, Danger.Notice],
+        Checks.Look(Machine(new(HugePages: "always", OpenFiles: 65536)) with { QuorumLeader = -1 }).Select(finding => finding.Danger));
+
+    private static void Finds<T>(Danger danger, string words, Facts bad, Facts good)
+        where T : ICheck, new()
+    {
+        var finding = Assert.Single(new T().Look(bad));
+        Assert.Equal(danger, finding.Danger);
+        Assert.Contains(words, finding.Problem);
+        Assert.Empty(new T().Look(good));
+    }
+
+    private static Facts Machine(MachineFacts machine) => new() { Machine = machine };
+
+    private static Facts Brokers(params BrokerFacts[] brokers) => new() { Brokers = brokers };
+
+    private static Facts Topics(TopicFacts topic) => new() { Topics = [topic] };
+
+    private static BrokerFacts In(DirectoryFacts first, DirectoryFacts? second = null) =>
+        new(1) { Directories = second is null ? [first] : [first, second] };
+
+    private static BrokerFacts With(params (string Name, string Value)[] settings) =>
+        new(1) { Settings = settings.ToDictionary(setting => setting.Name, setting => setting.Value) };
+
+    private static Facts Certificate(double days) =>
+        new() { At = Start, Brokers = [new(1) { Report = new() { Certificates = [new("SSL", Start.AddDays(days))] } }] };
+
+    private static Facts Connector(Condition condition) =>
+        new() { Connectors = new([new("shop", condition, "it is away", Start.AddMinutes(842), "g")]) };
+
+    private static Facts Query(Condition condition) => new() { Queries = new([new("Q1", condition, "g")]) };
+
+    private static Facts Group(int members, long read) =>
+        new() { At = Start, Groups = [new(members, new GroupLag("g", [new PartitionLag(new TopicPartition("t", 0), read, 10, Start)]))] };
+
+    private static TopicFacts Topic(int? leader = 1, int[]? replicas = null, int[]? inSync = null, params (string Name, string Value)[] settings)
+    {
+        replicas ??= [1, 2, 3];
+        return new(
+            new TopicDescription("t", default, false, [new PartitionDescription(0, leader, 0, replicas, inSync ?? replicas, [], null)], null),
+            settings.ToDictionary(setting => setting.Name, setting => setting.Value));
+    }
+}

@@ -1,0 +1,116 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Connectors;
+using Milena.Operations.Diagnostics;
+using Milena.Operations.Flow;
+using Milena.Operations.Groups;
+using Milena.Operations.Mirrors;
+using Milena.Operations.Sql;
+using Milena.Wire;
+
+namespace Milena.Operations.Tests.Diagnostics;
+
+/// <summary>The findings and the flow for what brokers report of a mirror.</summary>
+public sealed class MirrorDiagnosticsTests
+{
+    private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
+    private static readonly MirrorPartition InStep = new(0, 10, 10, false, TimeSpan.Zero, TimeSpan.Zero, null, false);
+    private static readonly MirrorPartition Away = InStep with { Error = "No broker answers", CaughtUpAgo = TimeSpan.FromHours(1) };
+    private static readonly MirrorRound Good = new("topics", TimeSpan.Zero, null, []);
+    private static readonly MirrorRound Failed = new("groups", null, "It refuses.", []);
+
+    [Fact]
+    public void A_source_that_is_away_is_one_finding_and_the_time_behind_grows()
+    {
+        var facts = Of(Mirror([Topic("a", Away), Topic("b", Away)], Failed));
+        var finding = Assert.Single(Checks.Look(facts));
+        Assert.Equal((Danger.Serious, new Subject(SubjectKind.Mirror, "old")), (finding.Danger, finding.Subject));
+        Assert.Equal("The mirror old gets no records from its source kafka:9092: No broker answers.", finding.Problem);
+        Assert.Equal(TimeSpan.FromHours(1), facts.Mirrors.Items[0].Topics[0].SinceInStep());
+    }
+
+    [Fact]
+    public void Partitions_that_have_stopped_are_named() => Assert.Equal(
+        "These partitions of the mirror old get no records: b-1. b-1: No broker answers.",
+        Assert.Single(Checks.Look(Of(Mirror([Topic("a", InStep), Topic("b", InStep, Away with { Partition = 1 })])))).Problem);
+
+    [Fact]
+    public void A_topic_is_late_by_the_limits_of_groups()
+    {
+        var behind = InStep with { EndOffset = 4, CaughtUpAgo = TimeSpan.FromMinutes(14) };
+        var facts = Of(Mirror([Topic("a", behind)]));
+        Assert.Empty(Checks.Look(facts with { Limits = LagLimits.Default with { Records = 6 } }));
+        var firstCopy = Of(Mirror([Topic("a", behind with { CaughtUpAgo = null })]));
+        Assert.Empty(Checks.Look(firstCopy));
+        Facts[] late =
+        [
+            facts with { Limits = new(5, null) }, facts with { Limits = new(null, TimeSpan.FromMinutes(13)) },
+            firstCopy with { At = Start.AddMinutes(16) },
+        ];
+        Assert.All(late, one => Assert.EndsWith("far behind its source with these topics: a.", Assert.Single(Checks.Look(one)).Problem));
+    }
+
+    [Fact]
+    public void Writers_that_are_left_on_the_source_are_serious_and_plain_notes_are_no_alert()
+    {
+        MirrorTopic[] switched = [Topic("a", InStep) with { State = MirrorState.Switched }];
+        var note = new MirrorNote("a", "The source has writers.");
+        Assert.Empty(Checks.Look(Of(Mirror(switched, Good with { Kind = "back", Notes = [note] }))));
+        var finding = Assert.Single(Checks.Look(Of(Mirror(switched, Good with { Kind = "back", Notes = [note with { IsWarning = true }] }))));
+        Assert.Equal((Danger.Serious, "The mirror old warns of a: The source has writers."), (finding.Danger, finding.Problem));
+    }
+
+    [Fact]
+    public void A_round_that_fails_is_a_warning_until_all_topics_are_switched()
+    {
+        Assert.EndsWith("on groups: It refuses.", Assert.Single(Checks.Look(Of(Mirror([Topic("a", InStep)], Failed)))).Problem);
+        Assert.Empty(Checks.Look(Of(Mirror([Topic("a", InStep) with { State = MirrorState.Switched }], Failed))));
+    }
+
+    [Fact]
+    public void What_is_paused_raises_no_alert() => Assert.Empty(Checks.Look(Of(Mirror([Topic("a", Away) with { IsPaused = true }]))));
+
+    [Fact]
+    public void Brokers_that_do_not_report_resolve_nothing_and_matter_only_where_there_are_mirrors()
+    {
+        var silent = new Facts { Mirrors = new([], "silence") };
+        Assert.Empty(Checks.Look(silent.Following(new Facts())));
+        Assert.Equal(["old stopped", "Mirrors"], Checks.Look(silent.Following(Of(Mirror([Topic("a", Away)])))).Select(finding => finding.About));
+    }
+
+    [Fact]
+    public void A_group_that_still_reads_at_the_source_is_neither_late_nor_abandoned()
+    {
+        Facts With(MirrorState state, int members) => Of(Mirror([Topic("a", InStep) with { State = state }])) with
+        {
+            At = Start.AddHours(1),
+            Groups = [new(members, new GroupLag("g", [new PartitionLag(new TopicPartition("a", 0), 1, 10, Start)]))],
+        };
+        Assert.Empty(Checks.Look(With(MirrorState.Following, members: 0)));
+        Assert.Single(Checks.Look(With(MirrorState.Following, members: 1)));
+        Assert.Single(Checks.Look(With(MirrorState.Switched, members: 0)));
+    }
+
+    [Fact]
+    public void The_flow_leads_from_the_source_to_following_topics_and_back_from_returning_ones()
+    {
+        var mirror = Mirror(
+        [
+            Topic("in", Away), Topic("ours", InStep) with { State = MirrorState.Switched },
+            Topic("out", InStep) with { State = MirrorState.Returning },
+        ]);
+        var map = new FlowSurvey([], new Dictionary<string, GroupLag>(), [], [], SqlCatalog.Empty) { Mirrors = [mirror] }.ToMap();
+        Assert.Equal(["mirror:old>topic:in", "topic:out>mirror:old"], map.Lines.Select(line => $"{line.From}>{line.To}"));
+        var box = Assert.Single(map.Boxes, one => one.Kind == FlowKind.Mirror);
+        Assert.Equal(("kafka:9092", Condition.Failed, null), (box.Source, box.Condition, box.Lag));
+    }
+
+    private static Facts Of(MirrorStatus mirror) => new() { At = Start, Mirrors = new([mirror]) };
+
+    private static MirrorStatus Mirror(MirrorTopic[] topics, MirrorRound? round = null) => MirrorStatus.Of(
+        new MirrorDescription("old", new Dictionary<string, string?> { ["bootstrap.servers"] = "kafka:9092" }, "id", false, topics, [round ?? Good]));
+
+    private static MirrorTopic Topic(string name, params MirrorPartition[] partitions) => new(
+        name, Guid.Empty, Guid.Empty, partitions.Length, MirrorState.Following, 0, Start, false, false, null, [], new Dictionary<string, string>(),
+        partitions);
+}

@@ -1,0 +1,100 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Groups;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Groups;
+
+public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private static readonly DateTimeOffset Noon = new(2026, 5, 1, 12, 0, 0, TimeSpan.Zero);
+
+    private MilenaClient Client => milena.Broker.Client;
+
+    [Fact]
+    public async Task A_plan_tells_what_is_read_again_and_passed_over_and_then_does_so()
+    {
+        await FillAsync("replayed", partitions: 2, records: 10);
+        await PlaceAsync("replayers", ("replayed", 0, 9), ("replayed", 1, 2));
+        var plan = await Client.PlanResetAsync("replayers", ResetTarget.At(Noon.AddMinutes(5)));
+        Assert.Equal([(9L, 5L, 4L, 0L), (2, 5, 0, 3)], plan.Steps.Select(step => (step.From!.Value, step.To, step.ReadAgain, step.PassedOver)));
+        Assert.Equal((0, 4, 3), (plan.Members, plan.ReadAgain, plan.PassedOver));
+        Assert.Equal([9, 2], await PlacesAsync("replayers"));
+
+        (await Client.ResetAsync(plan)).ThrowIfFailed();
+        Assert.Equal([5, 5], await PlacesAsync("replayers"));
+    }
+
+    [Fact]
+    public async Task Some_partitions_are_reset_and_others_stay()
+    {
+        await FillAsync("partly", partitions: 3, records: 4);
+        await PlaceAsync("parts", ("partly", 0, 2), ("partly", 1, 2));
+        (await Client.ResetAsync(await Client.PlanResetAsync("parts", ResetTarget.Latest, [new ResetScope("partly", [1, 2])]))).ThrowIfFailed();
+        Assert.Equal([2, 4, 4], await PlacesAsync("parts"));
+        (await Client.ResetAsync(await Client.PlanResetAsync("parts", ResetTarget.Earliest, [new ResetScope("partly")]))).ThrowIfFailed();
+        Assert.Equal([0, 0, 0], await PlacesAsync("parts"));
+    }
+
+    [Fact]
+    public async Task A_group_with_members_is_told_in_the_plan_and_not_reset()
+    {
+        await FillAsync("in-use", partitions: 1, records: 3);
+        await using var consumer = Client.CreateConsumer<string, string>(["in-use"], "users");
+        await consumer.CommitAsync(await consumer.NextAsync());
+        var plan = await Client.PlanResetAsync("users", ResetTarget.Earliest);
+        Assert.Equal(1, plan.Members);
+        Assert.Contains("has members", Assert.Single((await Client.ResetAsync(plan)).Errors.Values).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task What_cannot_be_reset_is_refused_with_its_reason()
+    {
+        await FillAsync("small", partitions: 1, records: 1);
+        await RefusedAsync("has committed no offsets", "strangers", ResetTarget.Earliest);
+        await RefusedAsync("no partition 4: its last one is 0", "strangers", ResetTarget.Earliest, new ResetScope("small", [0, 4]));
+        await RefusedAsync("no offset for small-0", "strangers", ResetTarget.By(-1), new ResetScope("small"));
+        await RefusedAsync("missing", "strangers", ResetTarget.Earliest, new ResetScope("missing"));
+    }
+
+    [Theory]
+    [InlineData(-3, 17)]
+    [InlineData(3, 23)]
+    [InlineData(-15, 10)]
+    [InlineData(100, 30)]
+    [InlineData(long.MaxValue, 30)]
+    [InlineData(long.MinValue, 10)]
+    public void A_shift_stays_within_the_log(long records, long expected) =>
+        Assert.Equal(expected, ResetTarget.By(records).From(committed: 20, start: 10, end: 30, answer: null));
+
+    [Fact]
+    public void Offsets_out_of_the_log_become_its_ends()
+    {
+        Assert.Equal(30, ResetTarget.To(99).From(20, 10, 30, null));
+        Assert.Equal(10, ResetTarget.To(0).From(20, 10, 30, null));
+        Assert.Equal(30, ResetTarget.At(Noon).From(20, 10, 30, answer: null));
+        Assert.Equal(30, ResetTarget.Current.From(null, 10, 30, null));
+    }
+
+    private async Task RefusedAsync(string reason, string group, ResetTarget target, params ResetScope[] scopes)
+    {
+        var error = await Assert.ThrowsAsync<ClientException>(() => Client.PlanResetAsync(group, target, scopes.Length > 0 ? scopes : null));
+        Assert.Contains(reason, error.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>One record a minute from noon on, in each partition.</summary>
+    private async Task FillAsync(string topic, int partitions, int records)
+    {
+        await Client.Admin.CreateTopicAsync(topic, partitions);
+        for (var i = 0; i < records * partitions; i++)
+        {
+            await Client.SendAsync(topic, "key", "value", partition: i % partitions, timestamp: Noon.AddMinutes(i / partitions));
+        }
+    }
+
+    private async Task PlaceAsync(string group, params (string Topic, int Partition, long Offset)[] offsets) =>
+        (await Client.Admin.AlterGroupOffsetsAsync(group, offsets.ToDictionary(one => new TopicPartition(one.Topic, one.Partition), one => one.Offset))).ThrowIfFailed();
+
+    private async Task<IEnumerable<long>> PlacesAsync(string group) =>
+        (await Client.Admin.ListGroupOffsetsAsync(group)).OrderBy(one => one.Key.Partition).Select(one => one.Value.Offset);
+}

@@ -1,0 +1,41 @@
+using Milena.Client;
+using Milena.Operations.Mirrors;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Mirrors.Back;
+
+public sealed class FailbackKillTests
+{
+    private const string Name = "killed";
+
+    [SkippableFact]
+    public async Task Both_clusters_are_killed_in_turn_while_transactions_flow_and_the_logs_end_up_the_same()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "Restarts brokers many times: nightly.");
+        await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = [Name] });
+        await using var own = await MilenaTestBroker.StartAsync();
+        await own.Client.Admin.StartMirrorAsync(Name, TwoClusters.SettingsOf(source, Name, ("max.bytes.per.second", "16384")));
+        await TwoClusters.UntilAsync(own, Name, status => status.Topics.Count == 1);
+        await own.Client.Admin.SwitchMirrorAsync(Name, [Name], now: false, TwoClusters.Patience);
+        await Backlogs.WriteMixedAsync(own.Client, Name, rounds: 100);
+        var end = await Backlogs.EndOfAsync(own.Client, Name);
+
+        await own.Client.Admin.ReturnMirrorTopicsAsync(Name, [Name], finish: true);
+        for (var kill = 1; kill <= 8; kill++)
+        {
+            var from = end * kill / 10;
+            await Wait.UntilAsync(
+                async () => await Backlogs.EndOfAsync(source.Client, Name) is var flowed && flowed >= from
+                    && (flowed == end || await Backlogs.EndOfAsync(source.Client, Name, stable: true) < flowed),
+                TwoClusters.Patience,
+                () => $"an open transaction after offset {from}");
+            var victim = kill % 2 == 0 ? source : own;
+            await victim.KillAsync();
+            await victim.RestartAsync();
+        }
+
+        await own.Client.Admin.HandBackMirrorTopicsAsync(Name, [Name], TwoClusters.Patience);
+        await Backlogs.AssertSameAsync(own.Client, source.Client, Name);
+    }
+}

@@ -1,0 +1,58 @@
+using Milena.Client;
+using Milena.Differential.Tests;
+using Milena.Operations.Mirrors.Back;
+using Milena.Support;
+using Milena.Wire;
+
+namespace Milena.Operations.Tests.Mirrors.Back;
+
+[Collection(TwoClusters.Name)]
+public sealed class KafkaFailbackTests(TwoClusters clusters)
+{
+    private MilenaClient Own => clusters.Own.Client;
+
+    [SkippableFact]
+    public async Task Kafka_gets_the_same_offsets_with_both_of_its_transaction_protocols()
+    {
+        Skip.IfNot(TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
+        using var kafka = new KafkaProcess(
+            "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=2",
+            "offsets.topic.num.partitions=2", "transaction.max.timeout.ms=600000");
+        var servers = $"127.0.0.1:{kafka.Port}";
+        await using var source = MilenaClient.Connect(servers);
+        var replays = new Replays(Own, servers);
+
+        await replays.OfMixedBatchesAsync("kafka-mixed", hasEpochs: true);
+        await replays.ByStewardsThatDieAfterEachWriteAsync("kafka-dying");
+        await replays.ByStewardsThatOverlapAsync("kafka-overlap", rounds: 30);
+        await replays.OfATransactionThatTheSourceAbortsAsync("kafka-aborted");
+        await replays.OfACompactedLogAsync("kafka-compacted", hasEpochs: true);
+        await ThereAndBackAsync(source, servers, "kafka-whole");
+
+        await source.Admin.UpdateFeaturesAsync(new Dictionary<string, short> { ["transaction.version"] = 0 }, FeatureChange.SafeDowngrade);
+        await Wait.UntilAsync(
+            async () => !await SourceTransactions.HasEpochsAsync(source, CancellationToken.None), TwoClusters.Patience, () => "the downgrade");
+        await replays.OfACompactedLogAsync("older-compacted", hasEpochs: false);
+        await ThereAndBackAsync(source, servers, "older-whole");
+    }
+
+    private async Task ThereAndBackAsync(MilenaClient source, string servers, string name)
+    {
+        await source.Admin.CreateTopicAsync(name, 1);
+        await Backlogs.EndAsync(source, name);
+        var settings = TwoClusters.SettingsOf(clusters.Source, name, ("bootstrap.servers", servers));
+        await Own.Admin.StartMirrorAsync(name, settings);
+        await clusters.UntilAsync(name, status => status.Topics.Count == 1);
+        await clusters.SwitchAsync(name, name);
+        await Backlogs.WriteMixedAsync(Own, name);
+
+        await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: true);
+
+        await clusters.UntilAsync(name, status => status.Topics[0].State == MirrorState.Following);
+        await Backlogs.EndAsync(source, name);
+        var end = await Backlogs.EndOfAsync(source, name);
+        await clusters.UntilAsync(name, status => status.Description.Topics[0].Partitions is [var only] && only.EndOffset == end);
+        await Backlogs.AssertSameAsync(Own, source, name);
+        await Own.Admin.StopMirrorAsync(name, deleteTopics: true);
+    }
+}

@@ -1,0 +1,26 @@
+namespace Milena.Operations.Tests.Mirrors.Back;
+
+[Collection(TwoClusters.Name)]
+public sealed class ReplayTests(TwoClusters clusters)
+{
+    private readonly Replays _replays = new(clusters.Own.Client, clusters.Source.BootstrapServers);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public Task Batches_and_overlapping_transactions_keep_their_offsets_and_bytes(bool hasEpochs) =>
+        _replays.OfMixedBatchesAsync($"replay-mixed-{hasEpochs}", hasEpochs);
+
+    [Fact]
+    public Task A_new_steward_goes_on_wherever_the_last_one_has_died() => _replays.ByStewardsThatDieAfterEachWriteAsync("replay-dying");
+
+    [Fact]
+    public Task Three_stewards_at_once_write_everything_once() => _replays.ByStewardsThatOverlapAsync("replay-overlap", rounds: 3);
+
+    [Fact]
+    public Task A_transaction_that_the_source_has_aborted_stops_the_replay_and_is_named() =>
+        _replays.OfATransactionThatTheSourceAbortsAsync("replay-aborted");
+
+    [Fact]
+    public Task Offsets_that_compaction_has_removed_are_filled_with_markers() => _replays.OfACompactedLogAsync("replay-compacted", hasEpochs: true);
+}

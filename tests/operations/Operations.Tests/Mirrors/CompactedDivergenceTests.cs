@@ -1,0 +1,130 @@
+using System.Text;
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Mirrors;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Mirrors;
+
+[Collection(TwoClusters.Name)]
+public sealed class CompactedDivergenceTests(TwoClusters clusters)
+{
+    private long _timestamp;
+
+    private MilenaClient Source => clusters.Source.Client;
+
+    private AdminClient Own => clusters.Own.Client.Admin;
+
+    [Fact]
+    public async Task A_missed_tombstone_is_noticed_if_the_source_began_to_compact_during_a_pause()
+    {
+        const string Name = "hides-paused";
+        var there = await CreateAsync(Name, "delete");
+        there.Append(Keyed("a", "1"));
+        there.Append(Keyed("b", "1"));
+        await clusters.StartAsync(Name, Name);
+        await clusters.InStepAsync(Name);
+        await Own.PauseMirrorAsync(Name);
+        await clusters.UntilAsync(Name, status => status.Description.IsPaused);
+
+        there.Append(Keyed("a", null));
+        await Source.Admin.AlterConfigsAsync(
+            ConfigResource.Topic(Name), [ConfigChange.Set("cleanup.policy", "compact"), ConfigChange.Set("delete.retention.ms", "0")]);
+        UntilRemoved(there, offset: 2);
+        await Own.ResumeMirrorAsync(Name);
+
+        var status = await clusters.UntilAsync(
+            Name, one => one.Description.Topics[0].Partitions is [{ EndOffset: > 2 } or { Error: not null }]);
+        Assert.Contains("lacks keys that have a value here", status.Description.Topics[0].Partitions[0].Error, StringComparison.Ordinal);
+        await Own.StopMirrorAsync(Name, deleteTopics: true);
+    }
+
+    [Fact]
+    public async Task The_time_for_which_tombstones_stay_is_the_sources_even_where_it_is_its_default()
+    {
+        const string Name = "hides-default";
+        await CreateAsync(Name, "compact");
+        await clusters.StartAsync(Name, Name);
+
+        Assert.Equal(ConfigSource.Topic, (await Own.DescribeConfigsAsync(ConfigResource.Topic(Name)))["delete.retention.ms"].Source);
+        await Own.StopMirrorAsync(Name, deleteTopics: true);
+    }
+
+    [Fact]
+    public async Task A_transaction_that_a_forced_switch_aborted_and_the_source_committed_closes_the_way_back()
+    {
+        const string Name = "hides-forced";
+        var there = await CreateAsync(Name, "compact");
+        await using var producer = Source.CreateProducer(new() { TransactionalId = Name, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var open = await producer.BeginTransactionAsync();
+        await producer.SendAsync(Name, "committed there", "1", Serdes.For<string>(), Serdes.For<string>());
+        await clusters.StartAsync(Name, Name);
+        await clusters.InStepAsync(Name);
+        await Own.SwitchMirrorAsync(Name, [Name], now: true, TwoClusters.Patience);
+
+        there.Append(Keyed("z", "1"));
+        await open.CommitAsync();
+        there.Append(Keyed("z", "2"));
+        UntilRemoved(there, offset: 1);
+
+        Assert.Contains("aborted a transaction at offset 1", await RefusalAsync(Name), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task What_is_left_of_another_writers_batch_is_not_taken_for_ours()
+    {
+        const string Name = "hides-foreign";
+        var there = await CreateAsync(Name, "compact");
+        there.Append(Keyed("a", "1"));
+        await clusters.StartAsync(Name, Name);
+        await clusters.SwitchAsync(Name, Name);
+        new WireLog(clusters.Own.BootstrapServers, Name).Append(Keyed("only here", "1"));
+
+        // The last batch of an idempotent producer stays, without its records.
+        await Source.SendAsync(Name, "z", "1");
+        there.Append(Keyed("z", "2"));
+        UntilRemoved(there, offset: 1);
+
+        Assert.Contains("another writer", await RefusalAsync(Name), StringComparison.Ordinal);
+    }
+
+    private async Task<WireLog> CreateAsync(string topic, string policy)
+    {
+        await Source.Admin.CreateTopicAsync(topic, 1, configs: new Dictionary<string, string>
+        {
+            ["cleanup.policy"] = policy,
+            ["segment.ms"] = "1",
+            ["min.cleanable.dirty.ratio"] = "0",
+        });
+        return new WireLog(clusters.Source.BootstrapServers, topic);
+    }
+
+    /// <summary>Each batch is later than the one before, by more than a <c>segment.ms</c> of 1.</summary>
+    private byte[] Keyed(string key, string? value)
+    {
+        using var builder = new RecordBatchBuilder();
+        _timestamp = Math.Max(_timestamp, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) + 2;
+        builder.Add(_timestamp, Encoding.UTF8.GetBytes(key), value is null ? null : Encoding.UTF8.GetBytes(value));
+        return builder.Build();
+    }
+
+    private void UntilRemoved(WireLog log, long offset) => Wait.Until(
+        () =>
+        {
+            // Each record closes a segment, and so starts a pass of the cleaner.
+            log.Append(Keyed("filler", "1"));
+            RecordBatchHeader.TryRead(log.Read(offset)[0], out var header);
+            return header.BaseOffset > offset || header.RecordCount == 0;
+        },
+        TwoClusters.Patience,
+        () => $"the source has removed the record at offset {offset}");
+
+    /// <summary>Asks for the topic to be handed back, and ends its mirror after the refusal.</summary>
+    private async Task<string> RefusalAsync(string name)
+    {
+        var refusal = await Assert.ThrowsAsync<MirrorRefusedException>(() => Own.HandBackMirrorTopicsAsync(name, [name], TwoClusters.Patience));
+        await Own.BeginMirrorSwitchAsync(name, [name], now: true, TwoClusters.Patience);
+        await Own.StopMirrorAsync(name);
+        return refusal.Message;
+    }
+}

@@ -1,0 +1,100 @@
+using Milena.Client;
+using Milena.Operations.Mirrors;
+using Milena.Support;
+using Milena.Testing;
+using Milena.Wire;
+
+namespace Milena.Operations.Tests.Mirrors;
+
+[Collection(TwoClusters.Name)]
+public sealed class CutoverTests(TwoClusters clusters)
+{
+    private MilenaClient Source => clusters.Source.Client;
+
+    private MilenaClient Own => clusters.Own.Client;
+
+    [Fact]
+    public async Task Topics_are_switched_together_after_the_last_transaction_even_if_the_steward_is_replaced()
+    {
+        string[] topics = ["together-a", "together-b"];
+        await Source.Admin.EnsureTopicsAsync(topics.Select(name => new NewTopic(name, 1)));
+        await Source.SendAsync(topics[0], "key", "plain");
+        await using var producer = Source.CreateProducer(
+            new ProducerOptions { TransactionalId = "together", TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync(topics[1], "key"u8.ToArray(), "value"u8.ToArray());
+        await clusters.StartAsync("together", "together-.*");
+
+        var refusal = await Assert.ThrowsAsync<MirrorRefusedException>(
+            () => Own.Admin.SwitchMirrorAsync("together", topics, now: false, TimeSpan.Zero));
+        Assert.Contains("A transaction is open in together-b:0", refusal.Message, StringComparison.Ordinal);
+        Assert.All((await Own.Admin.DescribeMirrorsAsync("together"))[0].Topics, topic => Assert.Equal(MirrorState.Following, topic.State));
+
+        // No caller waits for this switch, and new settings give the mirror a new steward.
+        await Own.Admin.BeginMirrorSwitchAsync("together", topics, now: false, TwoClusters.Patience);
+        await Own.Admin.ChangeMirrorAsync("together", new Dictionary<string, string?> { ["topics.exclude"] = "none" });
+        await transaction.CommitAsync();
+        var status = await clusters.UntilAsync("together", one => one.Topics.All(topic => topic.State == MirrorState.Switched));
+        Assert.Equal([1, 2], status.Topics.Select(topic => topic.Description.SwitchOffsets.Single()));
+        Assert.Equal(2, (await Own.SendAsync(topics[1], "key", "here")).Offset);
+
+        await clusters.SwitchAsync("together", topics);
+        await Own.Admin.StopMirrorAsync("together");
+        Assert.Equal(1, (await Own.SendAsync(topics[0], "key", "still here")).Offset);
+    }
+
+    [Fact]
+    public async Task A_switch_is_refused_while_the_source_has_writers()
+    {
+        await Source.Admin.CreateTopicAsync("written", 1);
+        await clusters.StartAsync("written", "written", ("switch.quiet.ms", "300"));
+
+        // The open transaction keeps the switch from succeeding if this writer is held up.
+        await using var producer = Source.CreateProducer(
+            new ProducerOptions { TransactionalId = "written", TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync("written", "key"u8.ToArray(), "value"u8.ToArray());
+        var switching = clusters.SwitchAsync("written", "written");
+        await Wait.UntilAsync(
+            async () => (await producer.SendAsync("written", "key"u8.ToArray(), "value"u8.ToArray())).Offset > 0 && switching.IsCompleted,
+            TwoClusters.Patience,
+            () => "the end of the switch");
+        var refusal = await Assert.ThrowsAsync<MirrorRefusedException>(() => switching);
+        Assert.Contains("The source still has writers on written.", refusal.Message, StringComparison.Ordinal);
+
+        await transaction.CommitAsync();
+        await clusters.InStepAsync("written");
+        await Own.Admin.StopMirrorAsync("written", deleteTopics: true);
+    }
+
+    [Fact]
+    public async Task Without_its_source_a_topic_is_switched_by_force_after_a_kill_and_says_since_when_records_may_be_missing()
+    {
+        var noon = new DateTimeOffset(DateTime.UtcNow.Date.AddHours(-12));
+        await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["lost"] });
+        await using var own = await MilenaTestBroker.StartAsync(new TestBrokerOptions
+        {
+            // The steward needs no rules.
+            Settings = new Dictionary<string, string>
+            {
+                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                ["super.users"] = "User:ANONYMOUS",
+            },
+        });
+        await source.Client.SendAsync("lost", "key", "value", timestamp: noon);
+        await own.Client.Admin.StartMirrorAsync("lost", TwoClusters.SettingsOf(source, "lost"));
+        await TwoClusters.UntilAsync(own, "lost", one => one.Topics is [{ Description.Partitions: [{ EndOffset: 1 }] }]);
+        await source.KillAsync();
+        await own.KillAsync();
+        await own.RestartAsync();
+
+        var status = await TwoClusters.UntilAsync(own, "lost", one => one.Topics is [{ Description.Partitions: [{ EndOffset: 1 }] }]);
+        Assert.True(status is { Verdict: >= MirrorVerdict.Unknown, Topics: [{ RecordsBehind: null, TimeBehind: null }] }, status.Summary);
+        var gap = Assert.Single(await own.Client.Admin.FindMirrorGapsAsync(status.Description.Topics));
+        Assert.Equal((1, null, noon), (gap.EndOffset, gap.Missing, gap.Since));
+
+        var switched = Assert.Single(await own.Client.Admin.SwitchMirrorAsync("lost", ["lost"], now: true, TimeSpan.Zero));
+        Assert.Contains($"after {noon.UtcDateTime:u} may be missing", switched.Note, StringComparison.Ordinal);
+        Assert.Equal(1, (await own.Client.SendAsync("lost", "key", "here")).Offset);
+    }
+}

@@ -1,0 +1,80 @@
+using Milena.Client;
+using Milena.Differential.Tests;
+using Milena.Model;
+using Milena.Operations.Mirrors;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Mirrors;
+
+[Collection(TwoClusters.Name)]
+public sealed class KafkaSourceTests(TwoClusters clusters)
+{
+    private const string Topic = "of-kafka";
+
+    private AdminClient Own => clusters.Own.Client.Admin;
+
+    [SkippableFact]
+    public async Task Batches_of_Kafka_arrive_unchanged_also_after_it_has_compacted_them_and_its_producer_is_told_what_to_do()
+    {
+        Skip.IfNot(TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
+        using var kafka = new KafkaProcess(
+            "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=1",
+            "log.cleaner.backoff.ms=200");
+        var servers = $"127.0.0.1:{kafka.Port}";
+        await using var source = MilenaClient.Connect(servers);
+        var (there, here) = (new WireLog(servers, Topic), new WireLog(clusters.Own.BootstrapServers, Topic));
+        var time = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds();
+        await source.Admin.CreateTopicAsync(Topic, 1);
+        foreach (var codec in Enum.GetValues<CompressionCodec>())
+        {
+            there.Append(Batches.Plain(records: 20, valueBytes: 100, time, codec));
+        }
+
+        await source.Admin.DeleteRecordsAsync(new TopicPartition(Topic, 0), 5);
+        await Own.StartMirrorAsync(Topic, TwoClusters.SettingsOf(clusters.Source, Topic, ("bootstrap.servers", servers)));
+        await using var producer = source.CreateProducer(new ProducerOptions { TransactionalId = Topic });
+        foreach (var commits in new[] { false, true })
+        {
+            await using var transaction = await producer.BeginTransactionAsync();
+            await producer.SendAsync(Topic, "k", "v", Serdes.For<string>(), Serdes.For<string>());
+            await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
+        }
+
+        // The last marker is written after the commit has returned.
+        await UntilEndAsync(104);
+        var last = there.Append(Batches.Plain(records: 20, valueBytes: 100, time));
+        await UntilEndAsync(124);
+        Assert.Equal(there.Digest(5), here.Digest(5));
+        Assert.Equal(there.Transactions(5), here.Transactions(5));
+        Assert.Contains(
+            $"milena mirror switch {Topic} {Topic}",
+            KafkaProcess.RunTool(
+                "org.apache.kafka.tools.VerifiableProducer",
+                "--bootstrap-server", clusters.Own.BootstrapServers, "--topic", Topic, "--max-messages", "1"),
+            StringComparison.Ordinal);
+
+        // Kafka removes the batch with which the log here ends, and leaves gaps after it.
+        await Own.PauseMirrorAsync(Topic);
+        await clusters.UntilAsync(Topic, status => status.Description.IsPaused);
+        await source.Admin.AlterConfigsAsync(
+            ConfigResource.Topic(Topic),
+            [ConfigChange.Set("cleanup.policy", "compact"), ConfigChange.Set("segment.ms", "1"), ConfigChange.Set("min.cleanable.dirty.ratio", "0")]);
+        var end = 0L;
+        Wait.Until(
+            () =>
+            {
+                end = there.Append(Batches.Plain(records: 20, timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())) + 20;
+                return RecordBatchHeader.TryRead(there.Read(last)[0], out var header) == ErrorCode.None && header.BaseOffset > 124;
+            },
+            TwoClusters.Patience,
+            () => "Kafka has compacted the topic");
+        await Own.ResumeMirrorAsync(Topic);
+        await UntilEndAsync(end);
+        await Own.SwitchMirrorAsync(Topic, [Topic], now: false, TwoClusters.Patience);
+        Assert.Equal(end, here.Append(Batches.Plain(timestampMs: time)));
+        await Own.StopMirrorAsync(Topic);
+    }
+
+    private Task<MirrorStatus> UntilEndAsync(long end) =>
+        clusters.UntilAsync(Topic, status => status.Description.Topics is [{ Partitions: [var partition] }] && partition.EndOffset == end);
+}

@@ -1,0 +1,71 @@
+using Milena.Client;
+using Milena.Operations.Mirrors;
+using Milena.Wire;
+
+namespace Milena.Operations.Tests.Mirrors;
+
+public sealed class MirrorHealthTests
+{
+    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(100);
+    private static readonly MirrorPartition Level = new(0, 10, 10, false, Moment, Moment, null, false);
+    private static readonly MirrorRound Fine = new("topics", Moment, null, []);
+
+    [Fact]
+    public void Only_fresh_answers_for_all_partitions_give_numbers()
+    {
+        var minute = TimeSpan.FromMinutes(1);
+        Assert.Equal((MirrorVerdict.InStep, 0, TimeSpan.Zero), Judge(Level));
+        Assert.Equal((MirrorVerdict.Behind, 5, minute), Judge(Level with { SourceEndOffset = 15, CaughtUpAgo = minute }));
+        Assert.Equal((MirrorVerdict.Behind, 5, null), Judge(Level with { SourceEndOffset = 15, CaughtUpAgo = null }));
+        Assert.Equal((MirrorVerdict.Unknown, null, null), Judge(Level with { HeardAgo = minute }));
+        Assert.Equal((MirrorVerdict.Unknown, null, null), Judge(Level with { HeardAgo = null, SourceEndOffset = null }));
+        Assert.Equal((MirrorVerdict.Unknown, null, null), Judge());
+        Assert.Equal((MirrorVerdict.Failing, null, null), Judge(Level with { Error = "No right to read." }));
+
+        static (MirrorVerdict, long?, TimeSpan?) Judge(params MirrorPartition[] reported)
+        {
+            var status = Of([Topic(MirrorState.Following, reported)], Fine);
+            return (status.Verdict, status.Topics[0].RecordsBehind, status.Topics[0].TimeBehind);
+        }
+    }
+
+    [Fact]
+    public void A_mirror_is_not_in_step_while_its_steward_is_silent_stuck_or_failing()
+    {
+        MirrorTopic[] topics = [Topic(MirrorState.Following, Level)];
+        Assert.Equal(MirrorVerdict.Unknown, Of(topics).Verdict);
+        Assert.Equal(MirrorVerdict.Unknown, Of(topics, Fine with { Age = null }).Verdict);
+        Assert.Equal(MirrorVerdict.Unknown, Of(topics, Fine with { Age = TimeSpan.FromHours(1) }).Verdict);
+        Assert.Equal(MirrorVerdict.Failing, Of(topics, Fine with { Error = "No answer." }).Verdict);
+        Assert.Equal(MirrorVerdict.Failing, Of(topics, Fine with { Notes = [new("other", "It is not mirrored.", IsWarning: true)] }).Verdict);
+    }
+
+    [Fact]
+    public void A_mirror_whose_patterns_match_nothing_is_not_in_step() => Assert.Equal(MirrorVerdict.Unknown, Of([], Fine).Verdict);
+
+    [Fact]
+    public void After_the_switch_a_lost_source_is_no_failure_and_writers_left_on_it_are()
+    {
+        MirrorTopic[] topics = [Topic(MirrorState.Switched)];
+        MirrorNote[] warning = [new("orders", "Something is wrong.", IsWarning: true)];
+        Assert.Equal(MirrorVerdict.Switched, Of(topics, Fine with { Error = "No answer.", Notes = warning }).Verdict);
+        Assert.Equal(MirrorVerdict.Failing, Of(topics, Fine, Fine with { Kind = "back", Notes = warning }).Verdict);
+    }
+
+    [Theory]
+    [InlineData("*", "orders", true)]
+    [InlineData("*", "__consumer_offsets", false)]
+    [InlineData("_schemas", "_schemas", false)]
+    [InlineData("*", "docker-connect-offsets", false)]
+    [InlineData("a,_confluent-metrics", "_confluent-metrics", true)]
+    [InlineData("orders", "orders-eu", false)]
+    [InlineData("payments, eu-[0-9]{1,2}", "eu-12", true)]
+    public void Patterns_choose_whole_names_and_leave_internal_topics_out(string patterns, string topic, bool isTaken) =>
+        Assert.Equal(isTaken, new MirrorSettings(new Dictionary<string, string> { ["topics"] = patterns }).TakesTopic(topic));
+
+    private static MirrorStatus Of(MirrorTopic[] topics, params MirrorRound[] rounds) =>
+        MirrorStatus.Of(new MirrorDescription("old", new Dictionary<string, string?>(), "cluster", false, topics, rounds));
+
+    private static MirrorTopic Topic(MirrorState state, params MirrorPartition[] reported) =>
+        new("orders", Guid.Empty, Guid.Empty, 1, state, 0, default, false, false, null, [], new Dictionary<string, string>(), reported);
+}

@@ -1,0 +1,172 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Access;
+using Milena.Operations.Mirrors;
+using Milena.Operations.Mirrors.Access;
+using Milena.Support;
+using Milena.Testing;
+using Milena.Wire;
+
+namespace Milena.Operations.Tests.Mirrors;
+
+public sealed class MirroredAccessTests
+{
+    private const string Cluster = "kafka-cluster";
+
+    private static readonly AclRule Reads = new(AclResourceType.Topic, "orders", "User:ann", AclOperation.Read);
+    private static readonly AclRule Fence = new(AclResourceType.Topic, "orders", "User:*", AclOperation.Write, AclPermission.Deny);
+
+    [Fact]
+    public async Task What_was_copied_follows_the_source_and_what_was_made_here_stays_also_after_a_restart()
+    {
+        await using var sourceBroker = await StartAsync("source-secret", "orders");
+        await using var ownBroker = await StartAsync("own-secret", "private");
+        var (source, own) = (sourceBroker.Client.Admin, ownBroker.Client.Admin);
+        var (both, revoked, added) = (Reads with { Principal = "User:bob" }, Reads with { Principal = "User:eve" }, Reads with { Host = "10.0.0.7" });
+        AclRule[] held = [Reads with { ResourceName = "private" }, new(AclResourceType.Cluster, Cluster, "User:ann", AclOperation.Alter)];
+        (await own.CreateAclsAsync([both])).ThrowIfFailed();
+        (await source.CreateAclsAsync([Reads, both, revoked, .. held])).ThrowIfFailed();
+        await source.SetScramPasswordAsync("ann", "first", iterations: 4096);
+        await source.SetScramPasswordAsync("eve", "first", iterations: 4096);
+        await LimitAsync(source, "ann", 1e6);
+        await LimitAsync(source, "bob", 1e6);
+        await CommitAsync(source, 5);
+        await own.StartMirrorAsync(
+            "old", TwoClusters.SettingsOf(sourceBroker, "orders", [("access", "true"), ("groups", "*"), .. Login("admin", "source-secret")]));
+        await UntilAsync(async () => (await own.DescribeScramUsersAsync()).Count == 3 && (await own.ListGroupOffsetsAsync("app")).Count == 1);
+        // A round that meets the topic while it is created takes it for this cluster's own, and leaves its rules to the next.
+        await UntilAsync(async () => (await own.DescribeAclsAsync()).Count >= 3);
+        Assert.Equal([Reads, both, revoked], [.. (await own.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
+
+        await own.DeleteRuleAsync(revoked);
+        await LimitAsync(own, "bob", 2e6);
+        await CommitAsync(own, 3);
+        await ownBroker.StopAsync();
+        await source.DeleteRuleAsync(Reads);
+        await source.DeleteRuleAsync(both);
+        (await source.CreateAclsAsync([added])).ThrowIfFailed();
+        await LimitAsync(source, "ann", null);
+        await LimitAsync(source, "bob", 3e6);
+        await source.SetScramPasswordAsync("ann", "second", iterations: 4096);
+        await source.DeleteUserAsync("eve");
+        await ownBroker.RestartAsync();
+
+        var status = await TwoClusters.UntilAsync(
+            ownBroker, "old", status => status.Rounds.Count(round => round is { Kind: "access" or "groups", Age: not null }) == 2);
+        Assert.Equal([added, both], [.. (await own.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
+        var quota = Assert.Single(await own.DescribeQuotasAsync());
+        Assert.Equal(("bob", 2e6), (quota.Key.User, quota.Value.Single().Value));
+        Assert.Equal(["admin", "ann"], (await own.DescribeScramUsersAsync()).Keys.Order(StringComparer.Ordinal));
+        Assert.Equal(3, Assert.Single(await own.ListGroupOffsetsAsync("app")).Value.Offset);
+        Assert.Superset(
+            held.Append(revoked).Select(RuleText.Of).Append("user admin").Append("quota of user bob").ToHashSet(),
+            status.Rounds.SelectMany(round => round.Notes).Select(note => note.Subject).ToHashSet());
+        foreach (var (user, password) in new[] { ("ann", "second"), ("admin", "own-secret") })
+        {
+            var settings = Login(user, password).ToDictionary();
+            await using var client = MilenaClient.Connect(
+                ownBroker.BootstrapServers, new ClientOptions { Security = SecurityOptions.From(settings.GetValueOrDefault) });
+            Assert.Single((await client.Admin.DescribeClusterAsync()).Brokers);
+        }
+
+        // Writers are shut out of the source before the switch and readers after it. Neither happens here, also not on the way back.
+        var last = new AclRule(AclResourceType.Group, "last", "User:ann", AclOperation.Read);
+        (await source.CreateAclsAsync([Fence])).ThrowIfFailed();
+        await own.SwitchMirrorAsync("old", ["orders"], now: false, TwoClusters.Patience);
+        await source.DeleteRuleAsync(added);
+        await own.ReturnMirrorTopicsAsync("old", ["orders"], finish: false);
+        (await source.CreateAclsAsync([last])).ThrowIfFailed();
+        await UntilAsync(async () => (await own.DescribeAclsAsync()).Contains(last));
+        Assert.Equal(new HashSet<AclRule> { added, both, last }, (await own.DescribeAclsAsync()).ToHashSet());
+
+        // A login that may change users, and is no broker, is not told their keys.
+        (await source.CreateAclsAsync([new(AclResourceType.Topic, "*", "User:ann", AclOperation.All)])).ThrowIfFailed();
+        await own.ChangeMirrorAsync("old", Login("ann", "second").ToDictionary(one => one.Name, string? (one) => one.Value));
+        // Ann may not read quotas. Until a round says so, one with the administrator's login could still copy a new user.
+        await TwoClusters.UntilAsync(ownBroker, "old", status => status.Rounds.SelectMany(round => round.Notes).Any(
+            note => note is { Subject: "quotas", IsWarning: true }));
+        await source.SetScramPasswordAsync("joe", "first", iterations: 4096);
+        await TwoClusters.UntilAsync(ownBroker, "old", status => status.Rounds.SelectMany(round => round.Notes).Any(
+            note => note is { Subject: "user joe", IsWarning: true } && note.Text.Contains("ClusterAction", StringComparison.Ordinal)));
+
+        static Task LimitAsync(AdminClient admin, string user, double? rate) =>
+            admin.AlterQuotasAsync(new(user), new Dictionary<string, double?> { ["producer_byte_rate"] = rate });
+
+        static async Task CommitAsync(AdminClient admin, long offset) =>
+            (await admin.AlterGroupOffsetsAsync("app", new Dictionary<TopicPartition, long> { [new("orders", 0)] = offset })).ThrowIfFailed();
+    }
+
+    [Fact]
+    public void Rules_that_could_lock_out_administrators_are_not_added_and_neither_is_what_they_limit()
+    {
+        var creates = new AclRule(AclResourceType.Cluster, Cluster, "User:*", AclOperation.Create);
+        var denial = new AclRule(AclResourceType.Cluster, Cluster, "User:eve", AclOperation.All, AclPermission.Deny);
+        Assert.Null(Guard([creates]).WhyNotToAdd(creates));
+        Assert.NotNull(Guard([creates], isOpen: true).WhyNotToAdd(creates));
+        Assert.True(Guard([creates, denial]).WhyNotToAdd(denial)!.IsWarning);
+        Assert.NotNull(Guard([creates, denial]).WhyNotToAdd(creates));
+        Assert.Null(Guard([creates, denial], [denial]).WhyNotToAdd(creates));
+    }
+
+    [Fact]
+    public void A_rule_stays_where_deleting_it_would_give_more_than_the_source_does()
+    {
+        var denial = Reads with { Permission = AclPermission.Deny };
+        var wide = new AclRule(AclResourceType.Topic, "ord", "User:*", AclOperation.All, Pattern: AclPattern.Prefixed);
+        Assert.Null(Guard([]).WhyToKeep(denial));
+        Assert.Null(Guard([], [wide with { Principal = "User:bob" }]).WhyToKeep(denial));
+        Assert.True(Guard([], [wide]).WhyToKeep(denial)!.IsWarning);
+        Assert.True(Guard([], isOpen: true).WhyToKeep(Reads)!.IsWarning);
+        Assert.Null(Guard([], [wide], isOpen: true).WhyToKeep(Reads));
+    }
+
+    [Fact]
+    public void Shutting_clients_out_of_a_switched_topic_on_the_source_changes_nothing_here()
+    {
+        var guard = new RuleGuard([], [Reads], new HashSet<AclRule>(), isOpen: false) { SwitchedTopics = ["orders"] };
+        Assert.NotNull(guard.WhyToKeep(Reads));
+        Assert.NotNull(guard.WhyNotToAdd(Reads with { Operation = AclOperation.Write, Permission = AclPermission.Deny }));
+    }
+
+    [Fact]
+    public void A_denial_of_writing_to_all_stays_on_the_source_and_one_to_somebody_comes_along()
+    {
+        Assert.False(Guard([]).WhyNotToAdd(Fence)?.IsWarning);
+        Assert.NotNull(Guard([]).WhyNotToAdd(Fence with { Pattern = AclPattern.Prefixed }));
+        Assert.Null(Guard([]).WhyNotToAdd(Fence with { Principal = "User:eve" }));
+        Assert.Null(Guard([]).WhyNotToAdd(Fence with { Host = "10.0.0.7" }));
+        Assert.Null(Guard([]).WhyNotToAdd(Fence with { Operation = AclOperation.All }));
+    }
+
+    [Theory]
+    [InlineData("connect-configs")]
+    [InlineData("_schemas")]
+    public void A_permission_for_the_topic_of_a_service_is_not_added_even_before_the_topic_exists(string topic) =>
+        Assert.NotNull(Guard([]).WhyNotToAdd(Reads with { ResourceName = topic }));
+
+    private static RuleGuard Guard(AclRule[] source, AclRule[]? madeHere = null, bool isOpen = false) =>
+        new(source, madeHere ?? [], (madeHere ?? []).ToHashSet(), isOpen);
+
+    private static Task UntilAsync(Func<Task<bool>> condition) => Wait.UntilAsync(condition, TwoClusters.Patience, () => "the first round");
+
+    private static (string Name, string Value)[] Login(string user, string password) =>
+    [
+        ("security.protocol", "SASL_PLAINTEXT"),
+        ("sasl.mechanism", "SCRAM-SHA-512"),
+        ("sasl.jaas.config", $"org.apache.kafka.common.security.scram.ScramLoginModule required username=\"{user}\" password=\"{password}\";"),
+    ];
+
+    private static Task<MilenaTestBroker> StartAsync(string password, string topic) => MilenaTestBroker.StartAsync(new TestBrokerOptions
+    {
+        Topics = [topic],
+        Settings = new Dictionary<string, string>
+        {
+            ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT",
+            ["milena.add-scram"] = $"SCRAM-SHA-512=[name=admin,password={password}]",
+            ["sasl.mechanism.inter.broker.protocol"] = "SCRAM-SHA-512",
+            ["sasl.jaas.config"] = Login("admin", password)[2].Value,
+            ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            ["super.users"] = "User:admin;User:ANONYMOUS",
+        },
+    });
+}

@@ -1,0 +1,341 @@
+using System.Text;
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Mirrors;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Mirrors;
+
+[Collection(TwoClusters.Name)]
+public sealed class MirroredRecordTests(TwoClusters clusters)
+{
+    private static long _timestamp = Now - 600_000;
+
+    private AdminClient Source => clusters.Source.Client.Admin;
+
+    private AdminClient Own => clusters.Own.Client.Admin;
+
+    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+    [Fact]
+    public async Task Batches_keep_their_bytes_and_offsets_and_the_start_follows_the_sources()
+    {
+        var (there, here) = await CreateAsync("bytes", ("max.message.bytes", "9000000"));
+        there.Append(Batches.Plain(records: 10, timestampMs: Now));
+        there.Append(Batches.Plain(records: 10, timestampMs: Now));
+        await Source.DeleteRecordsAsync(new TopicPartition("bytes", 0), 15);
+        foreach (var codec in Enum.GetValues<CompressionCodec>())
+        {
+            there.Append(Batches.Plain(records: 20, valueBytes: 100, Now, codec));
+        }
+
+        there.Append(Batches.Plain(valueBytes: 5 << 20, timestampMs: Now));
+        await Source.AlterConfigsAsync(ConfigResource.Topic("bytes"), [ConfigChange.Set("max.message.bytes", "100000")]);
+        await clusters.StartAsync("bytes", "bytes");
+        await using var producer = clusters.Source.Client.CreateProducer(new ProducerOptions { TransactionalId = "bytes" });
+        await (await BeginAsync(producer, "bytes")).AbortAsync();
+        await (await BeginAsync(producer, "bytes")).CommitAsync();
+        await using var open = await BeginAsync(producer, "bytes");
+        await clusters.InStepAsync("bytes");
+
+        Assert.Equal(there.Digest(15), here.Digest(15));
+        Assert.Equal("stable to 125, aborted from 121", here.Transactions(120));
+        await UntilStartAsync("bytes", 15);
+        await Source.DeleteRecordsAsync(new TopicPartition("bytes", 0), 100);
+        await UntilStartAsync("bytes", 100);
+        await Own.StopMirrorAsync("bytes", deleteTopics: true);
+    }
+
+    [Fact]
+    public async Task Writers_are_told_what_to_do_and_a_reader_that_is_ahead_waits()
+    {
+        var (there, here) = await CreateAsync("closed");
+        there.Append(Batches.Plain(timestampMs: Now));
+        await clusters.StartAsync("closed", "closed");
+        await clusters.InStepAsync("closed");
+
+        var refusal = await Assert.ThrowsAsync<ClientException>(() => clusters.Own.Client.SendAsync("closed", "k", "v").AsTask());
+        Assert.Equal(ErrorCode.PolicyViolation, refusal.Code);
+        Assert.Contains("milena mirror switch closed closed", refusal.Message, StringComparison.Ordinal);
+        refusal = await Assert.ThrowsAsync<ClientException>(() => Own.DeleteRecordsAsync(new TopicPartition("closed", 0), 1));
+        Assert.Equal(ErrorCode.PolicyViolation, refusal.Code);
+        using var wire = new WireClient("127.0.0.1", System.Net.IPEndPoint.Parse(clusters.Own.BootstrapServers).Port);
+        var adding = new AddPartitionsToTxnRequest { V3AndBelowTopics = [new() { Name = "closed", Partitions = [0] }] };
+        var added = (AddPartitionsToTxnResponse)wire.Ask(ApiKey.AddPartitionsToTxn, 3, adding)!;
+        Assert.Equal(ErrorCode.PolicyViolation, added.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode);
+        Assert.Equal(ErrorCode.None, here.Fetch(50).ErrorCode);
+
+        await clusters.SwitchAsync("closed", "closed");
+        Assert.Equal(1, here.Append(Batches.Plain(timestampMs: Now)));
+        Assert.Equal(ErrorCode.OffsetOutOfRange, here.Fetch(50).ErrorCode);
+        await Own.StopMirrorAsync("closed");
+    }
+
+    [Fact]
+    public async Task Only_a_forced_switch_ends_a_transaction_of_the_source()
+    {
+        var (_, here) = await CreateAsync("forced");
+        await using var producer = clusters.Source.Client.CreateProducer(new ProducerOptions { TransactionalId = "forced" });
+        await using var open = await BeginAsync(producer, "forced");
+        await clusters.StartAsync("forced", "forced");
+        await clusters.InStepAsync("forced");
+
+        var partition = new TopicPartition("forced", 0);
+        var foreign = Assert.Single((await Own.DescribeProducersAsync([partition]))[partition]);
+        await Assert.ThrowsAsync<ClientException>(() => Own.AbortTransactionAsync(partition, foreign));
+        Assert.Equal("stable to 0, aborted from ", here.Transactions());
+
+        await Own.SwitchMirrorAsync("forced", ["forced"], now: true, TwoClusters.Patience);
+        Assert.Equal("stable to 2, aborted from 0", here.Transactions());
+        Assert.Equal(2, here.Append(Batches.Idempotent(foreign.ProducerId, epoch: 0, sequence: 0, timestampMs: Now)));
+        await Own.StopMirrorAsync("forced");
+    }
+
+    [Fact]
+    public async Task A_partition_whose_records_the_source_deleted_too_early_stops_alone()
+    {
+        var (passed, _) = await CreateAsync("passed-a");
+        var (other, otherHere) = await CreateAsync("passed-b");
+        passed.Append(Batches.Plain(timestampMs: Now));
+        other.Append(Batches.Plain(timestampMs: Now));
+        await clusters.StartAsync("passed", "passed-.*");
+        await clusters.InStepAsync("passed");
+        await PauseAsync("passed");
+        for (var i = 0; i < 2; i++)
+        {
+            passed.Append(Batches.Plain(records: 3, timestampMs: Now));
+            other.Append(Batches.Plain(records: 3, timestampMs: Now));
+        }
+
+        await Source.DeleteRecordsAsync(new TopicPartition("passed-a", 0), 4);
+        // Within the next batch, which the source still sends whole.
+        await Source.DeleteRecordsAsync(new TopicPartition("passed-b", 0), 2);
+        await Own.ResumeMirrorAsync("passed");
+
+        await UntilErrorAsync("passed", "deleted the offsets 1 to 3 before they were copied");
+        await clusters.UntilAsync("passed", status => status.Description.Topics[1].Partitions is [{ EndOffset: 7 }]);
+        Assert.Equal(other.Digest(2), otherHere.Digest(2));
+        await Own.StopMirrorAsync("passed", deleteTopics: true);
+    }
+
+    [Theory]
+    [InlineData("shorter", 0, "its log ends before offset 2")]
+    [InlineData("longer", 4, "it has others up to offset 1")]
+    public async Task An_old_source_is_followed_until_it_has_another_history(string name, int records, string error)
+    {
+        using var old = new OldBroker(clusters.Source.BootstrapServers);
+        var (there, here) = await CreateAsync(name);
+        there.Append(Keyed(("a", "1")));
+        there.Append(Keyed(("a", "2")));
+        await clusters.StartAsync(name, name, ("bootstrap.servers", old.Address));
+        await clusters.InStepAsync(name);
+        Assert.Equal(Guid.Empty, (await Own.DescribeMirrorsAsync(name))[0].Topics[0].SourceTopicId);
+        var first = there.Digest();
+
+        await PauseAsync(name);
+        await Source.DeleteTopicAsync(name);
+        await CreateAsync(name);
+        for (var i = 0; i < records; i++)
+        {
+            there.Append(Keyed(("b", "other")));
+        }
+
+        await Own.ResumeMirrorAsync(name);
+        await UntilErrorAsync(name, error);
+        Assert.Equal(first, here.Digest());
+
+        await PauseAsync(name);
+        old.StandBefore(clusters.Own.BootstrapServers);
+        await Own.ResumeMirrorAsync(name);
+        await UntilErrorAsync(name, "The cluster at the source's address has the id");
+        await Own.StopMirrorAsync(name, deleteTopics: true);
+    }
+
+    [Fact]
+    public async Task The_rate_holds_records_back_until_it_is_raised()
+    {
+        var (there, here) = await CreateAsync("slow");
+        for (var i = 0; i < 100; i++)
+        {
+            there.Append(Batches.Plain(valueBytes: 2000, timestampMs: Now));
+        }
+
+        await clusters.StartAsync("slow", "slow", ("max.bytes.per.second", "10"));
+        await clusters.UntilAsync("slow", status => status.Topics[0].RecordsBehind is > 0 and < 100);
+        Assert.InRange(here.Read().Count, 1, 50);
+        await Own.ChangeMirrorAsync("slow", new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
+        await clusters.InStepAsync("slow");
+        await Own.StopMirrorAsync("slow", deleteTopics: true);
+    }
+
+    [Fact]
+    public async Task Over_a_slow_link_records_travel_compressed_and_arrive_unchanged()
+    {
+        using var link = new OldBroker(clusters.Source.BootstrapServers) { BytesPerSecond = 6_000_000 };
+        var (there, here) = await CreateAsync("far");
+        for (var i = 0; i < 40; i++)
+        {
+            there.Append(Batches.Plain(records: 3, valueBytes: 100_000, Now));
+        }
+
+        await clusters.StartAsync("far", "far", ("bootstrap.servers", link.Address));
+        await clusters.InStepAsync("far");
+        Assert.Equal(there.Digest(), here.Digest());
+        Assert.InRange(link.SentBytes, 0, 8_000_000);
+        await Own.StopMirrorAsync("far", deleteTopics: true);
+    }
+
+    [Fact]
+    public async Task Gaps_of_compaction_are_copied_and_a_missed_tombstone_stops_the_partition()
+    {
+        var source = clusters.Source;
+        var (kept, lost) = (new WireLog(source.BootstrapServers, "keys-kept"), new WireLog(source.BootstrapServers, "keys-lost"));
+        foreach (var (topic, log) in new[] { ("keys-kept", kept), ("keys-lost", lost) })
+        {
+            await source.Client.Admin.CreateTopicAsync(topic, 1, configs: Settings(
+                ("cleanup.policy", "compact"), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0"), ("delete.retention.ms", "0")));
+            log.Append(Keyed(("a", "1"), ("b", "1")));
+        }
+
+        await Own.StartMirrorAsync("keys", TwoClusters.SettingsOf(source, "keys-.*"));
+        await clusters.UntilAsync(
+            "keys", status => status.Description.Topics is [{ Partitions: [{ EndOffset: 2 }] }, { Partitions: [{ EndOffset: 2 }] }]);
+        await PauseAsync("keys");
+        kept.Append(Keyed(("a", "2"), ("a", "3")));
+        lost.Append(Keyed(("a", null), ("c", "1")));
+        var end = 0L;
+        Wait.Until(
+            () =>
+            {
+                // Each record closes a segment, and so starts a pass of the cleaner.
+                end = kept.Append(Keyed(("z", "1"))) + 1;
+                lost.Append(Keyed(("z", "1")));
+                return Array.TrueForAll(
+                    [kept, lost], log => RecordBatchHeader.TryRead(log.Read(2)[0], out var header) == default && header.RecordCount == 1);
+            },
+            TwoClusters.Patience,
+            () => "the source has compacted both topics");
+        await Own.ResumeMirrorAsync("keys");
+
+        await UntilErrorAsync("keys", "lacks keys that have a value here, such as that of offset 0");
+        await clusters.UntilAsync("keys", status => status.Description.Topics[0].Partitions is [var partition] && partition.EndOffset == end);
+        Assert.Equal(kept.Digest(2)[0], new WireLog(clusters.Own.BootstrapServers, "keys-kept").Digest(2)[0]);
+        await Own.StopMirrorAsync("keys", deleteTopics: true);
+    }
+
+    [Theory]
+    [InlineData("hidden-same", "1", null)]
+    [InlineData("hidden-other", "other", "it has others at offset 0")]
+    public async Task A_source_that_has_compacted_the_last_batch_away_is_compared_by_its_earlier_ones(string name, string value, string? error)
+    {
+        using var old = new OldBroker(clusters.Source.BootstrapServers);
+        (string, string)[] compacted = [("cleanup.policy", "compact"), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0")];
+        var (there, here) = await CreateAsync(name, compacted);
+        var first = Keyed(("a", "1"));
+        there.Append(first);
+        there.Append(Keyed(("z", "1")));
+        await clusters.StartAsync(name, name, ("bootstrap.servers", old.Address));
+        await clusters.InStepAsync(name);
+        await PauseAsync(name);
+
+        await Source.DeleteTopicAsync(name);
+        await CreateAsync(name, compacted);
+        there.Append(value == "1" ? first : Keyed(("a", value)));
+        Wait.Until(
+            () =>
+            {
+                there.Append(Keyed(("z", "1")));
+                return RecordBatchHeader.TryRead(there.Read(1)[0], out var header) == ErrorCode.None && header.BaseOffset > 1;
+            },
+            TwoClusters.Patience,
+            () => "the source has removed the batch at offset 1");
+        await Own.ResumeMirrorAsync(name);
+
+        await (error is null ? clusters.InStepAsync(name) : UntilErrorAsync(name, error));
+        Assert.Equal(error is null, here.Fetch(0).HighWatermark > 2);
+        await Own.StopMirrorAsync(name, deleteTopics: true);
+    }
+
+    [Fact]
+    public async Task Each_new_leader_goes_on_and_none_takes_our_producers_for_those_of_the_source()
+    {
+        const long Producer = 5;
+        await using var own = await MilenaTestBroker.StartAsync(new() { Nodes = 3, Settings = Settings(("default.replication.factor", "3")) });
+        var (there, _) = await CreateAsync("led");
+        var (admin, here) = (own.Client.Admin, new WireLog(own.BootstrapServers, "led"));
+        there.Append(Batches.Plain(records: 10, timestampMs: Now));
+        there.Append(Batches.Plain(records: 10, timestampMs: Now));
+        await Source.DeleteRecordsAsync(new TopicPartition("led", 0), 15);
+        there.Append(Batches.Idempotent(Producer, epoch: 0, sequence: 0, timestampMs: Now));
+        await admin.StartMirrorAsync("led", TwoClusters.SettingsOf(clusters.Source, "led"));
+        await UntilEndAsync(21);
+
+        var first = await KillLeaderAsync();
+        there.Append(Batches.Idempotent(Producer, 0, sequence: 1, timestampMs: Now));
+        await UntilEndAsync(22);
+        await admin.SwitchMirrorAsync("led", ["led"], now: false, TwoClusters.Patience);
+        Assert.Equal(there.Digest(15), here.Digest(15));
+        var batch = Batches.Idempotent(Producer, 0, sequence: 0, timestampMs: Now);
+        Assert.Equal(22, here.Append(batch));
+
+        await admin.StopMirrorAsync("led");
+        await own.RestartAsync(first);
+        await KillLeaderAsync();
+        Assert.Equal(22, here.Append(batch));
+        Assert.Equal(23, here.Append(Batches.Idempotent(Producer, 0, sequence: 1, timestampMs: Now)));
+
+        Task UntilEndAsync(long end) =>
+            TwoClusters.UntilAsync(own, "led", status => status.Description.Topics is [{ Partitions: [var one] }] && one.EndOffset == end);
+
+        async Task<int> KillLeaderAsync()
+        {
+            var leader = (await admin.DescribeTopicAsync("led")).Partitions[0].Leader!.Value;
+            await own.KillAsync(leader);
+            return leader;
+        }
+    }
+
+    private static Dictionary<string, string> Settings(params (string Name, string Value)[] settings) => settings.ToDictionary();
+
+    /// <summary>Each batch is later than the one before, by more than a <c>segment.ms</c> of 1.</summary>
+    private static byte[] Keyed(params (string Key, string? Value)[] records)
+    {
+        using var builder = new RecordBatchBuilder();
+        var timestamp = Interlocked.Add(ref _timestamp, 10);
+        foreach (var (key, value) in records)
+        {
+            builder.Add(timestamp, Encoding.UTF8.GetBytes(key), value is null ? null : Encoding.UTF8.GetBytes(value));
+        }
+
+        return builder.Build();
+    }
+
+    private static async Task<Transaction> BeginAsync(Producer producer, string topic)
+    {
+        var transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync(topic, "k", "v", Serdes.For<string>(), Serdes.For<string>());
+        return transaction;
+    }
+
+    private async Task<(WireLog There, WireLog Here)> CreateAsync(string topic, params (string Name, string Value)[] settings)
+    {
+        await Source.CreateTopicAsync(topic, 1, configs: Settings(settings));
+        return (new WireLog(clusters.Source.BootstrapServers, topic), new WireLog(clusters.Own.BootstrapServers, topic));
+    }
+
+    private async Task PauseAsync(string mirror)
+    {
+        await Own.PauseMirrorAsync(mirror);
+        await clusters.UntilAsync(mirror, status => status.Description.IsPaused);
+    }
+
+    private Task<MirrorStatus> UntilErrorAsync(string mirror, string error) => clusters.UntilAsync(mirror, status =>
+        status.Description.Topics.SelectMany(topic => topic.Partitions).Any(one => one.Error?.Contains(error, StringComparison.Ordinal) == true));
+
+    private Task UntilStartAsync(string topic, long start) => Wait.UntilAsync(
+        async () => (await Own.ListOffsetsAsync(topic, OffsetSpec.Earliest))[0].Offset == start,
+        TwoClusters.Patience,
+        () => $"{topic} starts at {start}");
+}

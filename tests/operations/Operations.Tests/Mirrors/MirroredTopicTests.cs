@@ -1,0 +1,84 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Mirrors;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Mirrors;
+
+[Collection(TwoClusters.Name)]
+public sealed class MirroredTopicTests(TwoClusters clusters)
+{
+    private AdminClient Source => clusters.Source.Client.Admin;
+
+    private AdminClient Own => clusters.Own.Client.Admin;
+
+    [Fact]
+    public async Task Matching_topics_arrive_with_their_partitions_and_settings_and_keep_up_with_the_source()
+    {
+        var topic = ConfigResource.Topic("grown-a");
+        await Source.CreateTopicAsync(
+            topic.Name, 2, configs: new Dictionary<string, string> { ["segment.ms"] = "5000000", ["min.insync.replicas"] = "2" });
+        await Source.CreateTopicAsync("grown-not", 1);
+        await Source.CreateTopicAsync("overgrown-a", 1);
+        await clusters.StartAsync("grown", "grown-.*", ("topics.exclude", ".*-not"));
+        var settings = await Own.DescribeConfigsAsync(topic);
+        Assert.Equal(("5000000", "1"), (settings["segment.ms"].Value, settings["min.insync.replicas"].Value));
+        var refusal = await Assert.ThrowsAsync<ClientException>(() => Own.CreatePartitionsAsync(topic.Name, 5));
+        Assert.Contains("belongs to the mirror 'grown'", refusal.Message, StringComparison.Ordinal);
+
+        await Source.CreatePartitionsAsync(topic.Name, 3);
+        await Source.AlterConfigsAsync(topic, [ConfigChange.Reset("segment.ms"), ConfigChange.Set("retention.ms", "-1")]);
+        await Source.CreateTopicAsync("grown-b", 1);
+        var status = await clusters.UntilAsync(
+            "grown", one => one.Topics is [{ Description.PartitionCount: 3 }, _] && one.Rounds[0].Notes.Count > 0);
+        Assert.Equal(["grown-a", "grown-b"], status.Topics.Select(one => one.Name));
+        Assert.Contains("min.insync.replicas=2 is not copied", status.Rounds[0].Notes.Single().Text, StringComparison.Ordinal);
+        await Wait.UntilAsync(
+            async () => (settings = await Own.DescribeConfigsAsync(topic))["retention.ms"].Value == "-1", TwoClusters.Patience, () => "retention.ms");
+        Assert.True(settings["segment.ms"].IsDefault);
+
+        Assert.Equal(ErrorCode.InvalidRequest, (await Assert.ThrowsAsync<ClientException>(() => Own.StopMirrorAsync("grown"))).Code);
+        Assert.Equal(["grown-a", "grown-b"], await Own.StopMirrorAsync("grown", deleteTopics: true));
+        Assert.DoesNotContain(await Own.ListTopicsAsync(), one => one.Name.StartsWith("grown", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_start_is_refused_for_this_very_cluster_for_a_wrong_pattern_and_for_a_name_that_is_taken()
+    {
+        await Source.CreateTopicAsync("taken", 1);
+        await Own.CreateTopicAsync("taken", 1);
+        Assert.Contains("this very cluster", await RefusalAsync(TwoClusters.SettingsOf(clusters.Own, "none")), StringComparison.Ordinal);
+        Assert.Contains("regular expressions", await RefusalAsync(TwoClusters.SettingsOf(clusters.Source, "a)|(b")), StringComparison.Ordinal);
+        Assert.Contains("same names: taken.", await RefusalAsync(TwoClusters.SettingsOf(clusters.Source, "taken")), StringComparison.Ordinal);
+        Assert.DoesNotContain(await Own.DescribeMirrorsAsync(), mirror => mirror.Name == "refused");
+
+        async Task<string> RefusalAsync(Dictionary<string, string> settings) =>
+            (await Assert.ThrowsAsync<ClientException>(() => Own.StartMirrorAsync("refused", settings))).Message;
+    }
+
+    [Fact]
+    public async Task A_topic_that_is_made_again_at_the_source_or_exists_here_is_never_taken_for_the_mirrored_one()
+    {
+        await Source.CreateTopicAsync("again-a", 1);
+        var ours = await Own.CreateTopicAsync("again-b", 1);
+        await clusters.StartAsync("again", "again-.*");
+        var first = await Own.DescribeTopicAsync("again-a");
+        await Source.DeleteTopicAsync("again-a");
+        var second = await Source.CreateTopicAsync("again-a", 2);
+        await Source.CreateTopicAsync("again-b", 1);
+        var status = await clusters.UntilAsync(
+            "again", one => one.Rounds[0].Notes.Count == 2 && one.Topics[0].Problem?.Contains("created again", StringComparison.Ordinal) == true);
+        Assert.Equal((MirrorVerdict.Failing, null), (status.Verdict, status.Topics.Single().RecordsBehind));
+        Assert.Equal((first.Id, 1), (status.Topics[0].Description.Id, status.Topics[0].Description.PartitionCount));
+        Assert.Equal(ours.Id, (await Own.DescribeTopicAsync("again-b")).Id);
+
+        await Own.DeleteTopicAsync("again-a");
+        status = await clusters.UntilAsync(
+            "again", one => one.Rounds[0].Notes.Any(note => note.Text.Contains("deleted here", StringComparison.Ordinal)));
+        Assert.Empty(status.Topics);
+        await Own.ResumeMirrorAsync("again", ["again-a"]);
+        status = await clusters.UntilAsync("again", one => one.Topics.Count == 1);
+        Assert.Equal(second.Id, status.Topics[0].Description.SourceTopicId);
+        await Own.StopMirrorAsync("again", deleteTopics: true);
+    }
+}

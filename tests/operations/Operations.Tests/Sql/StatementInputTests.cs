@@ -1,0 +1,41 @@
+using Milena.Operations.Sql;
+
+namespace Milena.Operations.Tests.Sql;
+
+/// <summary>What a user types into a field for SQL.</summary>
+public sealed class StatementInputTests
+{
+    [Theory]
+    [InlineData("SELECT 1;", "SELECT 1;")]
+    [InlineData("  -- all of them\n SELECT * FROM a ;\n\nSHOW TABLES", "SELECT * FROM a ;", "SHOW TABLES")]
+    [InlineData("INSERT INTO a VALUES ('x;y'); /* ; */ SELECT `b;c` FROM a;", "INSERT INTO a VALUES ('x;y');", "SELECT `b;c` FROM a;")]
+    [InlineData(" ;; \n -- nothing")]
+    public void Are_told_apart_and_keep_their_places(string text, params string[] statements)
+    {
+        var found = SqlScript.Split(text);
+        Assert.Equal(statements, found.Select(statement => statement.Text));
+        Assert.All(found, statement => Assert.Equal(statement.Text, text.Substring(statement.Start, statement.Text.Length)));
+    }
+
+    [Theory]
+    [InlineData("SELECT *\nFROM a\nWHERE b == 1;", "line 3, column 9: expected a value, and found '='.", "=", 24)]
+    [InlineData("SELEC a;", "line 1:1: mismatched input 'SELEC'", "SELEC", 0)]
+    [InlineData("SELECT colr FROM widgets;", "Column 'COLR' cannot be resolved. Did you mean COLOUR?", "colr", 7)]
+    [InlineData("SELECT * FROM widgts_red;", "WIDGTS_RED does not exist.", "widgts_red", 14)]
+    [InlineData("SELECT a", "line 1, column 9: expected FROM, and found the end.", "a", 7)]
+    public void Are_marked_where_the_message_of_the_server_points_to(string statement, string message, string marked, int start)
+    {
+        var place = SqlScript.FindError(statement, message);
+        Assert.Equal((start, marked), (place!.Start, statement.Substring(place.Start, place.Length)));
+    }
+
+    [Theory]
+    [InlineData("line 3, column 9: expected a value, and found '='.", "Expected a value, and found '='.")]
+    [InlineData("line 1:1: mismatched input 'SELEC'", "Mismatched input 'SELEC'")]
+    [InlineData("WIDGTS does not exist.", "WIDGTS does not exist.")]
+    public void Are_told_about_without_counting_lines(string message, string told) => Assert.Equal(told, SqlScript.WithoutPlace(message));
+
+    [Fact]
+    public void Are_not_marked_by_a_message_that_names_nothing_in_them() =>
+        Assert.Null(SqlScript.FindError("SELECT a FROM b;", "The server has too many queries."));
+}
