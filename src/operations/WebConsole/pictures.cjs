@@ -1,11 +1,11 @@
-// Takes the pictures for the README from a node with sample data. Run it when the program and tests/operations/WebConsole.Tests are built, which bring the library:
+// Takes the pictures for the README from a node with sample data. Run it when the program and tests/operations/Operations.Tests/WebConsole are built, which bring the library:
 //   node src/operations/WebConsole/pictures.cjs
 const { spawn } = require('node:child_process');
 const { createServer } = require('node:net');
 const path = require('node:path');
 
 const root = path.join(__dirname, '..', '..', '..');
-const { chromium } = require(path.join(root, 'tests/operations/WebConsole.Tests/bin/Release/net10.0/.playwright/package'));
+const { chromium } = require(path.join(root, 'tests/operations/Operations.Tests/bin/Release/net10.0/.playwright/package'));
 const folder = path.join(__dirname, 'Pictures');
 const patience = { timeout: 300_000 };
 

@@ -4,7 +4,7 @@ using System.Text;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 
-// Confluent.Kafka for .NET; the commands are described in the README of Conformance.Tests/Programs.
+// Confluent.Kafka for .NET; the commands are described in the README of Compatibility.Tests/Conformance/Programs.
 string[] codecs = ["none", "gzip", "snappy", "lz4", "zstd"];
 var address = args[1];
 // The name of a file with settings, for clients that log in.

@@ -4,7 +4,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Wire;
 
-// Milena.Client; the commands are described in the README of Conformance.Tests/Programs.
+// Milena.Client; the commands are described in the README of Compatibility.Tests/Conformance/Programs.
 Console.OutputEncoding = new UTF8Encoding(false);
 // The name of a file with settings, for clients that log in.
 var settings = args[1].EndsWith(".properties", StringComparison.Ordinal) ? JavaProperties.Parse(File.ReadAllText(args[1])).ToDictionary() : null;

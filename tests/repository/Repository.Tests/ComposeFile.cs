@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Milena.Conformance.Tests;
+using Milena.Compatibility.Tests.Conformance;
 
 namespace Milena.Repository.Tests;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Milena.Differential.Tests;
+using Milena.Compatibility.Tests.Differential;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Milena.Conformance.Tests;
+using Milena.Compatibility.Tests.Conformance;
 using Milena.Connectors.Tests.S3;
 using Milena.Support;
 

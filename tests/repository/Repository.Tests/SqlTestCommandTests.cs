@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Milena.Conformance.Tests;
+using Milena.Compatibility.Tests.Conformance;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Milena.Differential.Tests;
+using Milena.Compatibility.Tests.Differential;
 using Milena.Support;
 
 namespace Milena.Faults.Mirrors;

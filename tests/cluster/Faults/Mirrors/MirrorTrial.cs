@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Milena.Bench;
-using Milena.Differential.Tests;
+using Milena.Compatibility.Tests.Differential;
 using Milena.Faults.Nodes;
 
 namespace Milena.Faults.Mirrors;

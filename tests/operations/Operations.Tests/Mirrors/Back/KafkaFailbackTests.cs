@@ -1,5 +1,5 @@
 using Milena.Client;
-using Milena.Differential.Tests;
+using Milena.Compatibility.Tests.Differential;
 using Milena.Operations.Mirrors.Back;
 using Milena.Support;
 using Milena.Wire;

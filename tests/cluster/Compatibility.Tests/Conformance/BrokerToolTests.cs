@@ -1,0 +1,70 @@
+using Milena.Support;
+
+namespace Milena.Compatibility.Tests.Conformance;
+
+/// <summary>Kafka's own tools change the log levels and listeners of a running node, and read its metadata log.</summary>
+[Trait("Set", "Full")]
+public sealed class BrokerToolTests : IDisposable
+{
+    private readonly NodeProcess _node = new();
+
+    public void Dispose() => _node.Dispose();
+
+    [SkippableFact]
+    public void Log_levels_and_listeners_change_and_the_metadata_log_shows_the_new_listener()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it starts Java many times; PROFILE=nightly has it");
+        var libraries = KafkaTools.Libraries();
+        var port = FreePorts.One();
+        var added = $"127.0.0.1:{port}";
+        _node.Start();
+        Configs(_node.Address, "broker-loggers", "--alter", "--add-config", "Milena.Network=DEBUG");
+        Configs(
+            _node.Address, "brokers", "--alter", "--add-config",
+            $"listeners=[PLAINTEXT://{_node.Address},EXTRA://{added}],listener.security.protocol.map=[PLAINTEXT:PLAINTEXT,EXTRA:PLAINTEXT]");
+        var levels = Configs(added, "broker-loggers", "--describe");
+        Assert.Contains("Milena.Network=DEBUG", levels);
+        Assert.Contains("root=INFO", levels);
+
+        // The broker logs at the debug level that it closes a client's connection.
+        using (new WireClient("127.0.0.1", port))
+        {
+            Configs(_node.Address, "brokers", "--alter", "--delete-config", "listeners,listener.security.protocol.map");
+            _node.AwaitOutput("its listener closes");
+        }
+
+        Assert.Equal(0, _node.Stop());
+        var log = Directory.GetFiles(Path.Combine(_node.Data, "__cluster_metadata-0"), "*.log").Single();
+        var dump = Clients.Run(
+            "java", null,
+            [.. QuickJava.Options, "-cp", $"{libraries}/*", "org.apache.kafka.tools.DumpLogSegments", "--cluster-metadata-decoder", "--files", log]);
+        Assert.Contains("LeaderChange", dump);
+        Assert.Contains("\"name\":\"EXTRA\"", dump);
+
+        string Configs(string servers, string type, params string[] arguments) =>
+            KafkaTools.Run(libraries, "kafka.admin.ConfigCommand", servers, ["--entity-type", type, "--entity-name", "1", .. arguments]);
+    }
+
+    [SkippableFact]
+    public async Task A_Java_producer_pushes_the_metrics_that_a_subscription_asks_for_to_a_cluster_with_chosen_feature_levels()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it starts Java five times");
+        var libraries = KafkaTools.Libraries();
+        var metrics = $"127.0.0.1:{FreePorts.One()}";
+        _node.Start("--metrics-listen", metrics, "--release-version", "4.1", "--feature", "transaction.version=1");
+        var features = Tool("FeatureCommand", "describe");
+        Assert.Matches(@"metadata\.version.*FinalizedVersionLevel: 4\.1-IV1", features);
+        Assert.Matches(@"transaction\.version.*FinalizedVersionLevel: 1", features);
+
+        Tool("ClientMetricsCommand", "--alter", "--name", "shop", "--metrics", "*", "--interval", "100", "--match", "client_id=perf-.*");
+        Assert.Contains("match=client_id=perf-.*", Tool("ClientMetricsCommand", "--describe"));
+        Tool("ProducerPerformance", "--topic", "orders", "--num-records", "50", "--record-size", "10", "--throughput", "10");
+        using var http = new HttpClient();
+        var page = await http.GetStringAsync(new Uri($"http://{metrics}/metrics"));
+        Assert.Matches("kafka_client_producer_topic_record_send_total{client_id=\"perf-producer-client\".*topic=\"orders\"} [1-9]", page);
+        Assert.Contains("\nmilena_client_metrics_dropped_total 0\n", page);
+        Tool("ClientMetricsCommand", "--delete", "--name", "shop");
+
+        string Tool(string name, params string[] arguments) => KafkaTools.Run(libraries, $"org.apache.kafka.tools.{name}", _node.Address, arguments);
+    }
+}

@@ -1,0 +1,138 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Milena.Support;
+
+namespace Milena.Compatibility.Tests.Conformance;
+
+/// <summary>The client programs under <c>Programs</c>, each built once for a test run. See the README there for what each can do.</summary>
+public static class ClientPrograms
+{
+    private static readonly ConcurrentDictionary<string, Lazy<string[]>> Built = new();
+
+    /// <summary>What users of Kafka run today, by the name of the library.</summary>
+    public static readonly string[] All =
+    [
+        "confluent-python", "kafka-python", "kafkajs", "confluent-go", "sarama", "java", "confluent-dotnet", "milena-client"
+    ];
+
+    /// <summary>Those whose key partitioner is, or can be set to, the Java client's murmur2.</summary>
+    public static readonly string[] Murmur2 =
+    [
+        "confluent-python", "kafka-python", "kafkajs", "confluent-go", "java", "confluent-dotnet", "milena-client"
+    ];
+
+    /// <summary>Clients of a schema registry; they have the commands for orders.</summary>
+    public static readonly string[] WithSchemas = ["schemas-dotnet", "schemas-python", "schemas-javascript", "schemas-kafkajs"];
+
+    private static string Sources => Path.Combine(AppContext.BaseDirectory, "Conformance", "Programs");
+
+    /// <summary>Runs a command of a client to its end.</summary>
+    /// <returns>The lines that it printed.</returns>
+    public static string[] Run(string client, params string[] arguments)
+    {
+        var command = CommandOf(client);
+        return Clients.Run(command[0], null, [.. command[1..], .. arguments]).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    }
+
+    /// <summary>Starts a command whose input stays open.</summary>
+    public static Process Start(string client, params string[] arguments) => StartInGroup(client, protocol: "classic", arguments);
+
+    /// <summary>As <see cref="Start"/>, for a member of a group.</summary>
+    /// <param name="protocol">Of the group: <c>classic</c>, or <c>cooperative</c> or <c>consumer</c> (KIP-848) where the client knows them.</param>
+    public static Process StartInGroup(string client, string protocol, params string[] arguments)
+    {
+        var command = CommandOf(client);
+        var start = new ProcessStartInfo(command[0], [.. command[1..], .. arguments]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        start.Environment["GROUP_PROTOCOL"] = protocol;
+        return Process.Start(start)!;
+    }
+
+    /// <summary>Builds a Go program of Debian's packages.</summary>
+    public static string BuildGo(string source)
+    {
+        Clients.Need("go", "apt-get install golang-go golang-github-confluentinc-confluent-kafka-go-dev golang-github-shopify-sarama-dev");
+        var program = Path.Combine(Directory.CreateTempSubdirectory("milena-go-").FullName, "client");
+        var build = new ProcessStartInfo("go", ["build", "-o", program, source]) { RedirectStandardError = true };
+        build.Environment["GO111MODULE"] = "off";
+        build.Environment["GOPATH"] = "/usr/share/gocode";
+        using var process = Process.Start(build)!;
+        var errors = process.StandardError.ReadToEnd();
+        process.WaitForExit();
+        Assert.True(process.ExitCode == 0, $"{source} does not build: {errors}");
+        return program;
+    }
+
+    private static string[] CommandOf(string client) => client switch
+    {
+        "confluent-python" => Python("confluent.py", "python3-confluent-kafka"),
+        "kafka-python" => Python("kafka_python.py", "python3-kafka"),
+        "confluent-go" => Once(client, () => [BuildGo(Path.Combine(Sources, "confluent_go", "main.go"))]),
+        "sarama" => Once(client, () => [BuildGo(Path.Combine(Sources, "sarama_go", "main.go"))]),
+        "kafkajs" => Once(client, () => InstallNode("kafkajs", "client.js")),
+        "java" => Once(client, () => CompileJava("Client")),
+        "java-streams" => Once(client, () => CompileJava("Counting")),
+        "confluent-dotnet" => ["dotnet", Path.Combine(AppContext.BaseDirectory, "Milena.Conformance.Client.dll")],
+        "schemas-dotnet" => CommandOf("confluent-dotnet"),
+        "schemas-python" => Once(client, PythonWithSchemas),
+        "schemas-javascript" => Once(client, NodeWithProtoc),
+        "schemas-kafkajs" => Once(client, () => InstallNode("schemas", "kafkajs.js")),
+        "milena-client" => ["dotnet", Path.Combine(AppContext.BaseDirectory, "Milena.Conformance.Milena.dll")],
+        _ => throw new ArgumentException($"There is no client program {client}."),
+    };
+
+    private static string[] Once(string client, Func<string[]> build) => Built.GetOrAdd(client, _ => new Lazy<string[]>(build)).Value;
+
+    private static string[] Python(string script, string package)
+    {
+        Clients.Need("python3", $"apt-get install {package}");
+        return ["/usr/bin/python3", Path.Combine(Sources, script)];
+    }
+
+    private static string[] PythonWithSchemas()
+    {
+        NeedProtoc();
+        Clients.NeedPythonModules(
+            "apt-get install python3-confluent-kafka python3-requests python3-avro python3-jsonschema python3-protobuf",
+            "confluent_kafka", "requests", "avro", "jsonschema", "google.protobuf");
+        return ["/usr/bin/python3", Path.Combine(Sources, "schemas", "confluent.py")];
+    }
+
+    private static string[] NodeWithProtoc()
+    {
+        NeedProtoc();
+        return InstallNode("schemas", "confluent.js");
+    }
+
+    private static void NeedProtoc() => Clients.Need("protoc", "apt-get install protobuf-compiler");
+
+    /// <summary>
+    /// Installs what the folder's lock file names, unless an earlier run has done so, and gives the command of one of its programs.
+    /// </summary>
+    private static string[] InstallNode(string folder, string program)
+    {
+        Clients.Need("npm", "install Node.js");
+        var path = Path.Combine(Sources, folder);
+        Once(path, () =>
+        {
+            // npm writes this file last.
+            var installed = Path.Combine(path, "node_modules", ".package-lock.json");
+            if (File.GetLastWriteTimeUtc(installed) < File.GetLastWriteTimeUtc(Path.Combine(path, "package-lock.json")))
+            {
+                Clients.Run("npm", null, ["ci", "--prefix", path, "--no-audit", "--no-fund"], TimeSpan.FromMinutes(8));
+            }
+
+            return [];
+        });
+        return ["node", Path.Combine(path, program)];
+    }
+
+    private static string[] CompileJava(string program)
+    {
+        var libraries = Environment.GetEnvironmentVariable("KAFKA_LIBS");
+        Skip.If(string.IsNullOrEmpty(libraries), "KAFKA_LIBS names no folder of Kafka's jars");
+        Clients.Need("javac", "apt-get install default-jdk-headless");
+        var classes = Directory.CreateTempSubdirectory("milena-java-").FullName;
+        Clients.Run("javac", null, ["-encoding", "UTF-8", "-cp", $"{libraries}/*", "-d", classes, Path.Combine(Sources, "java", $"{program}.java")]);
+        return ["java", .. QuickJava.Options, "-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-cp", $"{classes}:{libraries}/*", program];
+    }
+}

@@ -1,0 +1,144 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Milena.Support;
+using Xunit.Sdk;
+
+namespace Milena.Compatibility.Tests.Conformance;
+
+/// <summary>One node, to which every client library writes once, in every codec it has.</summary>
+public sealed class WrittenByEveryClient : IDisposable
+{
+    public const int Records = 200;
+
+    private readonly ConcurrentDictionary<string, Lazy<string[]>> _topics = new();
+    private readonly ConcurrentDictionary<string, Lazy<ILookup<string, string[]>>> _read = new();
+
+    public NodeProcess Node { get; } = new NodeProcess().Start("--set", "group.initial.rebalance.delay.ms=0");
+
+    /// <summary>The topics that the client wrote, one for each codec.</summary>
+    public string[] TopicsOf(string client) =>
+        _topics.GetOrAdd(client, name => new Lazy<string[]>(() => ClientPrograms.Run(name, "produce", Node.Address, name, $"{Records}"))).Value;
+
+    /// <summary>
+    /// What the client reads of all that every client wrote, in one run: the fields of each record behind the topic's name, by that name.
+    /// </summary>
+    public ILookup<string, string[]> ReadBy(string client) => _read.GetOrAdd(client, name => new Lazy<ILookup<string, string[]>>(() =>
+    {
+        string[] topics = [.. ClientPrograms.All.SelectMany(Written).Where(topic => CanRead(name, topic))];
+        return ClientPrograms.Run(name, ["read", Node.Address, $"{Records}", .. topics]).Select(line => line.Split('\t'))
+            .ToLookup(fields => fields[0], fields => fields[1..]);
+    })).Value;
+
+    /// <summary>kafkajs has no codec but gzip without further packages, and kafka-python in Debian neither.</summary>
+    public static bool CanRead(string client, string topic) =>
+        client is not ("kafkajs" or "kafka-python") || topic.EndsWith("-none", StringComparison.Ordinal)
+            || topic.EndsWith("-gzip", StringComparison.Ordinal);
+
+    public void Dispose() => Node.Dispose();
+
+    private string[] Written(string client)
+    {
+        try
+        {
+            return TopicsOf(client);
+        }
+        catch (Exception e) when (e is Xunit.SkipException or XunitException or TimeoutException)
+        {
+            // The tests of this writer say so; the others go on without it.
+            return [];
+        }
+    }
+}
+
+[Trait("Set", "Full")]
+public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<WrittenByEveryClient>
+{
+    public static TheoryData<string> Clients => [.. ClientPrograms.All];
+
+    public static TheoryData<string> Murmur2Clients => [.. ClientPrograms.Murmur2];
+
+    public static TheoryData<string, string> Pairs
+    {
+        get
+        {
+            var pairs = new TheoryData<string, string>();
+            foreach (var writer in ClientPrograms.All)
+            {
+                foreach (var reader in ClientPrograms.All)
+                {
+                    pairs.Add(writer, reader);
+                }
+            }
+
+            return pairs;
+        }
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Pairs))]
+    public void What_one_client_writes_another_reads(string writer, string reader)
+    {
+        string[] topics = [.. written.TopicsOf(writer).Where(topic => WrittenByEveryClient.CanRead(reader, topic))];
+        var expected = Enumerable.Range(0, WrittenByEveryClient.Records).Select(Record).Order(StringComparer.Ordinal).ToList();
+        Assert.NotEmpty(topics);
+        Assert.All(
+            topics,
+            topic =>
+                Assert.Equal(expected, written.ReadBy(reader)[topic].Select(fields => string.Join('\t', fields[1..])).Order(StringComparer.Ordinal)));
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Murmur2Clients))]
+    public void A_keyed_record_lies_where_the_java_client_puts_it(string writer)
+    {
+        var topics = written.TopicsOf(writer);
+        var keyed = topics.SelectMany(topic => written.ReadBy("confluent-dotnet")[topic]).Where(fields => fields[1] != "-").ToList();
+        Assert.Equal(topics.Length * WrittenByEveryClient.Records * 4 / 5, keyed.Count);
+        Assert.All(
+            keyed, fields => Assert.Equal(Murmur2.PartitionOf(fields[1], 3).ToString(System.Globalization.CultureInfo.InvariantCulture), fields[0]));
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Clients))]
+    public void An_offset_and_a_timestamp_are_places_to_start_from(string client)
+    {
+        var topic = written.TopicsOf("confluent-dotnet")[0];
+        Assert.Equal("7", ClientPrograms.Run(client, "seek", written.Node.Address, topic, "offset", "7")[^1]);
+        Assert.Equal("0", ClientPrograms.Run(client, "seek", written.Node.Address, topic, "timestamp", "1000")[^1]);
+    }
+
+    private static string Record(int i) => $"{(i % 5 == 4 ? "-" : $"key-{i % 20}")}\t{(i % 7 == 6 && i % 5 != 4 ? "-" : $"value {i} é")}\t{i}";
+}
+
+/// <summary>The Java client's key hash, written down from its definition: what other clients are held to.</summary>
+internal static class Murmur2
+{
+    private const uint Seed = 0x9747b28c;
+    private const uint Multiplier = 0x5bd1e995;
+
+    public static int PartitionOf(string key, int partitions) => (int)(Hash(Encoding.UTF8.GetBytes(key)) & 0x7fffffff) % partitions;
+
+    private static uint Hash(ReadOnlySpan<byte> data)
+    {
+        var hash = Seed ^ (uint)data.Length;
+        while (data.Length >= 4)
+        {
+            var word = System.Buffers.Binary.BinaryPrimitives.ReadUInt32LittleEndian(data) * Multiplier;
+            hash = (hash * Multiplier) ^ ((word ^ (word >> 24)) * Multiplier);
+            data = data[4..];
+        }
+
+        if (!data.IsEmpty)
+        {
+            for (var at = data.Length - 1; at >= 0; at--)
+            {
+                hash ^= (uint)data[at] << (8 * at);
+            }
+
+            hash *= Multiplier;
+        }
+
+        hash = (hash ^ (hash >> 13)) * Multiplier;
+        return hash ^ (hash >> 15);
+    }
+}

@@ -1,0 +1,255 @@
+using System.Diagnostics;
+using Milena.Support;
+
+namespace Milena.Compatibility.Tests.Conformance;
+
+[Trait("Set", "Full")]
+public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
+{
+    private const int Partitions = 6;
+
+    // Longer than the session of a member that is taken for gone, and the rebalance behind it.
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+
+    /// <summary>By day Kafka's own client, one of those on librdkafka, and ours: each takes three processes and a kill.</summary>
+    public static TheoryData<string> Clients =>
+        [.. ClientPrograms.All.Where(client => TestProfile.IsNightly || client is "java" or "confluent-dotnet" or "milena-client")];
+
+    [SkippableTheory]
+    [MemberData(nameof(Clients))]
+    public async Task Three_members_share_a_topic_and_resume_from_what_they_committed_after_a_kill(string client)
+    {
+        var (node, topic, group) = (started.Node, $"of-{client}", $"{client}-shared");
+        CreateTopic(node, topic);
+        var seen = new Flow(node, topic);
+        using (var first = await seen.JoinAsync(client, group))
+        {
+            using var second = await seen.JoinAsync(client, group);
+            using var third = await seen.JoinAsync(client, group);
+            await third.LeaveAsync();
+            await seen.WriteAsync(300);
+            await second.LeaveAsync();
+            await first.LeaveAsync();
+        }
+
+        node.Kill();
+        SharedNode.Start(node);
+        var later = new Flow(node, topic);
+        using var resumed = new Member(client, group, later);
+        await later.WriteAsync(30);
+        await resumed.LeaveAsync();
+        // Everything was committed by those who left, so nothing old comes again.
+        Assert.Equal(30, later.Count);
+
+        var others = new Flow(node, topic);
+        using var independent = new Member(client, $"{client}-other", others);
+        await others.WaitForAsync(seen.Written + later.Written);
+        await independent.LeaveAsync();
+    }
+
+    [SkippableFact]
+    public Task Members_of_different_libraries_share_a_topic_and_take_over_from_each_other() =>
+        TakeOverAsync("of-all", ("milena-client", "classic"), ("confluent-dotnet", "classic"), ("kafkajs", "classic"), ("milena-client", "classic"));
+
+    /// <summary>A member of the classic protocol joins last, and takes part until the others are gone and the group is its own.</summary>
+    [SkippableFact]
+    public async Task Members_of_both_protocols_share_a_topic_and_take_over_from_each_other()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it starts four clients; PROFILE=nightly has it");
+        await TakeOverAsync(
+            "of-both", ("confluent-dotnet", "consumer"), ("java", "consumer"), ("milena-client", "consumer"), ("confluent-dotnet", "classic"));
+    }
+
+    [SkippableFact]
+    public void The_tools_of_a_group_list_describe_and_delete_it()
+    {
+        using var node = SharedNode.Start(new NodeProcess());
+        Conformance.Clients.Kcat("a\nb\n"u8.ToArray(), "-b", node.Address, "-t", "listed", "-P");
+        Conformance.Clients.Kcat(
+            null, "-b", node.Address, "-G", "readers", "-q", "-c", "2", "-X", "auto.offset.reset=earliest", "listed");
+        const string script = """
+            import sys, time
+            from kafka.admin import KafkaAdminClient
+            admin = KafkaAdminClient(bootstrap_servers=sys.argv[1])
+            print(admin.list_consumer_groups())
+            # kcat does not always wait until the group knows that it has left.
+            while (described := admin.describe_consumer_groups(["readers"])[0]).state != "Empty": time.sleep(0.1)
+            print(described.state, described.protocol_type)
+            print({str(partition): meta.offset for partition, meta in admin.list_consumer_group_offsets("readers").items()})
+            print(admin.delete_consumer_groups(["readers"])[0][1].__name__)
+            print(admin.list_consumer_groups())
+            """;
+        var lines = Conformance.Clients.Python(script, node.Address).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal("[('readers', 'consumer')]", lines[0]);
+        Assert.Equal("Empty consumer", lines[1]);
+        Assert.Equal("{\"TopicPartition(topic='listed', partition=0)\": 2}", lines[2]);
+        Assert.Equal("NoError", lines[3]);
+        Assert.Equal("[]", lines[4]);
+    }
+
+    /// <summary>Members join one after the other, and leave in the same order.</summary>
+    private async Task TakeOverAsync(string topic, params (string Client, string Protocol)[] clients)
+    {
+        CreateTopic(started.Node, topic);
+        var seen = new Flow(started.Node, topic);
+        var members = new List<Member>();
+        try
+        {
+            foreach (var (client, protocol) in clients)
+            {
+                members.Add(await seen.JoinAsync(client, topic, protocol));
+            }
+
+            foreach (var member in members)
+            {
+                await member.LeaveAsync();
+                if (member != members[^1])
+                {
+                    await seen.WriteAsync(300);
+                }
+            }
+        }
+        finally
+        {
+            members.ForEach(member => member.Dispose());
+        }
+    }
+
+    private static void CreateTopic(NodeProcess node, string topic) => Conformance.Clients.Python(
+        "import sys\nfrom confluent_kafka.admin import *\n"
+        + "admin = AdminClient({'bootstrap.servers': sys.argv[1]})\n"
+        + "[done.result(120) for done in admin.create_topics([NewTopic(sys.argv[2], int(sys.argv[3]), 1)]).values()]",
+        node.Address,
+        topic,
+        $"{Partitions}");
+
+    /// <summary>
+    /// Records that are written to a topic, and their places that the members of a group have seen: each counts once however often it was delivered.
+    /// </summary>
+    private sealed class Flow(NodeProcess node, string topic)
+    {
+        private readonly HashSet<string> _places = [];
+        private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public int Count
+        {
+            get
+            {
+                lock (_places)
+                {
+                    return _places.Count;
+                }
+            }
+        }
+
+        public NodeProcess Node => node;
+
+        public string Topic => topic;
+
+        public int Written { get; private set; }
+
+        /// <summary>Starts a member, and writes until it has its part. All that is written meanwhile is read.</summary>
+        public async Task<Member> JoinAsync(string client, string group, string protocol = "classic")
+        {
+            var member = new Member(client, group, this, protocol);
+            try
+            {
+                for (var waited = Stopwatch.StartNew(); !member.Reads;)
+                {
+                    Assert.True(waited.Elapsed < Patience, $"{client} gets no records");
+                    await WriteAsync(60);
+                }
+
+                return member;
+            }
+            catch
+            {
+                member.Dispose();
+                throw;
+            }
+        }
+
+        /// <summary>Returns when the members have seen all records so far.</summary>
+        public async Task WriteAsync(int records)
+        {
+            var lines = string.Concat(Enumerable.Range(0, records).Select(i => $"k{i}|v{i}\n"));
+            Conformance.Clients.Kcat(System.Text.Encoding.ASCII.GetBytes(lines), "-b", node.Address, "-t", topic, "-P", "-K", "|");
+            await WaitForAsync(Written += records);
+        }
+
+        public void Add(string place)
+        {
+            lock (_places)
+            {
+                _places.Add(place);
+                _changed.TrySetResult();
+                _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            }
+        }
+
+        public async Task WaitForAsync(int count)
+        {
+            var waited = Stopwatch.StartNew();
+            while (true)
+            {
+                Task changed;
+                lock (_places)
+                {
+                    if (_places.Count >= count)
+                    {
+                        return;
+                    }
+
+                    changed = _changed.Task;
+                }
+
+                var left = Patience - waited.Elapsed;
+                Assert.True(left > TimeSpan.Zero, $"only {Count} of {count} records were seen");
+                await Task.WhenAny(changed, Task.Delay(left));
+            }
+        }
+    }
+
+    /// <summary>A client program in a group.</summary>
+    private sealed class Member : IDisposable
+    {
+        private readonly Process _process;
+        private readonly Task _reading;
+        private volatile bool _reads;
+
+        public Member(string client, string group, Flow seen, string protocol = "classic")
+        {
+            _process = ClientPrograms.StartInGroup(client, protocol, "group", seen.Node.Address, seen.Topic, group);
+            _reading = ReadAsync(seen);
+        }
+
+        public bool Reads => _reads;
+
+        public async Task LeaveAsync()
+        {
+            _process.StandardInput.Close();
+            await _process.WaitForExitAsync().WaitAsync(Patience);
+            await _reading.WaitAsync(Patience);
+            Assert.Equal(0, _process.ExitCode);
+        }
+
+        public void Dispose()
+        {
+            if (!_process.HasExited)
+            {
+                _process.Kill();
+            }
+
+            _process.Dispose();
+        }
+
+        private async Task ReadAsync(Flow seen)
+        {
+            while (await _process.StandardOutput.ReadLineAsync() is { } line)
+            {
+                _reads = true;
+                seen.Add(line);
+            }
+        }
+    }
+}

@@ -1,0 +1,139 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Milena.Protocol;
+
+namespace Milena.Compatibility.Tests.Conformance;
+
+/// <summary>Stands between clients and one broker, which advertises the proxy's port, and delays or drops the responses of group APIs.</summary>
+/// <remarks>Responses come in order, so a lost response ends its connection: at once, or after a silence in which the client may give up.</remarks>
+internal sealed class LossyProxy : IAsyncDisposable
+{
+    private static readonly ApiKey[] GroupApis =
+    [
+        ApiKey.JoinGroup, ApiKey.SyncGroup, ApiKey.Heartbeat, ApiKey.ConsumerGroupHeartbeat, ApiKey.ShareGroupHeartbeat,
+        ApiKey.StreamsGroupHeartbeat, ApiKey.FindCoordinator, ApiKey.OffsetFetch,
+    ];
+
+    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly int _brokerPort;
+    private readonly Func<ApiKey, short, byte[], Fault> _faultOf;
+    private readonly Task _accepting;
+
+    /// <param name="faultOf">Gets the API, its version and the response's body. Calls do not overlap.</param>
+    public LossyProxy(int brokerPort, Func<ApiKey, short, byte[], Fault> faultOf)
+    {
+        _brokerPort = brokerPort;
+        _faultOf = faultOf;
+        _listener.Start();
+        _accepting = AcceptAsync();
+    }
+
+    public readonly record struct Fault(int DelayMs = 0, bool IsDropped = false);
+
+    public string Address => $"{_listener.LocalEndpoint}";
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync();
+        await _accepting;
+        _listener.Dispose();
+        _stopping.Dispose();
+    }
+
+    private static async Task<byte[]> ReadFrameAsync(Stream stream, CancellationToken cancellationToken)
+    {
+        var size = new byte[sizeof(int)];
+        await stream.ReadExactlyAsync(size, cancellationToken);
+        var frame = new byte[sizeof(int) + BinaryPrimitives.ReadInt32BigEndian(size)];
+        size.CopyTo(frame, 0);
+        await stream.ReadExactlyAsync(frame.AsMemory(sizeof(int)), cancellationToken);
+        return frame;
+    }
+
+    private async Task AcceptAsync()
+    {
+        var connections = new List<Task>();
+        try
+        {
+            while (true)
+            {
+                connections.Add(ServeAsync(await _listener.AcceptTcpClientAsync(_stopping.Token)));
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            await Task.WhenAll(connections);
+        }
+    }
+
+    private async Task ServeAsync(TcpClient client)
+    {
+        using var accepted = client;
+        using var broker = new TcpClient { NoDelay = true };
+        using var closing = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        var requests = new ConcurrentDictionary<int, (ApiKey Key, short Version)>();
+        client.NoDelay = true;
+        await UntilClosedAsync(async () =>
+        {
+            await broker.ConnectAsync(IPAddress.Loopback, _brokerPort, closing.Token);
+            var (near, far) = (client.GetStream(), broker.GetStream());
+            await Task.WhenAll(UntilClosedAsync(() => ForwardRequestsAsync(near, far)), UntilClosedAsync(() => ForwardResponsesAsync(far, near)));
+        });
+
+        async Task UntilClosedAsync(Func<Task> forward)
+        {
+            try
+            {
+                await forward();
+            }
+            catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
+            {
+                // One side has closed the connection, and the other follows.
+            }
+            finally
+            {
+                await closing.CancelAsync();
+            }
+        }
+
+        async Task ForwardRequestsAsync(Stream from, Stream to)
+        {
+            while (true)
+            {
+                var frame = await ReadFrameAsync(from, closing.Token);
+                requests[BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(8))] =
+                    ((ApiKey)BinaryPrimitives.ReadInt16BigEndian(frame.AsSpan(4)), BinaryPrimitives.ReadInt16BigEndian(frame.AsSpan(6)));
+                await to.WriteAsync(frame, closing.Token);
+            }
+        }
+
+        async Task ForwardResponsesAsync(Stream from, Stream to)
+        {
+            while (true)
+            {
+                var frame = await ReadFrameAsync(from, closing.Token);
+                requests.TryRemove(BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(4)), out var request);
+                var fault = GroupApis.Contains(request.Key) ? FaultOf(request.Key, request.Version, frame) : default;
+                await Task.Delay(fault.DelayMs, closing.Token);
+                if (fault.IsDropped)
+                {
+                    return;
+                }
+
+                await to.WriteAsync(frame, closing.Token);
+            }
+        }
+    }
+
+    /// <summary>The body is right for the flexible versions, whose header has the correlation id and an empty list of tagged fields.</summary>
+    private Fault FaultOf(ApiKey key, short version, byte[] frame)
+    {
+        lock (_faultOf)
+        {
+            return _faultOf(key, version, frame[9..]);
+        }
+    }
+}

@@ -1,0 +1,107 @@
+using System.Collections.Concurrent;
+using System.Net.Http.Json;
+using System.Text.Json;
+using Milena.Support;
+
+namespace Milena.Compatibility.Tests.Conformance;
+
+/// <summary>One node with a schema registry, to which every client writes its orders once, in each format it has.</summary>
+public sealed class OrdersOfEveryClient : IDisposable
+{
+    private readonly ConcurrentDictionary<string, Lazy<string[]>> _written = new();
+
+    public OrdersOfEveryClient()
+    {
+        var registry = $"127.0.0.1:{FreePorts.One()}";
+        Registry = $"http://{registry}";
+        Node = new NodeProcess().Start("--registry-listen", registry, "--set", "group.initial.rebalance.delay.ms=0");
+    }
+
+    public NodeProcess Node { get; }
+
+    public string Registry { get; }
+
+    /// <summary>Each topic that the client wrote, and what it was told when it registered a schema that breaks readers.</summary>
+    public IEnumerable<(string Topic, string Answer)> WrittenBy(string client) =>
+        _written.GetOrAdd(client, name => new Lazy<string[]>(() => ClientPrograms.Run(name, "write-orders", Node.Address, Registry, name))).Value
+            .Select(line => line.Split(' ')).Select(words => (words[0], words[1]));
+
+    public void Dispose() => Node.Dispose();
+}
+
+/// <summary>Clients of the schema registry in several languages, with schemas that evolve.</summary>
+[Trait("Set", "Full")]
+public sealed class SchemaClientTests(OrdersOfEveryClient orders) : IClassFixture<OrdersOfEveryClient>
+{
+    public static TheoryData<string> Clients => [.. ClientPrograms.WithSchemas];
+
+    public static TheoryData<string, string> Pairs
+    {
+        get
+        {
+            var pairs = new TheoryData<string, string>();
+            foreach (var writer in ClientPrograms.WithSchemas)
+            {
+                // Each pair starts a program. So only the nightly tests try all pairs, and the others a ring.
+                var all = ClientPrograms.WithSchemas;
+                foreach (var reader in TestProfile.IsNightly ? all : [all[(Array.IndexOf(all, writer) + 1) % all.Length]])
+                {
+                    pairs.Add(writer, reader);
+                }
+            }
+
+            return pairs;
+        }
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Pairs))]
+    public void What_one_client_writes_with_two_versions_of_a_schema_another_reads(string writer, string reader)
+    {
+        string[] topics = [.. orders.WrittenBy(writer).Select(written => written.Topic).Where(topic => IsReadable(topic, writer, reader))];
+        var expected = topics.SelectMany(topic => new[]
+        {
+            // An Avro reader fills in the default of a field that the writer did not know.
+            $"{topic}\t1\té 1\t{(topic.EndsWith("-avro", StringComparison.Ordinal) ? "1" : "-")}",
+            $"{topic}\t2\té 2\t5",
+        });
+        Assert.NotEmpty(topics);
+        Assert.Equal(
+            expected.Order(StringComparer.Ordinal),
+            ClientPrograms.Run(reader, ["read-orders", orders.Node.Address, orders.Registry, .. topics]).Order(StringComparer.Ordinal));
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Clients))]
+    public void A_client_is_told_that_its_schema_breaks_readers(string client) =>
+        Assert.All(orders.WrittenBy(client), written => Assert.Equal("409", written.Answer));
+
+    [SkippableTheory]
+    [MemberData(nameof(Clients))]
+    public async Task What_a_client_registered_is_found_by_the_text_of_the_schema(string client)
+    {
+        using var http = new HttpClient();
+        foreach (var (topic, _) in orders.WrittenBy(client))
+        {
+            var format = topic.Split('-')[^1];
+            var extension = format switch { "avro" => "avsc", "protobuf" => "proto", _ => format };
+            foreach (var version in new[] { 1, 2 })
+            {
+                var schema = await File.ReadAllTextAsync(
+                    Path.Combine(AppContext.BaseDirectory, "Conformance", "Programs", "schemas", $"order-{version}.{extension}"));
+                var answer = await http.PostAsJsonAsync(
+                    $"{orders.Registry}/subjects/{topic}-value", new { schema, schemaType = format.ToUpperInvariant() });
+                var found = await answer.Content.ReadFromJsonAsync<JsonElement>();
+                Assert.True(answer.IsSuccessStatusCode, $"{topic}, version {version}: {found}");
+                Assert.Equal(version, found.GetProperty("version").GetInt32());
+            }
+        }
+    }
+
+    /// <summary>
+    /// Confluent's serializers for .NET know generated Protobuf classes only. kafkajs leaves out which message of a Protobuf file it writes, so that
+    /// it alone reads them.
+    /// </summary>
+    private static bool IsReadable(string topic, string writer, string reader) =>
+        !topic.EndsWith("-protobuf", StringComparison.Ordinal) || (reader != "schemas-dotnet" && (writer != "schemas-kafkajs" || reader == writer));
+}

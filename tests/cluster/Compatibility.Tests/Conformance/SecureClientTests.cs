@@ -1,0 +1,166 @@
+using System.Diagnostics;
+using System.Text.Json;
+using Milena.Support;
+
+namespace Milena.Compatibility.Tests.Conformance;
+
+/// <summary>A node with a listener for each security protocol, and certificates of its own authority.</summary>
+public sealed class SecureNode : IDisposable
+{
+    private readonly NodeProcess _node = new();
+
+    public SecureNode()
+    {
+        var first = FreePorts.InARow(2);
+        (Tls, Sasl) = ($"localhost:{first}", $"localhost:{first + 1}");
+        _node.Start(
+            "--set", $"listeners=PLAINTEXT://127.0.0.1:{_node.Port},SSL://127.0.0.1:{first},SASL_SSL://127.0.0.1:{first + 1}",
+            "--set", $"advertised.listeners=PLAINTEXT://127.0.0.1:{_node.Port},SSL://{Tls},SASL_SSL://{Sasl}",
+            "--set", $"ssl.keystore.location={Certificates.IssueFile("node.pem", "CN=localhost")}",
+            "--set", $"ssl.truststore.location={Certificates.Authority}",
+            "--set", "ssl.client.auth=required",
+            "--set", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512",
+            "--add-scram", "SCRAM-SHA-512=[name=alice,password=secret]");
+    }
+
+    public TestCertificates Certificates { get; } = new();
+
+    /// <summary>Where clients show a certificate.</summary>
+    public string Tls { get; }
+
+    /// <summary>Where clients log in.</summary>
+    public string Sasl { get; }
+
+    public string Output => _node.Output;
+
+    public void Dispose()
+    {
+        _node.Dispose();
+        Certificates.Dispose();
+    }
+}
+
+/// <summary>Outside clients over TLS, and with a login.</summary>
+[Trait("Set", "Full")]
+public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNode>
+{
+    /// <summary>The program's exit code where no broker takes it.</summary>
+    private const int Unreachable = 3;
+
+    [SkippableFact]
+    public void Librdkafka_shows_a_certificate()
+    {
+        var own = node.Certificates.IssueFile("kcat.pem", "CN=kcat");
+        string[] connection =
+        [
+            "-b", node.Tls, "-X", "security.protocol=SSL", "-X", $"ssl.ca.location={node.Certificates.Authority}", "-X",
+            $"ssl.certificate.location={own}", "-X", $"ssl.key.location={own}"
+        ];
+        Clients.Kcat("one\ntwo\n"u8.ToArray(), [.. connection, "-t", "by-kcat", "-P"]);
+        Assert.Equal("one\ntwo\n", Clients.Kcat(null, [.. connection, "-t", "by-kcat", "-C", "-e", "-q", "-o", "beginning"]));
+    }
+
+    [SkippableFact]
+    public void Java_and_librdkafka_log_in()
+    {
+        Clients.Kcat("for java\n"u8.ToArray(), [.. Login("secret"), "-t", "by-java", "-P"]);
+        var settings = node.Certificates.Write("java.properties", $"""
+            security.protocol=SASL_SSL
+            ssl.truststore.type=PEM
+            ssl.truststore.location={node.Certificates.Authority}
+            sasl.mechanism=SCRAM-SHA-512
+            sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="secret";
+            """);
+        var read = KafkaTools.Run(
+            KafkaTools.Libraries(), "org.apache.kafka.tools.consumer.ConsoleConsumer", node.Sasl, "--topic", "by-java", "--from-beginning",
+            "--max-messages", "1", "--command-config", settings);
+        Assert.Equal("for java\n", read);
+    }
+
+    [SkippableFact]
+    public void Kafkajs_logs_in()
+    {
+        var options = node.Certificates.Write("kafkajs.json", JsonSerializer.Serialize(new
+        {
+            brokers = new[] { node.Sasl },
+            ssl = new { ca = new[] { File.ReadAllText(node.Certificates.Authority) } },
+            sasl = new { mechanism = "scram-sha-512", username = "alice", password = "secret" },
+        }));
+        Assert.Equal(["by-js-none", "by-js-gzip"], ClientPrograms.Run("kafkajs", "produce", options, "by-js", "3"));
+    }
+
+    [SkippableTheory]
+    [InlineData("confluent-python")]
+    [InlineData("confluent-dotnet")]
+    [InlineData("milena-client")]
+    public void A_client_with_settings_in_a_file_logs_in_and_reads_what_it_wrote(string client)
+    {
+        var settings = Settings(client, "secret");
+        var topics = ClientPrograms.Run(client, "produce", settings, $"by-{client}", "3");
+        Assert.Equal(5, topics.Length);
+        Assert.Equal(3, ClientPrograms.Run(client, "read", settings, "3", topics[0]).Length);
+    }
+
+    [Fact]
+    public void The_command_line_logs_in_and_says_what_is_wrong()
+    {
+        Assert.Contains(
+            "by-milena",
+            Milena(0, "topic", "create", "by-milena", "--command-config", Settings("milena", "secret"))
+                + Milena(0, "topic", "list", "--command-config", Settings("milena", "secret")),
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "wrong user name or password",
+            Milena(Unreachable, "topic", "list", "--command-config", Settings("wrong", "wrong")),
+            StringComparison.Ordinal);
+        Assert.Contains("expects TLS", Milena(Unreachable, "topic", "list", "--server", node.Sasl), StringComparison.Ordinal);
+        var strange = node.Certificates.Write(
+            "strange.properties",
+            $"bootstrap.servers={node.Sasl}\nsecurity.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=alice\nsasl.password=secret\n");
+        Assert.Contains("is not trusted here", Milena(Unreachable, "topic", "list", "--command-config", strange), StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public void A_wrong_password_is_told_to_the_client_and_the_operator()
+    {
+        Clients.Need("kcat", "apt-get install kcat");
+        // It tries until its time is over, and says only what it came to learn.
+        Exception? refusal = null;
+        Wait.Until(
+            () => (refusal = Assert.ThrowsAny<Exception>(() => Clients.Kcat(null, [.. Login("wrong"), "-L", "-m", "5"]))).Message.Contains("wrong user name or password", StringComparison.Ordinal),
+            KafkaTools.Patience,
+            () => $"the client's reason: {refusal?.Message}");
+        Wait.Until(
+            () => node.Output.Contains("unknown user 'alice'", StringComparison.Ordinal),
+            KafkaTools.Patience,
+            () => $"the failed login in the log: {node.Output}");
+    }
+
+    private string[] Login(string password) =>
+    [
+        "-b", node.Sasl, "-X", "security.protocol=SASL_SSL", "-X", $"ssl.ca.location={node.Certificates.Authority}", "-X", "sasl.mechanism=PLAIN",
+        "-X", "sasl.username=alice", "-X", $"sasl.password={password}",
+    ];
+
+    /// <summary>By librdkafka's names, which Milena's client takes too.</summary>
+    private string Settings(string name, string password) => node.Certificates.Write($"{name}.properties", $"""
+        bootstrap.servers={node.Sasl}
+        security.protocol=SASL_SSL
+        ssl.ca.location={node.Certificates.Authority}
+        sasl.mechanism=PLAIN
+        sasl.username=alice
+        sasl.password={password}
+        """);
+
+    /// <returns>All that it prints.</returns>
+    private static string Milena(int exitCode, params string[] arguments)
+    {
+        using var process = Process.Start(
+            new ProcessStartInfo(NodeProcess.Program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        var errors = process.StandardError.ReadToEndAsync();
+        var output = process.StandardOutput.ReadToEnd();
+        Assert.True(process.WaitForExit(KafkaTools.Patience), $"milena {string.Join(' ', arguments)} goes on");
+        Assert.True(process.ExitCode == exitCode, $"milena {string.Join(' ', arguments)} ended with {process.ExitCode}: {output}{errors.Result}");
+        return output + errors.Result;
+    }
+}

@@ -1,0 +1,88 @@
+using System.Diagnostics;
+using System.Text;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Compatibility.Tests.Conformance;
+
+/// <summary>Java's consumer of share groups (KIP-932), on a node.</summary>
+[Trait("Set", "Full")]
+public sealed class ShareGroupTests : IDisposable
+{
+    private const int Records = 30;
+    private const sbyte GroupResource = 32;
+
+    private readonly NodeProcess _node = new NodeProcess()
+        .Start("--set", "share.coordinator.state.topic.num.partitions=4", "--set", "offsets.topic.num.partitions=4");
+
+    public void Dispose() => _node.Dispose();
+
+    [SkippableFact]
+    public async Task A_java_consumer_gets_what_another_had_when_it_was_killed()
+    {
+        using (var wire = new WireClient("127.0.0.1", _node.Port))
+        {
+            var settings = new IncrementalAlterConfigsRequest
+            {
+                Resources =
+                [
+                    new()
+                    {
+                        ResourceType = GroupResource,
+                        ResourceName = "workers",
+                        Configs = [new() { Name = "share.auto.offset.reset", Value = "earliest" }]
+                    }
+                ],
+            };
+            Assert.Equal(
+                ErrorCode.None, ((IncrementalAlterConfigsResponse)wire.Ask(ApiKey.IncrementalAlterConfigs, 1, settings)!).Responses[0].ErrorCode);
+            wire.CreateTopic("work");
+            using var batch = new RecordBatchBuilder();
+            for (var number = 0; number < Records; number++)
+            {
+                batch.Add(0, null, Encoding.ASCII.GetBytes($"{number}"));
+            }
+
+            var produce = new ProduceRequest
+            {
+                Acks = -1,
+                TimeoutMs = 30_000,
+                TopicData = [new() { Name = "work", PartitionData = [new() { Records = new Protocol.Records(batch.Build()) }] }]
+            };
+            Assert.Equal(ErrorCode.None, ((ProduceResponse)wire.Ask(ApiKey.Produce, 12, produce)!).Responses[0].PartitionResponses[0].ErrorCode);
+        }
+
+        using var first = ClientPrograms.Start("java", "share", _node.Address, "work", "workers", "hold");
+        Assert.All(await ReadAsync(first, Records), delivery => Assert.Equal(1, delivery.Count));
+        first.Kill();
+        using var second = ClientPrograms.Start("java", "share", _node.Address, "work", "workers", "answer");
+        try
+        {
+            // Odd numbers come back once more, but for those that are rejected.
+            var again = Enumerable.Range(0, Records).Where(number => number % 2 == 1 && number % 10 != 5).Select(number => (number, 3));
+            var expected = Enumerable.Range(0, Records).Select(number => (number, 2)).Concat(again).Order();
+            Assert.Equal(expected, (await ReadAsync(second, expected.Count())).Order());
+        }
+        finally
+        {
+            second.Kill();
+        }
+    }
+
+    private static async Task<List<(int Number, int Count)>> ReadAsync(Process consumer, int count)
+    {
+        var read = new List<(int, int)>();
+        while (read.Count < count)
+        {
+            var line = await consumer.StandardOutput.ReadLineAsync().WaitAsync(KafkaTools.Patience);
+            Assert.True(line is not null, $"The consumer has ended after {read.Count} of {count} records.");
+            var fields = line.Split('\t');
+            read.Add(
+                (int.Parse(fields[0], System.Globalization.CultureInfo.InvariantCulture),
+                    int.Parse(fields[1], System.Globalization.CultureInfo.InvariantCulture)));
+        }
+
+        return read;
+    }
+}

@@ -1,0 +1,13 @@
+using Milena.Support;
+
+namespace Milena.Compatibility.Tests.Conformance;
+
+/// <summary>One node for all tests of a class. Its groups begin without a wait for further members.</summary>
+public sealed class SharedNode : IDisposable
+{
+    public NodeProcess Node { get; } = Start(new NodeProcess());
+
+    public static NodeProcess Start(NodeProcess node) => node.Start("--set", "group.initial.rebalance.delay.ms=0");
+
+    public void Dispose() => Node.Dispose();
+}

@@ -1,0 +1,122 @@
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Compatibility.Tests.Differential;
+
+/// <summary>Scenarios of groups whose partitions the coordinator assigns (KIP-848).</summary>
+public static partial class Scenarios
+{
+    private static IEnumerable<Func<Session, IRequestMessage>> ConsumerGroupHeartbeat(short version)
+    {
+        var (group, topic) = ($"assigned-{version}", $"assigned-{version}");
+        yield return session =>
+        {
+            Coordinated(session);
+            session.Topic(topic, 3);
+            foreach (var one in (string[])[group, $"static-{version}", $"regex-{version}"])
+            {
+                KnownToCoordinator(session, one, topic);
+            }
+
+            return Joining(group, "one", topic);
+        };
+        yield return session => Beat(group, "one", Epoch(session), [0, 1, 2], session.Topic(topic));
+
+        // Another one comes, and the first gives a partition up.
+        yield return _ => Joining(group, "two", topic);
+        yield return _ => Beat(group, "one", 2);
+        yield return session => Beat(group, "one", 2, [0, 1], session.Topic(topic));
+        yield return _ => Beat(group, "two", 3);
+        yield return session => Beat(group, "one", 3, [0, 1], session.Topic(topic));
+        yield return _ => Beat(group, "two", -1);
+        yield return _ => Beat(group, "one", 3);
+        yield return _ => Beat(group, "two", 3);
+        yield return _ => Beat(group, "one", 9);
+        yield return _ => Beat(group, "one", 0);
+        yield return _ => Beat(group, "one", -7);
+        yield return _ => Beat(group, "one", -2);
+        yield return _ => Beat("", "one", 1);
+        yield return _ => Beat(group, "", 1);
+        yield return _ => Beat("no-such-group", "one", 1);
+        yield return _ => Beat("no-such-group", "one", -1);
+        yield return _ => Joining(group, "three", topic, assignor: "sticky");
+        yield return _ => Joining(group, "three", topic, instance: "");
+        yield return session => Joining(Joined(session, $"both-{version}"), "three", topic);
+
+        // Static members.
+        yield return _ => Joining($"static-{version}", "one", topic, instance: "i");
+        yield return _ => Joining($"static-{version}", "two", topic, instance: "i");
+        yield return _ => Beat($"static-{version}", "two", 2, instance: "i");
+        yield return _ => Beat($"static-{version}", "one", -2, instance: "i");
+        yield return _ => Joining($"static-{version}", "two", topic, instance: "i");
+        yield return _ => Beat($"static-{version}", "two", -1, instance: "i");
+        if (version >= 1)
+        {
+            // Kafka looks for an expression's topics after it has answered, so there must be none, and another topic must move the group.
+            yield return _ => Joining($"regex-{version}", "one", topic, pattern: "no-such-.*");
+            yield return _ => Joining($"regex-{version}", "two", null, pattern: "(");
+            yield return _ => Joining($"regex-{version}", "two", null);
+        }
+    }
+
+    private static IEnumerable<Func<Session, IRequestMessage>> ConsumerGroupDescribe(short version)
+    {
+        var (group, topic) = ($"told-{version}", $"told-{version}");
+        ConsumerGroupDescribeRequest Of(params string[] groups) => new() { GroupIds = [.. groups], IncludeAuthorizedOperations = true };
+        yield return session =>
+        {
+            Coordinated(session);
+            session.Topic(topic, 2);
+            KnownToCoordinator(session, group, topic);
+            session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, Joining(group, "one", topic));
+            return Of(group);
+        };
+        yield return _ => Of("no-such-group");
+        yield return _ => Of();
+        yield return session => Of(Joined(session, $"classic-{version}"));
+        yield return session =>
+        {
+            session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, Beat(group, "one", -1));
+            return Of(group);
+        };
+    }
+
+    /// <summary>
+    /// Waits until the group's coordinator has heard of the topic: in Kafka, its brokers serve one earlier. The group that asks has the same
+    /// coordinator, since a character written twice adds a multiple of four to the hash of a name, and there are four partitions of offsets.
+    /// </summary>
+    private static void KnownToCoordinator(Session session, string group, string topic)
+    {
+        var asking = $"{group}--";
+        Session.Await($"topic {topic} at the coordinator of {group}", () => session.Prepare<ConsumerGroupHeartbeatResponse>(
+            ApiKey.ConsumerGroupHeartbeat, 1, Joining(asking, "asking", topic)).Assignment is { TopicPartitions.Count: > 0 });
+        session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, Beat(asking, "asking", -1));
+        var deleted = session.Prepare<DeleteGroupsResponse>(ApiKey.DeleteGroups, 2, new DeleteGroupsRequest { GroupsNames = [asking] });
+        Assert.Equal(ErrorCode.None, deleted.Results[0].ErrorCode);
+    }
+
+    private static int Epoch(Session session) => ((ConsumerGroupHeartbeatResponse)session.Last!).MemberEpoch;
+
+    private static ConsumerGroupHeartbeatRequest Joining(
+        string group, string member, string? topic, string? assignor = null, string? instance = null, string? pattern = null) => new()
+        {
+            GroupId = group,
+            MemberId = member,
+            InstanceId = instance,
+            RebalanceTimeoutMs = 60_000,
+            SubscribedTopicNames = topic is null ? null : [topic],
+            SubscribedTopicRegex = pattern,
+            ServerAssignor = assignor,
+            TopicPartitions = [],
+        };
+
+    private static ConsumerGroupHeartbeatRequest Beat(
+        string group, string member, int epoch, int[]? owned = null, Guid topic = default, string? instance = null) => new()
+        {
+            GroupId = group,
+            MemberId = member,
+            MemberEpoch = epoch,
+            InstanceId = instance,
+            TopicPartitions = owned is null ? null : [new() { TopicId = topic, Partitions = [.. owned] }],
+        };
+}

@@ -1,0 +1,87 @@
+using Milena.Protocol;
+using Subtopology = Milena.Protocol.StreamsGroupHeartbeatRequest.Subtopology;
+
+namespace Milena.Compatibility.Tests.Differential;
+
+/// <summary>Scenarios of streams groups (KIP-1071). The assignors may choose differently, so there is little to choose.</summary>
+public static partial class Scenarios
+{
+    private static IEnumerable<Func<Session, IRequestMessage>> StreamsGroupHeartbeat(short version)
+    {
+        const string group = "streams";
+        static Subtopology Part() => new() { SubtopologyId = "0", SourceTopics = [group] };
+        static StreamsGroupHeartbeatRequest Changed(Action<StreamsGroupHeartbeatRequest> change)
+        {
+            var request = JoiningWith(group, "three", Part());
+            change(request);
+            return request;
+        }
+
+        yield return session =>
+        {
+            Coordinated(session);
+            session.Topic(group);
+            KnownToCoordinator(session, group, group);
+            return JoiningWith(group, "one", Part());
+        };
+        yield return _ => JoiningWith(group, "two", Part());
+        yield return _ => ThreadBeat(group, "one", 2);
+        yield return _ => ThreadBeat(group, "one", -1);
+        yield return _ => ThreadBeat(group, "two", 3);
+        yield return _ => ThreadBeat(group, "two", 9);
+        yield return _ => ThreadBeat(group, "one", 3);
+        yield return _ => ThreadBeat(group, "", 1);
+        yield return _ => ThreadBeat(group, "two", -2);
+        yield return _ => ThreadBeat(group, "two", -7);
+        yield return _ => ThreadBeat("no-such-group", "one", 1);
+        yield return _ => Changed(request => request.Topology = null);
+        yield return _ => Changed(request => request.ActiveTasks = null);
+        yield return _ => Changed(request => request.RebalanceTimeoutMs = -1);
+        yield return _ => Changed(request => request.InstanceId = "static");
+        yield return _ => Changed(request => request.Topology!.Subtopologies[0].SourceTopicRegex = ["a.*"]);
+        yield return _ => Changed(request => request.Topology!.Subtopologies[0].SourceTopics = ["a/b"]);
+        yield return _ => Changed(request => request.Topology!.Subtopologies[0].SourceTopics = ["__consumer_offsets"]);
+        yield return _ => Changed(request => request.Topology!.Subtopologies[0].SourceTopics = ["another"]);
+        yield return _ => Changed(request => request.ShutdownApplication = true);
+        yield return _ => JoiningWith("streams-without-source", "one", new() { SubtopologyId = "0", SourceTopics = ["no-such-topic"] });
+        yield return session => JoiningWith(Joined(session, "streams-classic"), "one", Part());
+    }
+
+    private static IEnumerable<Func<Session, IRequestMessage>> StreamsGroupDescribe(short version)
+    {
+        const string group = "streams-told";
+        static StreamsGroupDescribeRequest Of(params string[] groups) => new() { GroupIds = [.. groups], IncludeAuthorizedOperations = true };
+        yield return session =>
+        {
+            Coordinated(session);
+            session.Topic($"{group}-log", 2);
+            session.Topic(group, 2);
+            KnownToCoordinator(session, group, group);
+            var part = new Subtopology { SubtopologyId = "0", SourceTopics = [group], StateChangelogTopics = [new() { Name = $"{group}-log" }] };
+            session.Prepare<StreamsGroupHeartbeatResponse>(ApiKey.StreamsGroupHeartbeat, 0, JoiningWith(group, "one", part));
+            return Of(group);
+        };
+        yield return _ => Of("no-such-group");
+        yield return session => Of(Joined(session, "streams-told-classic"));
+        yield return session =>
+        {
+            session.Prepare<StreamsGroupHeartbeatResponse>(ApiKey.StreamsGroupHeartbeat, 0, ThreadBeat(group, "one", -1));
+            return Of(group);
+        };
+    }
+
+    private static StreamsGroupHeartbeatRequest JoiningWith(string group, string member, Subtopology part) => new()
+    {
+        GroupId = group,
+        MemberId = member,
+        ProcessId = member,
+        RebalanceTimeoutMs = 60_000,
+        Topology = new() { Subtopologies = [part] },
+        ActiveTasks = [],
+        StandbyTasks = [],
+        WarmupTasks = [],
+    };
+
+    private static StreamsGroupHeartbeatRequest ThreadBeat(string group, string member, int epoch) =>
+        new() { GroupId = group, MemberId = member, MemberEpoch = epoch };
+}

@@ -1,0 +1,146 @@
+using System.Diagnostics;
+using System.Text;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Compatibility.Tests.Differential.Workloads;
+
+/// <summary>Reads a topic to its end with seeded limits near the sizes of its batches, and checks each response against the size rules.</summary>
+public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, bool inSession)
+{
+    private readonly Random _random = new(seed);
+    private readonly long[] _offsets = new long[topic.EndOffsets.Length];
+    private readonly int[] _partitionLimits = new int[topic.EndOffsets.Length];
+    private readonly List<StoredRecord> _records = [];
+
+    /// <summary>One line for each partition of each response.</summary>
+    public List<string> Transcript { get; } = [];
+
+    /// <summary>The batches whose records were delivered.</summary>
+    public SortedSet<(int Partition, long BaseOffset, long LastOffset, int Records, CompressionCodec Codec)> Batches { get; } = [];
+
+    /// <param name="maxBytes">The broker's <c>fetch.max.bytes</c>.</param>
+    public List<StoredRecord> ReadAll(int port, int maxBytes)
+    {
+        using var client = new WireClient("127.0.0.1", port);
+        var version = (short)(inSession ? _random.Next(7, 18) : _random.Next(4, 18));
+        // zstd needs version 10.
+        version = topic.Workload.Shape is Shape.Wide or Shape.Limits ? version : Math.Max(version, (short)10);
+        var all = Enumerable.Range(0, _offsets.Length).ToArray();
+        var (named, sessionId, started) = (all, 0, Stopwatch.StartNew());
+        for (var epoch = 0; !_offsets.SequenceEqual(topic.EndOffsets); epoch++)
+        {
+            Assert.True(started.Elapsed < Session.Patience, $"{topic.Name} stalls at offsets {string.Join(", ", _offsets)}");
+            _random.Shuffle(named);
+            var request = Request(named, sessionId, inSession ? epoch : -1);
+            var response = (FetchResponse)client.Ask(ApiKey.Fetch, version, request)!;
+            Assert.Equal((ErrorCode.None, inSession), (response.ErrorCode, response.SessionId != 0));
+            var served = Take(response, Math.Min(request.MaxBytes, maxBytes), $"version {version}, fetch {epoch} of {request.MaxBytes} bytes");
+            (named, sessionId) = (inSession ? served : all, response.SessionId);
+        }
+
+        return StoredRecord.ByPartition(_records);
+    }
+
+    private FetchRequest Request(int[] partitions, int sessionId, int epoch)
+    {
+        foreach (var partition in partitions)
+        {
+            _partitionLimits[partition] = NextLimit();
+        }
+
+        var wanted = partitions.Select(partition => new FetchRequest.FetchPartition
+        {
+            Partition = partition,
+            FetchOffset = _offsets[partition],
+            PartitionMaxBytes = _partitionLimits[partition],
+        });
+        return new FetchRequest
+        {
+            SessionId = sessionId,
+            SessionEpoch = epoch,
+            MaxWaitMs = 500,
+            MinBytes = 1,
+            MaxBytes = Math.Max(1, _random.Next(4) == 0 ? int.MaxValue : NextLimit() + (_random.Next(2) * NextLimit())),
+            IsolationLevel = (sbyte)(committed ? 1 : 0),
+            Topics = partitions.Length == 0 ? [] : [new() { Topic = topic.Name, TopicId = topic.Id, Partitions = [.. wanted] }],
+        };
+    }
+
+    private int NextLimit() => _random.Next(6) switch
+    {
+        0 => _random.Next(2 * RecordBatchHeader.Size),
+        1 => 1 << 20,
+        _ => topic.Responses[_random.Next(topic.Responses.Count)].Bytes + _random.Next(-1, 2),
+    };
+
+    /// <returns>The partitions that had records.</returns>
+    private int[] Take(FetchResponse response, int maxBytes, string fetch)
+    {
+        var served = new List<int>();
+        foreach (var data in response.Responses.SelectMany(part => part.Partitions))
+        {
+            var (partition, bytes) = (data.PartitionIndex, data.Records.Length);
+            var place = $"{fetch}, partition {partition} from {_offsets[partition]} within {_partitionLimits[partition]}";
+            Assert.True(data.ErrorCode == ErrorCode.None, $"{place}: {data.ErrorCode}");
+            if (bytes > 0)
+            {
+                var isWhole = RecordBatchHeader.TryRead(data.Records.Memory.Span, out var first) == ErrorCode.None && first.SizeInBytes <= bytes;
+                Assert.True(isWhole, $"{place}: the first batch is cut after {bytes} bytes");
+                var limit = Math.Max(Math.Min(maxBytes, _partitionLimits[partition]), served.Count == 0 ? first.SizeInBytes : 0);
+                Assert.True(bytes <= limit, $"{place}: {bytes} bytes exceed {limit}");
+                served.Add(partition);
+                maxBytes -= bytes;
+                TakeBatches(data);
+            }
+
+            // A broker may also list transactions that begin after the records.
+            var aborted = (data.AbortedTransactions ?? []).Select(transaction => transaction.FirstOffset)
+                .Where(offset => bytes > 0 && offset < _offsets[partition]).Order();
+            Transcript.Add(
+                $"{place}: {bytes} bytes up to {_offsets[partition]}, log start {data.LogStartOffset}, last stable {data.LastStableOffset}, "
+                + $"high watermark {data.HighWatermark}, aborted [{string.Join(' ', aborted)}]");
+        }
+
+        return [.. served];
+    }
+
+    private void TakeBatches(FetchResponse.PartitionData data)
+    {
+        var aborted = (data.AbortedTransactions ?? []).ToList();
+        var rest = data.Records.Memory.Span;
+        while (RecordBatchHeader.TryRead(rest, out var header) == ErrorCode.None && header.SizeInBytes <= rest.Length)
+        {
+            bool IsOfBatch(FetchResponse.AbortedTransaction transaction) =>
+                transaction.ProducerId == header.ProducerId && transaction.FirstOffset <= header.BaseOffset;
+            if (header.IsControl)
+            {
+                aborted.RemoveAll(IsOfBatch);
+            }
+            else if (header.RecordCount > 0 && !aborted.Exists(IsOfBatch))
+            {
+                Batches.Add((data.PartitionIndex, header.BaseOffset, header.LastOffset, header.RecordCount, header.Codec));
+                TakeRecords(data.PartitionIndex, header, rest[RecordBatchHeader.Size..header.SizeInBytes]);
+            }
+
+            _offsets[data.PartitionIndex] = header.NextOffset;
+            rest = rest[header.SizeInBytes..];
+        }
+    }
+
+    private void TakeRecords(int partition, RecordBatchHeader header, ReadOnlySpan<byte> payload)
+    {
+        PooledBytes? unpacked = null;
+        Assert.True(header.Codec == CompressionCodec.None || Compression.TryDecompress(header.Codec, payload, 1 << 24, out unpacked, out _));
+        using (unpacked)
+        {
+            var reader = new RecordReader(unpacked is null ? payload : unpacked.Span);
+            while (reader.TryRead(out var record))
+            {
+                _records.Add(StoredRecord.Of(
+                    partition, header.BaseOffset + record.OffsetDelta, Encoding.ASCII.GetString(record.Key), Encoding.ASCII.GetString(record.Value)));
+            }
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using System.Diagnostics;
+using Milena.Support;
+
+namespace Milena.Compatibility.Tests.Differential.Workloads;
+
+/// <summary>A node with all services that read topics, and with the workloads of each seed that a test asks for.</summary>
+public sealed class WorkloadNode : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-workloads-");
+    private readonly Dictionary<int, WrittenTopic[]> _topics = [];
+
+    public WorkloadNode() => Process = StartNode(
+        "--rest-listen", Rest, "--connect-listen", Connect, "--sql-listen", FreeAddress(), "--postgres-listen", Postgres);
+
+    public NodeProcess Process { get; }
+
+    public string Rest { get; } = FreeAddress();
+
+    public string Connect { get; } = FreeAddress();
+
+    public string Postgres { get; } = FreeAddress();
+
+    /// <summary>Runs a command of <c>milena</c> against a node.</summary>
+    public static async Task<(int ExitCode, string Output, string Errors)> RunAsync(NodeProcess node, params string[] arguments)
+    {
+        using var process = System.Diagnostics.Process.Start(new ProcessStartInfo(NodeProcess.Program, [.. arguments, "--server", node.Address])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        })!;
+        using var timeout = new CancellationTokenSource(node.Patience);
+        await using var kill = timeout.Token.Register(process.Kill);
+        var texts = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        await process.WaitForExitAsync(timeout.Token);
+        return (process.ExitCode, texts[0], texts[1]);
+    }
+
+    /// <summary>One topic of each shape.</summary>
+    public WrittenTopic[] Topics(int seed) => _topics.TryGetValue(seed, out var topics)
+        ? topics
+        : _topics[seed] = [.. Enum.GetValues<Shape>().Select(shape => Write(new Workload(shape, seed)))];
+
+    public string NewFolder() => _folder.CreateSubdirectory(Path.GetRandomFileName()).FullName;
+
+    /// <summary>Starts the single node of a new cluster, with a tiered storage of its own.</summary>
+    public NodeProcess StartNode(params string[] arguments) => new NodeProcess().Start([.. WrittenTopic.NodeArguments(NewFolder()), .. arguments]);
+
+    public void Dispose()
+    {
+        Process.Dispose();
+        _folder.Delete(recursive: true);
+    }
+
+    private WrittenTopic Write(Workload workload) => new(workload, Process.Port, Process.Data, hasTier: true);
+
+    private static string FreeAddress() => $"127.0.0.1:{FreePorts.One()}";
+}

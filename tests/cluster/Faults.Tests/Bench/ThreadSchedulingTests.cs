@@ -1,0 +1,57 @@
+using System.Globalization;
+using Milena.Support;
+
+namespace Milena.Faults.Tests.Bench;
+
+/// <summary>How the system shares its processors between a node's threads, and others.</summary>
+[Trait("Set", "Full")]
+public sealed class ThreadSchedulingTests
+{
+    private const string Usual = "0";
+    private const string Batch = "3";
+    private const string RoundRobin = "2";
+
+    [SkippableFact]
+    public void No_thread_of_a_node_in_a_cluster_interrupts_others() => Assert.Equal([Batch], PoliciesOf([], InCluster()));
+
+    [SkippableFact]
+    public void A_sole_node_does_not_wait_behind_its_clients() => Assert.Equal([Usual], PoliciesOf([], []));
+
+    /// <remarks>A policy for idle times would do as well, but the other tests may leave none.</remarks>
+    [SkippableFact]
+    public void A_policy_that_it_was_started_with_stays()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "a node with a real-time policy starves the tests beside it; PROFILE=nightly has it");
+        Skip.IfNot(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "only root may give a program this policy");
+        Assert.Equal([RoundRobin], PoliciesOf(["chrt", "--rr", "1"], InCluster()));
+    }
+
+    private static string[] InCluster()
+    {
+        var address = $"127.0.0.1:{FreePorts.InARow(2)}";
+        return ["--cluster-listen", address, "--join", address];
+    }
+
+    private static IEnumerable<string> PoliciesOf(IReadOnlyList<string> launcher, string[] arguments)
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "the policies are Linux's");
+        using var node = new NodeProcess { Launcher = launcher }.Start(arguments);
+        var threads = Directory.GetDirectories(string.Create(CultureInfo.InvariantCulture, $"/proc/{node.ProcessId}/task"));
+        return threads.Select(PolicyOf).OfType<string>().Distinct().ToList();
+    }
+
+    /// <returns>Null if the thread has ended.</returns>
+    private static string? PolicyOf(string thread)
+    {
+        try
+        {
+            // proc(5): "policy" is field 41; the second one, the name in brackets, may hold spaces.
+            var line = File.ReadAllText(Path.Combine(thread, "stat"));
+            return line[(line.LastIndexOf(')') + 2)..].Split(' ')[41 - 3];
+        }
+        catch (IOException) when (!Directory.Exists(thread))
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using System.Diagnostics;
+using Milena.Support;
+
+namespace Milena.Connect.Integration.Tests.Hub;
+
+/// <summary>The program <c>milena connect</c>. No feed is asked here.</summary>
+public sealed class ConnectCommandTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-commands-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Theory]
+    [InlineData(0, "Milena.Connectors.Files", "search files --type sink --support built-in")]
+    [InlineData(0, "Milena.Connect.Runtime", "search HoistField --support built-in")]
+    [InlineData(1, "Nothing was found", "search nonsense --support built-in")]
+    [InlineData(2, "source, sink, transform, converter", "search --type nonsense")]
+    [InlineData(2, "nowhere.json cannot be read", "preview nowhere.json")]
+    [InlineData(1, "no folder that exists", "install Acme.Say --source nowhere")]
+    [InlineData(2, "NAME is missing", "install")]
+    [InlineData(1, "Acme.Say is not installed", "remove Acme.Say")]
+    [InlineData(0, "Nothing is installed", "list")]
+    public void Each_says_in_a_line_what_is_wrong(int exitCode, string expected, string arguments)
+    {
+        var (code, printed) = Run(arguments.Split(' '));
+
+        Assert.Contains(expected, printed, StringComparison.Ordinal);
+        Assert.Equal(exitCode, code);
+    }
+
+    [Fact]
+    public void The_folder_of_plugins_is_the_one_of_the_nodes_configuration()
+    {
+        var file = Path.Combine(_folder, "server.properties");
+        File.WriteAllText(file, $"node.id=1\nplugin.path={_folder}/mine\n");
+
+        Assert.Contains($"{_folder}/mine", Run("list", "--config", file).Printed, StringComparison.Ordinal);
+        Assert.Contains(
+            Path.Combine(_folder, "other", "plugins"), Run("list", "--data", Path.Combine(_folder, "other")).Printed, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("# Kafka's own\r\nname=local\r\nconnector.class=FileStreamSource\r\nfile=Köln.txt\r\ntopic=lines\r\n", 0, "\"value\":\"first\"")]
+    [InlineData("// ours\n{\"connector.class\": \"FileStreamSource\", \"file\": \"Köln.txt\", \"topic\": \"a\",}", 0, "read as windows-1252")]
+    [InlineData("{\n\"a\": 1,\n\"b\" 2}", 2, "cannot be read: Line 3, byte 5: ")]
+    public void Settings_are_JSON_or_properties_and_may_be_in_a_code_page(string settings, int exitCode, string expected)
+    {
+        File.WriteAllText(Path.Combine(_folder, "Köln.txt"), "first\n");
+        File.WriteAllText(Path.Combine(_folder, "settings"), settings, System.Text.Encoding.Latin1);
+
+        var (code, printed) = Run("preview", "settings", "--count", "1");
+
+        Assert.Contains(expected, printed, StringComparison.Ordinal);
+        Assert.Equal(exitCode, code);
+    }
+
+    [Fact]
+    public void A_preview_leaves_every_file_where_it_is()
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(_folder, "in")).FullName;
+        foreach (var (name, text) in new[] { ("a.csv", "id,n\n1,3,50\n2,4,20\n3,5,10\n"), ("b.csv", "\n"), ("c.csv", "id,n\n1,7\n") })
+        {
+            File.WriteAllText(Path.Combine(folder, name), text);
+            File.SetLastWriteTimeUtc(Path.Combine(folder, name), DateTime.UtcNow.AddHours(-1));
+        }
+
+        File.WriteAllText(
+            Path.Combine(_folder, "settings"),
+            "connector.class=SpoolDirCsvSourceConnector\ntopic=a\ninput.path=in\ncleanup.policy=DELETE\nhalt.on.error=false\n");
+
+        var (_, printed) = Run("preview", "settings", "--count", "1");
+
+        Assert.Contains("because this is a preview", printed, StringComparison.Ordinal);
+        Assert.Equal(["a.csv", "b.csv", "c.csv"], Directory.GetFileSystemEntries(folder).Select(Path.GetFileName).Order());
+    }
+
+    [SkippableFact]
+    public void With_one_variable_the_driver_of_SqlServer_tries_to_connect()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "the preview waits half a minute, and needs libicu; PROFILE=nightly has it");
+        File.WriteAllText(
+            Path.Combine(_folder, "settings"), $"connector.class=JdbcSource\nconnection.url=jdbc:sqlserver://127.0.0.1:{FreePorts.One()}\n");
+
+        Assert.Contains("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=false", Run("preview", "settings").Printed, StringComparison.Ordinal);
+        Assert.Contains("Waits for SQL Server", Run(["preview", "settings"], isInvariant: false).Printed, StringComparison.Ordinal);
+    }
+
+    private (int ExitCode, string Printed) Run(params string[] arguments) => Run(arguments, isInvariant: true);
+
+    private (int ExitCode, string Printed) Run(string[] arguments, bool isInvariant)
+    {
+        using var process = Process.Start(
+            new ProcessStartInfo(NodeProcess.Program, ["connect", .. arguments])
+            {
+                WorkingDirectory = _folder,
+                Environment = { ["DOTNET_SYSTEM_GLOBALIZATION_INVARIANT"] = isInvariant ? null : "false" },
+                RedirectStandardOutput = true,
+                RedirectStandardError = true
+            })!;
+        var errors = process.StandardError.ReadToEndAsync();
+        var printed = process.StandardOutput.ReadToEnd() + errors.GetAwaiter().GetResult();
+        process.WaitForExit();
+        return (process.ExitCode, printed);
+    }
+}

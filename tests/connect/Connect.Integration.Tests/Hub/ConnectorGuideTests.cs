@@ -1,0 +1,166 @@
+using System.Diagnostics;
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Milena.Client;
+using Milena.Support;
+
+namespace Milena.Connect.Integration.Tests.Hub;
+
+/// <summary>
+/// Does what <c>src/connect/Connect.Api/Package.md</c> tells its reader to do: outside of the repository, with the package and the program.
+/// </summary>
+[Trait("Set", "Full")]
+public sealed partial class ConnectorGuideTests : IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+
+    private readonly string _root = Directory.CreateTempSubdirectory("milena-way-").FullName;
+    private string _folder = "";
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [SkippableFact]
+    public async Task A_connector_is_written_tried_packed_installed_and_run_as_the_page_says()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it builds and packs two projects; PROFILE=nightly has it");
+        Skip.If(OperatingSystem.IsWindows(), "The page's lines are bash.");
+        var page = await File.ReadAllTextAsync(Checkout.InProject("Connect.Api", "Package.md"));
+        var blocks = Block().Matches(page).Select(match => (Language: match.Groups[1].Value, Text: match.Groups[2].Value)).ToList();
+        Assert.Equal(["bash", "csharp", "json", "bash", "bash"], blocks.Select(block => block.Language));
+        await OfferApiAsync();
+        _folder = _root;
+        var printed = new Dictionary<string, string>();
+        var options = new[] { "--connect-listen", $"127.0.0.1:{FreePorts.One()}" };
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{options[1]}") };
+        using var node = new NodeProcess(Path.Combine(_root, "Shop.Greetings", "data")) { Patience = Patience };
+        foreach (var (language, text) in blocks)
+        {
+            if (language != "bash")
+            {
+                await File.WriteAllTextAsync(Path.Combine(_folder, language == "csharp" ? "Class1.cs" : "greetings.json"), text);
+                continue;
+            }
+
+            foreach (var line in text.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+            {
+                var words = line.Split(' ');
+                if (words[0] == "cd")
+                {
+                    _folder = Path.Combine(_folder, words[1]);
+                }
+                else if (line.EndsWith('&'))
+                {
+                    Assert.Equal("milena --connect-listen 127.0.0.1:8083 &", line);
+                    node.Start(options);
+                }
+                else if (words[0] == "curl")
+                {
+                    using var body = new StringContent(
+                        await File.ReadAllTextAsync(Path.Combine(_folder, "greetings.json")), Encoding.UTF8, "application/json");
+                    using var created = await http.PostAsync(new Uri("/connectors", UriKind.Relative), body);
+                    Assert.True(created.IsSuccessStatusCode, await created.Content.ReadAsStringAsync());
+                }
+                else
+                {
+                    printed[string.Join(' ', words[..3])] = await RunAsync(line);
+                }
+            }
+        }
+
+        Assert.Equal(
+            [.. Enumerable.Range(1, 10).Select(count => $$"""{"topic":"greetings","key":null,"value":"hello {{count}}"}""")],
+            printed["milena connect preview"].Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Contains("source Shop.Greetings.GreetingSource", printed["milena connect install"], StringComparison.Ordinal);
+        Assert.Equal("\"hello 1\"", await ReadFirstAsync(node.Address, "greetings"));
+
+        // The node goes on running, and sees a second version.
+        await RunAsync("dotnet pack -c Release --output packages -p:Version=1.1.0");
+        await RunAsync("milena connect install Shop.Greetings --source packages");
+        using var plugins = JsonDocument.Parse(await http.GetStringAsync(new Uri("/connector-plugins", UriKind.Relative)));
+        Assert.Equal(
+            ["1.0.0", "1.1.0"],
+            plugins.RootElement.EnumerateArray().Where(plugin => plugin.GetProperty("class").GetString() == "Shop.Greetings.GreetingSource")
+                .Select(plugin => plugin.GetProperty("version").GetString()));
+        Assert.Contains("Shop.Greetings 1.1.0", await RunAsync("milena connect list"), StringComparison.Ordinal);
+        Assert.Contains("1.0.0 is removed", await RunAsync("milena connect remove Shop.Greetings:1.0.0"), StringComparison.Ordinal);
+        Assert.Contains("Shop.Greetings", await RunAsync("milena connect search greetings --source packages"), StringComparison.Ordinal);
+    }
+
+    /// <summary>
+    /// The package of this build, and what it needs from this machine's cache, which building the repository has filled. No other source is asked.
+    /// </summary>
+    private async Task OfferApiAsync()
+    {
+        _folder = Checkout.InProject("Connect.Api");
+        var packed = Path.Combine(_root, "milena");
+        // "dotnet add package" takes the highest version of any source, and the machine's cache may hold one of an earlier build.
+        await RunAsync($"dotnet pack --no-build -c {Checkout.Configuration} -o {packed} -p:MilenaBuild={int.MaxValue}");
+        var cache = (await RunAsync("dotnet nuget locals global-packages --list")).Split(": ")[^1].Trim();
+        await File.WriteAllTextAsync(Path.Combine(_root, "nuget.config"), $"""
+            <configuration>
+              <packageSources><clear /><add key="packed" value="{packed}" /><add key="cache" value="{cache}" /></packageSources>
+              <packageSourceMapping>
+                <packageSource key="packed"><package pattern="Milena*" /></packageSource>
+                <packageSource key="cache"><package pattern="*" /></packageSource>
+              </packageSourceMapping>
+            </configuration>
+            """);
+    }
+
+    private static async Task<string?> ReadFirstAsync(string address, string topic)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        await using var client = MilenaClient.Connect(address);
+        await using var consumer = client.CreateConsumer<string, string>([topic], group: null);
+        while (true)
+        {
+            if (await consumer.NextBatchAsync(patience.Token) is [var first, ..])
+            {
+                return first.Value;
+            }
+        }
+    }
+
+    /// <returns>What it printed.</returns>
+    private async Task<string> RunAsync(string line)
+    {
+        var start = new ProcessStartInfo("bash", ["-c", line])
+        {
+            WorkingDirectory = _folder,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true
+        };
+        // What the test run itself was started with must not reach another build.
+        foreach (var variable in start.Environment.Keys.Where(key => key.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase)).ToList())
+        {
+            start.Environment.Remove(variable);
+        }
+
+        start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
+        if (!line.StartsWith("dotnet nuget", StringComparison.Ordinal))
+        {
+            start.Environment["NUGET_PACKAGES"] = Path.Combine(_root, "cache");
+        }
+
+        start.Environment["PATH"] = $"{Path.GetDirectoryName(NodeProcess.Program)}:{start.Environment["PATH"]}";
+        using var process = Process.Start(start)!;
+        using var patience = new CancellationTokenSource(Patience);
+        var (output, error) = (process.StandardOutput.ReadToEndAsync(patience.Token), process.StandardError.ReadToEndAsync(patience.Token));
+        try
+        {
+            await process.WaitForExitAsync(patience.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            process.Kill(entireProcessTree: true);
+            throw new TimeoutException($"'{line}' did not end within {Patience}.");
+        }
+
+        Assert.True(process.ExitCode == 0, $"{line}: {await output}{await error}");
+        return await output;
+    }
+
+    [GeneratedRegex(@"^```(\w+)\r?\n(.*?)^```\r?$", RegexOptions.Multiline | RegexOptions.Singleline)]
+    private static partial Regex Block();
+}

@@ -1,0 +1,30 @@
+using System.Data.Common;
+using Milena.Connect.Api.Databases;
+using Milena.Connect.Runtime;
+using Milena.Connect.Runtime.Rest;
+
+namespace Milena.Connect.Integration.Tests.Hub;
+
+public sealed class DatabasePackageRemovalTests
+{
+    [Theory]
+    [InlineData("JDBC:tape:/data/shop", false, true)]
+    [InlineData("jdbc:tape:/data/shop", true, false)]
+    [InlineData("jdbc:tapestry:/data/shop", false, false)]
+    public void A_connector_needs_the_last_version_of_the_database_in_its_url(string url, bool anotherStays, bool isNeeded)
+    {
+        var going = new Plugin(PluginKind.Database, "Tape", ["Tape"], "1.0.0", typeof(Tape));
+        var settings = new Dictionary<string, string?> { ["connector.class"] = "JdbcSink", ["connection.url"] = url };
+
+        Assert.Equal(isNeeded, PackageEndpoints.Needs(settings, [going], anotherStays ? [going with { Version = "2.0.0" }] : []));
+    }
+
+    private sealed class Tape : DatabaseDialect
+    {
+        public override string Name => "Tape";
+
+        public override IReadOnlyList<string> Schemes => ["tape"];
+
+        public override DbProviderFactory Factory => throw new NotSupportedException();
+    }
+}

@@ -1,0 +1,143 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Milena.Support;
+
+namespace Milena.Connect.Integration.Tests.Hub;
+
+/// <summary>
+/// A NuGet feed over HTTP with the packages of a folder: the parts of its protocol, version 3, that a client needs to search and to download.
+/// </summary>
+internal sealed class FeedInTest : IDisposable
+{
+    private readonly HttpListener _http = new();
+    private readonly List<(string Id, string Version, string File)> _packages;
+    private readonly string _root;
+
+    public FeedInTest(string folder)
+    {
+        _packages =
+        [
+            .. Directory.GetFiles(folder, "*.nupkg").Select(file => (Path.GetFileNameWithoutExtension(file), file)).Select(
+                one => (
+                    one.Item1[..one.Item1.IndexOf(".1", StringComparison.Ordinal)],
+                    one.Item1[(one.Item1.IndexOf(".1", StringComparison.Ordinal) + 1)..],
+                    one.file))
+        ];
+        _root = $"http://127.0.0.1:{FreePorts.One()}/";
+        _http.Prefixes.Add(_root);
+        _http.Start();
+        _ = ServeAsync();
+    }
+
+    public string Address => $"{_root}index.json";
+
+    /// <summary>Whether the packages that are sent differ from those whose hashes are published.</summary>
+    public bool IsTampering { get; set; }
+
+    /// <summary>The user and password that clients must send, with a colon between them; null for none.</summary>
+    public string? Login { get; init; }
+
+    public void Dispose() => _http.Close();
+
+    private async Task ServeAsync()
+    {
+        while (_http.IsListening)
+        {
+            HttpListenerContext context;
+            try
+            {
+                context = await _http.GetContextAsync();
+            }
+            catch (Exception e) when (e is HttpListenerException or ObjectDisposedException || (e is InvalidOperationException && !_http.IsListening))
+            {
+                return;
+            }
+
+            if (Login is not null && context.Request.Headers["Authorization"] != $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(Login))}")
+            {
+                context.Response.StatusCode = 401;
+                context.Response.AddHeader("WWW-Authenticate", "Basic realm=\"feed\"");
+                context.Response.Close();
+                continue;
+            }
+
+            var answer = Answer(context.Request.Url!.AbsolutePath.Trim('/').Split('/'));
+            context.Response.StatusCode = answer is null ? 404 : 200;
+            context.Response.ContentType = "application/json";
+            await context.Response.OutputStream.WriteAsync(answer ?? []);
+            context.Response.Close();
+        }
+    }
+
+    private byte[]? Answer(string[] path) => path switch
+    {
+        ["index.json"] => Json(new Dictionary<string, object>
+        {
+            ["version"] = "3.0.0",
+            ["resources"] = new[]
+            {
+                ("query", "SearchQueryService/3.0.0-beta"),
+                ("packages/", "PackageBaseAddress/3.0.0"),
+                ("registration/", "RegistrationsBaseUrl/3.6.0")
+            }.Select(one => new Dictionary<string, string> { ["@id"] = _root + one.Item1, ["@type"] = one.Item2 }),
+        }),
+        ["query"] => Json(
+            new
+            {
+                totalHits = _packages.Count,
+                data = _packages.Select(
+                    one => new
+                    {
+                        id = one.Id,
+                        version = one.Version,
+                        description = "Says things.",
+                        tags = new[] { "milena-connect", "transform" },
+                        versions = Array.Empty<object>()
+                    })
+            }),
+        ["packages", var id, "index.json"] when Of(id).ToList() is { Count: > 0 } found => Json(new { versions = found.Select(one => one.Version) }),
+        ["packages", var id, var version, var file] when file.EndsWith(".nupkg", StringComparison.Ordinal) =>
+            Of(id).Where(one => one.Version == version).Select(one => Sent(one.File)).FirstOrDefault(),
+        ["registration", var id, "index.json"] => Json(new
+        {
+            count = 1,
+            items = new[]
+            {
+                new
+                {
+                    lower = "0.0.0",
+                    upper = "9.0.0",
+                    count = 1,
+                    items = Of(id).Select(
+                        one => new
+                        {
+                            catalogEntry = new Dictionary<string, string>
+                            {
+                                ["@id"] = $"{_root}catalog/{id}/{one.Version}", ["id"] = one.Id, ["version"] = one.Version
+                            },
+                            packageContent = $"{_root}packages/{id}/{one.Version}/{id}.{one.Version}.nupkg"
+                        })
+                }
+            },
+        }),
+        ["catalog", var id, var version] => Of(id).Where(one => one.Version == version).Select(one => Json(Published(one.File))).FirstOrDefault(),
+        _ => null,
+    };
+
+    private IEnumerable<(string Id, string Version, string File)> Of(string id) =>
+        _packages.Where(one => one.Id.Equals(id, StringComparison.OrdinalIgnoreCase));
+
+    private byte[] Sent(string file)
+    {
+        var package = File.ReadAllBytes(file);
+        // A comment at the end of a zip file changes nothing but its hash.
+        return IsTampering ? [.. package[..^2], 1, 0, (byte)'x'] : package;
+    }
+
+    private static object Published(string file) =>
+        new { packageHash = Convert.ToBase64String(SHA512.HashData(File.ReadAllBytes(file))), packageHashAlgorithm = "SHA512" };
+
+    private static byte[] Json(object value) => Encoding.UTF8.GetBytes(JsonSerializer.Serialize(value));
+}

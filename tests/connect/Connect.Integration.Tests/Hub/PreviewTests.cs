@@ -1,0 +1,140 @@
+using Milena.Connect.Api;
+using Milena.Connect.Runtime;
+using Milena.Support;
+
+namespace Milena.Connect.Integration.Tests.Hub;
+
+public sealed class PreviewTests : IDisposable
+{
+    private const string Extract = "org.apache.kafka.connect.transforms.ExtractField$Value";
+
+    private readonly string _file = Path.GetTempFileName();
+    private readonly List<string> _told = [];
+    private readonly KeptLogs _logs = new();
+
+    public PreviewTests() => File.WriteAllLines(_file, ["a", "b", "c"]);
+
+    public void Dispose() => File.Delete(_file);
+
+    [Fact]
+    public async Task Records_are_shown_as_readers_get_them_and_no_registry_is_asked()
+    {
+        await using var preview = Source(
+            ("value.converter", "io.confluent.connect.avro.AvroConverter"),
+            ("value.converter.schema.registry.url", $"http://127.0.0.1:{FreePorts.One()}"),
+            ("transforms", "h"), ("transforms.h.type", "HoistField$Value"), ("transforms.h.field", "letter"));
+
+        Assert.Equal(
+            ["""{"topic":"letters","key":null,"value":{"letter":"a"}}""", """{"topic":"letters","key":null,"value":{"letter":"b"}}"""],
+            await ReadAsync(preview, 2));
+        Assert.Empty(_told);
+    }
+
+    [Fact]
+    public async Task A_source_without_further_records_ends_and_says_so()
+    {
+        Assert.Equal(3, (await ReadToEndAsync(() => Source(), records => records.Count == 3)).Count);
+        Assert.Contains("No further record", Assert.Single(_told), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_refused_file_is_named_once()
+    {
+        var folder = Directory.CreateTempSubdirectory("milena-preview-");
+        try
+        {
+            await File.WriteAllTextAsync(Path.Combine(folder.FullName, "a.csv"), "id,n\n1,2\n3,4,5\n");
+            await File.WriteAllTextAsync(Path.Combine(folder.FullName, "b.csv"), "id,n\n1,2\n");
+            await using var preview = Preview(
+                ("connector.class", "SpoolDirCsvSource"), ("input.path", folder.FullName), ("file.minimum.age.ms", "0"));
+
+            Assert.Single(await ReadAsync(preview, 1));
+            Assert.Contains(_told, sentence => sentence.StartsWith("a.csv, line 3: ", StringComparison.Ordinal));
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
+    [Fact]
+    public async Task A_record_that_cannot_be_handled_names_the_transform()
+    {
+        await using var preview = Source(("transforms", "x"), ("transforms.x.type", Extract), ("transforms.x.field", "price"));
+        Assert.Contains(Extract, (await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(preview, 10))).Message, StringComparison.Ordinal);
+
+        var tolerant = () =>
+            Source(("transforms", "x"), ("transforms.x.type", Extract), ("transforms.x.field", "price"), ("errors.tolerance", "all"));
+        Assert.Empty(await ReadToEndAsync(tolerant, _ => CountOfRefused() == 3));
+        Assert.Equal(3, CountOfRefused());
+
+        int CountOfRefused() => _told.Count(sentence => sentence.Contains(Extract, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_sink_says_what_it_would_do_and_writes_nothing()
+    {
+        File.Delete(_file);
+        await using var preview = Preview(("connector.class", "FileStreamSink"), ("file", _file), ("topics", "letters,numbers"), ("name", "out"));
+
+        Assert.Empty(await preview.FindProblemsAsync(default));
+        Assert.Contains(
+            preview.Describe(),
+            line => line.Contains("letters, numbers", StringComparison.Ordinal) && line.Contains("connect-out", StringComparison.Ordinal));
+        Assert.False(File.Exists(_file));
+    }
+
+    [Fact]
+    public async Task Wrong_settings_are_named()
+    {
+        await using var preview = Preview(("connector.class", "FileStreamSource"), ("tasks.max", "none"));
+
+        var problems = await preview.FindProblemsAsync(default);
+
+        Assert.Contains(problems, problem => problem.Contains("\"topic\"", StringComparison.Ordinal));
+        Assert.Contains(problems, problem => problem.Contains("tasks.max", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("[]")]
+    [InlineData("{")]
+    [InlineData("{}")]
+    [InlineData("""{"name":"x","config":5}""")]
+    [InlineData("""{"connector.class":"FileStreamSource","topic":["a"]}""")]
+    public void What_is_no_configuration_is_refused(string json) => Assert.Throws<ConfigException>(() => Preview(json));
+
+    private ConnectorPreview Source(params (string Name, string Value)[] more) =>
+        Preview([("connector.class", "FileStreamSource"), ("file", _file), ("topic", "letters"), .. more]);
+
+    private ConnectorPreview Preview(params (string Name, string Value)[] settings) =>
+        Preview(System.Text.Json.JsonSerializer.Serialize(settings.ToDictionary(one => one.Name, one => one.Value)));
+
+    private ConnectorPreview Preview(string json) =>
+        new(json, new PluginCatalog(typeof(Connectors.Files.FileStreamSourceConnector).Assembly), _told.Add, _logs);
+
+    /// <summary>Waits until no further record comes. On a slow machine that may be too early, and then it waits longer.</summary>
+    private async Task<List<string>> ReadToEndAsync(Func<ConnectorPreview> open, Func<List<string>, bool> isWhole)
+    {
+        for (var patience = TimeSpan.FromSeconds(2); ; patience *= 2)
+        {
+            _told.Clear();
+            await using var preview = open();
+            var records = await ReadAsync(preview, 10, patience);
+            if (isWhole(records) || patience > TimeSpan.FromMinutes(1))
+            {
+                return records;
+            }
+        }
+    }
+
+    private static async Task<List<string>> ReadAsync(ConnectorPreview preview, int count, TimeSpan? patience = null)
+    {
+        var records = new List<string>();
+        await foreach (var record in preview.ReadAsync(count, patience ?? TimeSpan.FromMinutes(2), default))
+        {
+            records.Add(record.ToString());
+        }
+
+        return records;
+    }
+}

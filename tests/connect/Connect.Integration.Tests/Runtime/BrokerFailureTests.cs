@@ -1,0 +1,89 @@
+using System.Globalization;
+using Milena.Client;
+using Milena.Connect.Integration.Tests.Runtime.Plugins;
+using Milena.Support;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+[Trait("Set", "Full")]
+public sealed class BrokerFailureTests
+{
+    [Fact]
+    public async Task Nothing_is_lost_when_the_broker_crashes()
+    {
+        const int Count = 20_000;
+        await using var connect = new ConnectInTest();
+        await connect.InitializeAsync();
+        await connect.CreateAsync(
+            "crash", ("connector.class", "CountingSource"), ("topic", "crash"), ("count", $"{Count}"), ("producer.override.linger.ms", "0"));
+        await connect.CreateAsync("crash-sink", ("connector.class", "KeepingSink"), ("topics", "crash"));
+        await connect.ReadAsync("crash", 1);
+
+        await connect.CrashBrokerAsync();
+
+        await connect.WaitForAsync(
+            "/connectors/crash/offsets",
+            offsets =>
+                offsets.GetProperty("offsets") is var all && all.GetArrayLength() == 1
+                    && all[0].GetProperty("offset").GetProperty("number").GetInt64() == Count);
+        await connect.WaitForAsync(
+            "/connectors/crash-sink/offsets",
+            offsets =>
+                offsets.GetProperty("offsets") is var all && all.GetArrayLength() == 1
+                    && all[0].GetProperty("offset").GetProperty("kafka_offset").GetInt64() >= Count);
+        Assert.Equal(
+            Enumerable.Range(1, Count).Select(number => (long)number),
+            KeepingSink.RecordsOf("crash-sink").Select(record => (long)record.Value!).Distinct());
+        await connect.WaitForStateAsync("crash", "RUNNING");
+        await connect.WaitForStateAsync("crash-sink", "RUNNING");
+    }
+
+    [Fact]
+    public async Task A_worker_that_may_not_read_its_topics_answers_with_the_cause()
+    {
+        var settings = new Dictionary<string, string>
+        {
+            ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            ["allow.everyone.if.no.acl.found"] = "true",
+        };
+        await using var connect = new ConnectInTest { BrokerOptions = new() { Settings = settings } };
+        await connect.InitializeAsync();
+        await connect.CreateAsync("refused", ("connector.class", "KeepingSink"), ("topics", "refused"));
+        (await connect.Client.Admin.CreateAclsAsync([new(AclResourceType.Topic, "connect-configs", "User:other", AclOperation.All)])).ThrowIfFailed();
+
+        var answer = await connect.SendAsync("GET", "/connectors");
+
+        Assert.Matches("cannot read its topics: .*connect-configs", answer.Body.GetProperty("message").GetString());
+    }
+
+    /// <remarks>Its user wants bad records passed over. These are good ones.</remarks>
+    [SkippableFact]
+    public async Task Nothing_is_passed_over_while_the_broker_is_away_for_long()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it waits for a minute; PROFILE=nightly has it");
+        await using var connect = new ConnectInTest();
+        await connect.InitializeAsync();
+        await connect.CreateAsync(
+            "away",
+            ("connector.class", "CountingSource"),
+            ("topic", "away"),
+            ("count", "100000000"),
+            ("errors.tolerance", "all"),
+            ("producer.override.delivery.timeout.ms", "500"));
+        await connect.ReadAsync("away", 1);
+
+        await connect.CrashBrokerAsync(logged: "away-0 has failed");
+
+        // It never runs out of numbers, so there are some under way at the crash, however late that is.
+        var before = CountingSource.Arrived.GetValueOrDefault("away-0");
+        await connect.WaitForAsync("/connectors/away/status", _ => CountingSource.Arrived.GetValueOrDefault("away-0") > before);
+        await connect.DoAsync("PUT", "/connectors/away/stop");
+        await connect.WaitForStateAsync("away", "STOPPED", tasks: 0);
+        var count = (await connect.DoAsync("GET", "/connectors/away/offsets")).GetProperty("offsets")[0].GetProperty("offset").GetProperty("number")
+            .GetInt32();
+        var end = (await connect.Client.Admin.ListOffsetsAsync("away", OffsetSpec.Latest))[0].Offset!.Value;
+        var numbers = (await connect.ReadAsync("away", (int)end)).Select(record => int.Parse(record.Value!, CultureInfo.InvariantCulture))
+            .ToHashSet();
+        Assert.Subset(numbers, Enumerable.Range(1, count).ToHashSet());
+    }
+}

@@ -1,0 +1,47 @@
+using System.Net;
+using System.Text.Json;
+using Milena.Client;
+using Milena.Connect.Integration.Tests.Runtime.Plugins;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+public sealed class ClientOverrideTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
+{
+    [Fact]
+    public async Task Known_settings_count_and_others_are_a_warning()
+    {
+        await connect.Client.SendAsync("tuned-first", "1", "1");
+        await connect.CreateAsync(
+            "tuned", ("connector.class", "KeepingSink"), ("topics.regex", "tuned-.*"), ("consumer.override.metadata.max.age.ms", "200"),
+            ("consumer.override.client.id", "tuned-reader"), ("consumer.override.receive.buffer.bytes", "65536"), ("admin.override.retries", "3"));
+        await connect.WaitForAsync("/connectors/tuned/status", _ => KeepingSink.RecordsOf("tuned").Count == 1);
+
+        // By default, the sink would look for new topics after five minutes, which is longer than the test waits.
+        await connect.CreateAsync(
+            "tuned-source", ("connector.class", "CountingSource"), ("topic", "tuned-second"), ("count", "1"),
+            ("producer.override.metadata.max.age.ms", $"{long.MaxValue}"), ("producer.override.request.timeout.ms", $"{int.MaxValue}"));
+        await connect.WaitForAsync("/connectors/tuned/status", _ => KeepingSink.RecordsOf("tuned").Any(one => one.Topic == "tuned-second"));
+
+        Assert.Equal("tuned-reader", Assert.Single((await connect.Client.Admin.DescribeGroupAsync("connect-tuned")).Members).ClientId);
+        Assert.True(connect.HasLogged("does not have: consumer.override.receive.buffer.bytes, admin.override.retries"), connect.Logs);
+
+        // The end of the task's own client leaves the worker's client open.
+        await connect.DoAsync("PUT", "/connectors/tuned/stop");
+        await connect.WaitForStateAsync("tuned", "STOPPED", tasks: 0);
+        await connect.DoAsync("DELETE", "/connectors/tuned");
+    }
+
+    [Theory]
+    [InlineData("consumer.override.metadata.max.age.ms", "-1", "negative")]
+    [InlineData("consumer.override.bootstrap.servers", "elsewhere.invalid:9092", "the cluster and the login of their worker")]
+    [InlineData("producer.override.sasl.jaas.config", "another user", "the cluster and the login of their worker")]
+    public async Task A_wrong_value_and_another_cluster_or_login_are_refused(string name, string value, string reason)
+    {
+        var config = new Dictionary<string, string> { ["connector.class"] = "KeepingSink", ["topics"] = "a", [name] = value };
+
+        var (status, body) = await connect.SendAsync("POST", "/connectors", JsonSerializer.Serialize(new { name = "wrong", config }));
+
+        Assert.Equal(HttpStatusCode.BadRequest, status);
+        Assert.Contains(reason, body.GetProperty("message").GetString(), StringComparison.Ordinal);
+    }
+}

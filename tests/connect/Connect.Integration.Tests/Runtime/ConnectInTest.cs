@@ -1,0 +1,218 @@
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Client;
+using Milena.Connect.Api;
+using Milena.Connect.Runtime;
+using Milena.Schemas;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+/// <summary>A broker with a worker, driven over HTTP as users do.</summary>
+public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(50);
+
+    private readonly HttpClient _http = new();
+    private readonly List<ConnectServer> _workers = [];
+    private readonly ActorSystem _system = ActorSystem.Create("connect", "akka.loglevel = WARNING");
+    private readonly KeptLogs _logs = new();
+    private MilenaTestBroker _broker = null!;
+
+    public MilenaClient Client { get; private set; } = null!;
+
+    /// <summary>The newest lines that workers and clients have logged, for the messages of failures.</summary>
+    public string Logs => string.Join('\n', _logs.Messages.TakeLast(60));
+
+    public bool HasLogged(string text) => _logs.Messages.Any(message => message.Contains(text, StringComparison.Ordinal));
+
+    public string BrokerAddress => _broker.BootstrapServers;
+
+    public ConnectServer Worker => _workers[0];
+
+    /// <summary>Settings of the workers besides those that all tests have, or instead of them.</summary>
+    protected virtual IReadOnlyDictionary<string, string?> MoreSettings { get; } = new Dictionary<string, string?>();
+
+    protected virtual TimeSpan RestartPause => TimeSpan.FromMilliseconds(500);
+
+    public TestBrokerOptions? BrokerOptions { get; init; }
+
+    public async Task InitializeAsync()
+    {
+        _broker = await MilenaTestBroker.StartAsync(BrokerOptions);
+        Client = _broker.CreateClient(new ClientOptions { Time = _broker.Clock, Logs = _logs });
+        await StartWorkerAsync();
+    }
+
+    public async Task<ConnectServer> StartWorkerAsync(MilenaClient? client = null)
+    {
+        var settings = new Dictionary<string, string?>(new ConnectOptions().Settings)
+        {
+            ["offset.flush.interval.ms"] = "500",
+            // A task that is given up has not committed its last offsets.
+            ["task.shutdown.graceful.timeout.ms"] = "60000",
+            ["config.providers"] = "env",
+            ["config.providers.env.class"] = "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
+        };
+        foreach (var (name, value) in MoreSettings)
+        {
+            settings[name] = value;
+        }
+
+        var options = new ConnectOptions
+        {
+            Plugins = [typeof(ConnectInTest).Assembly],
+            MinRestartPause = RestartPause,
+            LookAtSecretsEvery = TimeSpan.FromMilliseconds(200),
+            Settings = settings,
+        };
+        var worker = await ConnectServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), options, new OwnLogs(_logs));
+        _workers.Add(worker);
+        worker.Open(client ?? Client, new NoRegistry(), _system);
+        return worker;
+    }
+
+    /// <summary>Ends the broker as a crash would, and starts it again.</summary>
+    /// <param name="logged">What a worker has to say before it comes back; null for nothing.</param>
+    public async Task CrashBrokerAsync(string? logged = null)
+    {
+        await _broker.KillAsync();
+        using var patience = new CancellationTokenSource(Patience);
+        while (logged is not null && !HasLogged(logged))
+        {
+            Assert.False(patience.IsCancellationRequested, $"Nothing is logged with '{logged}'.\n{Logs}");
+            await Task.Delay(LookEvery);
+        }
+
+        await _broker.RestartAsync();
+    }
+
+    public async Task StopWorkerAsync(ConnectServer worker)
+    {
+        _workers.Remove(worker);
+        await worker.DisposeAsync();
+    }
+
+    /// <param name="json">Null for no body.</param>
+    /// <returns>The status, and the answer's body; undefined where there is none.</returns>
+    public async Task<(HttpStatusCode Status, JsonElement Body)> SendAsync(string method, string path, string? json = null)
+    {
+        using var request = new HttpRequestMessage(new HttpMethod(method), new Uri(Worker.Address, path));
+        request.Content = json is null ? null : new StringContent(json, Encoding.UTF8, "application/json");
+        using var response = await _http.SendAsync(request);
+        var text = await response.Content.ReadAsStringAsync();
+        return (response.StatusCode, text.Length == 0 ? default : JsonDocument.Parse(text).RootElement);
+    }
+
+    /// <summary>Sends a request that is to succeed.</summary>
+    public async Task<JsonElement> DoAsync(string method, string path, string? json = null)
+    {
+        var (status, body) = await SendAsync(method, path, json);
+        Assert.True((int)status is >= 200 and < 300, $"{method} {path}: {status} {body}");
+        return body;
+    }
+
+    public Task<JsonElement> CreateAsync(string name, params (string Name, string Value)[] settings) =>
+        DoAsync("POST", "/connectors", JsonSerializer.Serialize(new { name, config = settings.ToDictionary(one => one.Name, one => one.Value) }));
+
+    /// <summary>Asks for a path until the answer is as expected.</summary>
+    public async Task<JsonElement> WaitForAsync(string path, Func<JsonElement, bool> isExpected)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        while (true)
+        {
+            var (status, body) = await SendAsync("GET", path);
+            if (status == HttpStatusCode.OK && isExpected(body))
+            {
+                return body;
+            }
+
+            Assert.False(patience.IsCancellationRequested, $"{path} does not come to what is expected. It says {status} {body}\n{Logs}");
+            await Task.Delay(LookEvery);
+        }
+    }
+
+    /// <summary>Waits until the connector and all of its tasks are in a state.</summary>
+    public Task<JsonElement> WaitForStateAsync(string connector, string state, int tasks = 1) => WaitForAsync(
+        $"/connectors/{connector}/status",
+        status =>
+            StateOf(status.GetProperty("connector")) == state && status.GetProperty("tasks").GetArrayLength() == tasks
+                && status.GetProperty("tasks").EnumerateArray().All(task => StateOf(task) == state));
+
+    public static string StateOf(JsonElement job) => job.GetProperty("state").GetString()!;
+
+    /// <summary>The first records of a topic, in the order of their partitions.</summary>
+    public async Task<List<ConsumedRecord<string, string>>> ReadAsync(string topic, int count, bool readCommitted = false)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        await using var consumer = Client.CreateConsumer<string, string>([topic], group: null, new ConsumerOptions { ReadCommitted = readCommitted });
+        var records = new List<ConsumedRecord<string, string>>();
+        try
+        {
+            while (records.Count < count)
+            {
+                records.AddRange(await consumer.NextBatchAsync(patience.Token));
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            Assert.Fail(
+                $"{topic} has {records.Count} records, and {count} are expected: {string.Join(", ", records.Select(record => record.Value))}");
+        }
+
+        return records;
+    }
+
+    public async Task DisposeAsync()
+    {
+        foreach (var worker in _workers)
+        {
+            await worker.DisposeAsync();
+        }
+
+        await _system.Terminate();
+        await Client.DisposeAsync();
+        await _broker.DisposeAsync();
+        _http.Dispose();
+    }
+
+    async ValueTask IAsyncDisposable.DisposeAsync() => await DisposeAsync();
+
+    /// <summary>Leaves out what the web host says of each request.</summary>
+    private sealed class OwnLogs(KeptLogs logs) : ILoggerFactory
+    {
+        public ILogger CreateLogger(string categoryName) =>
+            categoryName.StartsWith("Milena.Connect", StringComparison.Ordinal) ? logs : NullLogger.Instance;
+
+        public void AddProvider(ILoggerProvider provider) => logs.AddProvider(provider);
+
+        public void Dispose()
+        {
+        }
+    }
+
+    /// <summary>These connectors use no schemas of a registry.</summary>
+    internal sealed class NoRegistry : ISchemaRegistry
+    {
+        public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) => throw None();
+
+        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => throw None();
+
+        public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+            throw None();
+
+        public ValueTask<RegisteredSchema> FindAsync(
+            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => throw None();
+
+        public ValueTask<RegisteredSchema> RegisterAsync(
+            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => throw None();
+
+        private static RegistryException None() => new(0, "This test has no schema registry.");
+    }
+}

@@ -1,0 +1,136 @@
+using System.Text.Json;
+using Milena.Connect.Api;
+using Milena.Connect.Runtime;
+using Milena.Schemas;
+
+namespace Milena.Connect.Integration.Tests.Runtime.Converters;
+
+public sealed class AvroConverterTests
+{
+    private readonly RegistryInMemory _registry = new();
+
+    [Fact]
+    public async Task Schemas_are_those_of_Confluents_converter()
+    {
+        var user = Schema.OfStruct(
+            "com.example.User",
+            new Field("id", Schema.Int32),
+            new Field("name", Schema.String.Optional()),
+            new Field("age", Schema.Int16.WithDefault((short)18)),
+            new Field("price", LogicalTypes.DecimalSchema(2)));
+        await _registry.Start<AvroConverter>().WriteAsync(user, new Struct(user) { ["id"] = 1, ["price"] = BigDecimal.Parse("1.5") });
+
+        Assert.Equal(
+            """{"type":"record","name":"User","namespace":"com.example","fields":[{"name":"id","type":"int"},{"name":"name","type":["null","string"],"default":null},"""
+            + """{"name":"age","type":{"type":"int","connect.default":18,"connect.type":"int16"},"default":18},"""
+            + """{"name":"price","type":{"type":"bytes","scale":2,"precision":64,"connect.version":1,"connect.parameters":{"scale":"2"},"connect.name":"org.apache.kafka.connect.data.Decimal","logicalType":"decimal"}}],"connect.name":"com.example.User"}""",
+            _registry.All[0].Schema.CanonicalText);
+    }
+
+    [Fact]
+    public async Task Rules_of_the_schema_are_run()
+    {
+        using var rules = JsonDocument.Parse("""
+            {"domainRules": [
+              {"name": "named", "kind": "CONDITION", "mode": "WRITE", "type": "CEL", "expr": "message.name != ''"},
+              {"name": "hidden", "mode": "READ", "type": "CEL_FIELD", "expr": "name == 'name'; '***'"}
+            ]}
+            """);
+        _registry.Rules = SchemaRules.Of(metadata: null, rules.RootElement);
+        var user = Schema.OfStruct("User", new Field("name", Schema.String));
+        var converter = _registry.Start<AvroConverter>();
+        Assert.Equal(
+            "***", ((Struct)(await converter.ReadAsync(await converter.WriteAsync(user, new Struct(user) { ["name"] = "Alice" }))).Value!)["name"]);
+        Assert.Contains(
+            "Rule failed: named",
+            (await Assert.ThrowsAsync<DataException>(() => converter.WriteAsync(user, new Struct(user) { ["name"] = "" }))).Message,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Defaults_come_back()
+    {
+        var schema = Schema.OfStruct(
+            "Defaults",
+            new Field("text", Schema.String.Optional().WithDefault("none")),
+            new Field("price", LogicalTypes.DecimalSchema(1).WithDefault(BigDecimal.Parse("0.5"))),
+            new Field("tags", Schema.OfArray(Schema.String).WithDefault(new List<object?> { "a" })));
+        var converter = _registry.Start<AvroConverter>();
+        var read = await converter.ReadAsync(await converter.WriteAsync(schema, new Struct(schema)));
+
+        Assert.Equal(schema, read.Schema);
+        Assert.Equal("Struct{text=none,price=0.5,tags=[a]}", JavaText.Of(read.Value));
+    }
+
+    [Fact]
+    public async Task The_default_of_a_field_is_not_that_of_others_with_the_same_record()
+    {
+        var money = Schema.OfStruct("Money", new Field("cents", Schema.Int32));
+        var order = Schema.OfStruct(
+            "Order", new Field("total", money.WithDefault(new Struct(money) { ["cents"] = 0 })), new Field("discount", money.Optional()));
+        await _registry.Start<AvroConverter>().WriteAsync(order, new Struct(order));
+
+        Assert.Contains("\"default\":{\"cents\":0}", _registry.All[0].Schema.CanonicalText, StringComparison.Ordinal);
+        Assert.DoesNotContain("connect.default", _registry.All[0].Schema.CanonicalText, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Enums_become_texts_and_enums_again()
+    {
+        var id = await RegisterAsync(
+            """{"type":"record","name":"Shirt","fields":[{"name":"size","type":{"type":"enum","name":"Size","symbols":["S","M"]}}]}""");
+        var converter = _registry.Start<AvroConverter>(("enhanced.avro.schema.support", "true"));
+        var read = await converter.ReadAsync([0, 0, 0, 0, id, 2]);
+        Assert.Equal("M", ((Struct)read.Value!)["size"]);
+
+        Assert.Equal(2, (await converter.WriteAsync(read.Schema, read.Value, "shirts"))[5]);
+        Assert.Contains("\"symbols\":[\"S\",\"M\"]", _registry.All[^1].Schema.CanonicalText, StringComparison.Ordinal);
+
+        // The default of a field is not that of others with the same enum.
+        var size = read.Schema!.Fields[0].Schema;
+        var order = Schema.OfStruct("Order", new Field("wanted", size.WithDefault("S")), new Field("sent", size.Optional()));
+        await converter.WriteAsync(order, new Struct(order), "orders");
+        Assert.DoesNotContain("connect.default", _registry.All[^1].Schema.CanonicalText, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_union_is_a_struct_with_one_value()
+    {
+        var id = await RegisterAsync("""{"type":"record","name":"Any","fields":[{"name":"value","type":["null","int","string"]}]}""");
+        var converter = _registry.Start<AvroConverter>();
+        var read = await converter.ReadAsync([0, 0, 0, 0, id, 4, 2, (byte)'a']);
+        Assert.Equal("Struct{value=Struct{string=a}}", JavaText.Of(read.Value));
+        Assert.Equal("Struct{}", JavaText.Of((await converter.ReadAsync([0, 0, 0, 0, id, 0])).Value));
+
+        Assert.Equal([4, 2, (byte)'a'], (await converter.WriteAsync(read.Schema, read.Value, "others"))[5..]);
+    }
+
+    [Fact]
+    public async Task Types_that_hold_themselves_are_refused()
+    {
+        var id = await RegisterAsync("""{"type":"record","name":"Node","fields":[{"name":"next","type":["null","Node"]}]}""");
+        Assert.Contains(
+            "holds itself",
+            (await Assert.ThrowsAsync<DataException>(() => _registry.Start<AvroConverter>().ReadAsync([0, 0, 0, 0, id, 0]))).Message,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Structs_without_names_get_one_and_lose_it()
+    {
+        var schema = Schema.OfStruct(
+            null,
+            new Field("first", Schema.OfStruct(null, new Field("a", Schema.Int32))),
+            new Field("second", Schema.OfStruct(null, new Field("b", Schema.Int32))));
+        var value = new Struct(schema)
+        {
+            ["first"] = new Struct(schema.Fields[0].Schema) { ["a"] = 1 },
+            ["second"] = new Struct(schema.Fields[1].Schema) { ["b"] = 2 },
+        };
+        var converter = _registry.Start<AvroConverter>();
+        Assert.Equal(new SchemaAndValue(schema, value), await converter.ReadAsync(await converter.WriteAsync(schema, value)));
+    }
+
+    private async Task<byte> RegisterAsync(string schema) =>
+        (byte)(await _registry.RegisterAsync("given", new SchemaDefinition(SchemaFormat.Avro, schema))).Id;
+}

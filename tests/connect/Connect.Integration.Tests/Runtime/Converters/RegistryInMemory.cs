@@ -1,0 +1,71 @@
+using Milena.Connect.Api;
+using Milena.Connect.Runtime;
+using Milena.Schemas;
+
+namespace Milena.Connect.Integration.Tests.Runtime.Converters;
+
+/// <summary>A registry without a server, and converters that use it.</summary>
+internal sealed class RegistryInMemory : ISchemaRegistry
+{
+    private readonly List<RegisteredSchema> _all = [];
+
+    /// <summary>Thrown for every question, as by a registry that is down.</summary>
+    public RegistryException? Failure { get; set; }
+
+    public IReadOnlyList<RegisteredSchema> All => _all;
+
+    /// <summary>Of the schemas that are registered from now on.</summary>
+    public SchemaRules? Rules { get; set; }
+
+    public T Start<T>(params (string Name, string Value)[] settings)
+        where T : SchemaConverter, new()
+    {
+        var converter = new T();
+        ((IUsesSchemaRegistry)converter).WorkersRegistry = this;
+        converter.Start(converter.Config.Parse(settings.ToDictionary(one => one.Name, one => (string?)one.Value)), isKey: false);
+        return converter;
+    }
+
+    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
+        Answer(_all.Find(one => one.Id == id));
+
+    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => Answer(_all.Find(one => one.Guid == guid));
+
+    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+        Answer(_all.FindLast(one => one.Subject == subject && (version is null || one.Version == version)));
+
+    public ValueTask<RegisteredSchema> FindAsync(
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
+    {
+        var text = ParsedSchema.Parse(schema.Format, schema.Text).CanonicalText;
+        return Answer(_all.Find(one => one.Subject == subject && one.Schema.CanonicalText == text));
+    }
+
+    public ValueTask<RegisteredSchema> RegisterAsync(
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
+    {
+        var parsed = ParsedSchema.Parse(schema.Format, schema.Text);
+        if (_all.Find(one => one.Subject == subject && one.Schema.CanonicalText == parsed.CanonicalText) is { } known)
+        {
+            return Answer(known);
+        }
+
+        _all.Add(
+            new RegisteredSchema(_all.Count + 1, Guid.NewGuid(), subject, _all.Count(one => one.Subject == subject) + 1, parsed) { Rules = Rules });
+        return Answer(_all[^1]);
+    }
+
+    private ValueTask<RegisteredSchema> Answer(RegisteredSchema? schema) =>
+        Failure is null && schema is not null
+            ? new(schema)
+            : ValueTask.FromException<RegisteredSchema>(Failure ?? new RegistryException(40403, "Schema not found"));
+}
+
+internal static class ConvertersInTest
+{
+    public static async Task<byte[]> WriteAsync(this Converter converter, Schema? schema, object? value, string topic = "orders") =>
+        (await converter.WriteAsync(topic, [], new SchemaAndValue(schema, value), default))!;
+
+    public static async Task<SchemaAndValue> ReadAsync(this Converter converter, byte[]? bytes) =>
+        await converter.ReadAsync("orders", [], bytes, default);
+}

@@ -1,0 +1,103 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json;
+using Milena.Client;
+using Milena.Connect.Runtime;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+[Trait("Set", "Full")]
+public sealed class DistributedWorkerTests
+{
+    [Fact]
+    public async Task Workers_share_tasks_and_one_goes_on_with_those_of_another()
+    {
+        await using var connect = new ConnectInTest();
+        await connect.InitializeAsync();
+        var second = await connect.StartWorkerAsync();
+        await connect.CreateAsync("shared", ("connector.class", "CountingSource"), ("topic", "shared"), ("count", "5"), ("tasks.max", "4"));
+        await connect.WaitForAsync(
+            "/connectors/shared/status",
+            status =>
+                WorkersOf(status).Count == 2 && status.GetProperty("tasks").EnumerateArray().All(task => ConnectInTest.StateOf(task) == "RUNNING"));
+        await connect.ReadAsync("shared", 20);
+
+        await connect.StopWorkerAsync(second);
+
+        await connect.WaitForAsync("/connectors/shared/status", status => WorkersOf(status).SetEquals([connect.Worker.Address.Authority]));
+        await connect.WaitForStateAsync("shared", "RUNNING", tasks: 4);
+        await connect.DoAsync("PATCH", "/connectors/shared/config", """{"count":"7"}""");
+        var records = await connect.ReadAsync("shared", 28);
+        Assert.All(
+            records.GroupBy(record => record.Key),
+            task => Assert.Equal(Enumerable.Range(1, 7).Select(number => $"{number}"), task.Select(record => record.Value)));
+    }
+
+    [Fact]
+    public async Task A_worker_that_has_left_answers_requests_until_it_ends()
+    {
+        await using var connect = new ConnectInTest();
+        await connect.InitializeAsync();
+        var second = await connect.StartWorkerAsync();
+        // By its name, its tasks are in the shares of both workers.
+        await connect.CreateAsync("shared", ("connector.class", "CountingSource"), ("topic", "shared"), ("count", "5"), ("tasks.max", "4"));
+        await connect.WaitForAsync(
+            "/connectors/shared/status",
+            status =>
+                WorkersOf(status).Count == 2 && status.GetProperty("tasks").EnumerateArray().All(task => ConnectInTest.StateOf(task) == "RUNNING"));
+
+        await second.LeaveAsync();
+
+        await connect.WaitForAsync("/connectors/shared/status", status => WorkersOf(status).SetEquals([connect.Worker.Address.Authority]));
+        using var http = new HttpClient { BaseAddress = second.Address };
+        Assert.Equal("""["shared"]""", await http.GetStringAsync(new Uri("/connectors", UriKind.Relative)));
+        await connect.StopWorkerAsync(second);
+    }
+
+    /// <remarks>Such a worker is in every node, and most clusters have no connectors.</remarks>
+    [Fact]
+    public async Task Workers_create_no_topics_before_the_first_connector_and_then_all_of_them_join()
+    {
+        await using var connect = new ConnectInTest();
+        await connect.InitializeAsync();
+        var second = await connect.StartWorkerAsync();
+        Assert.Equal("[]", $"{await connect.DoAsync("GET", "/connectors")}");
+        Assert.Equal("healthy", (await connect.DoAsync("GET", "/health")).GetProperty("status").GetString());
+        Assert.Equal(HttpStatusCode.NotFound, (await connect.SendAsync("GET", "/connectors/none/status")).Status);
+        Assert.Empty((await connect.DoAsync("GET", "/connectors/none/topics")).GetProperty("none").GetProperty("topics").EnumerateArray());
+        await connect.DoAsync("GET", "/connector-plugins");
+        Assert.DoesNotContain(await connect.Client.Admin.ListTopicsAsync(), topic => topic.Name.StartsWith("connect-", StringComparison.Ordinal));
+
+        await connect.CreateAsync("first", ("connector.class", "CountingSource"), ("topic", "first"), ("count", "1"), ("tasks.max", "8"));
+        using var http = new HttpClient { BaseAddress = second.Address };
+        Assert.Equal("""["first"]""", await http.GetStringAsync(new Uri("/connectors", UriKind.Relative)));
+        await connect.WaitForAsync("/connectors/first/status", status => WorkersOf(status).Count == 2);
+    }
+
+    [Fact]
+    public async Task Of_two_that_create_a_connector_at_once_one_is_told_that_it_exists()
+    {
+        await using var connect = new ConnectInTest();
+        await connect.InitializeAsync();
+        Uri[] workers = [connect.Worker.Address, (await connect.StartWorkerAsync()).Address];
+        await connect.CreateAsync("first", ("connector.class", "CountingSource"), ("topic", "first"), ("count", "1"));
+        using var http = new HttpClient();
+        for (var round = 0; round < 10; round++)
+        {
+            var name = $"twice-{round}";
+            var answers = await Task.WhenAll(workers.Select(async (worker, index) =>
+            {
+                var settings = new Dictionary<string, string> { ["connector.class"] = "CountingSource", ["topic"] = $"of-{index}", ["count"] = "1" };
+                using var answer = await http.PostAsJsonAsync(new Uri(worker, "/connectors"), new { name, config = settings });
+                return answer.StatusCode;
+            }));
+            Assert.Equal([HttpStatusCode.Created, HttpStatusCode.Conflict], answers.Order());
+            Assert.Equal(
+                $"of-{Array.IndexOf(answers, HttpStatusCode.Created)}",
+                (await connect.DoAsync("GET", $"/connectors/{name}/config")).GetProperty("topic").GetString());
+        }
+    }
+
+    private static HashSet<string> WorkersOf(JsonElement status) =>
+        [.. status.GetProperty("tasks").EnumerateArray().Select(task => task.GetProperty("worker_id").GetString()!)];
+}

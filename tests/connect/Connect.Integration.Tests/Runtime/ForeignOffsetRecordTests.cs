@@ -1,0 +1,27 @@
+using Milena.Client;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+public sealed class ForeignOffsetRecordTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
+{
+    private const string Source = "Milena.Connect.Integration.Tests.Runtime.Plugins.CountingSource";
+
+    [Theory]
+    [InlineData("""["before"]""")]
+    [InlineData("""["before",{"task":0,"task":1}]""")]
+    public async Task A_key_that_names_no_partition_keeps_no_connector_from_running(string key)
+    {
+        var name = $"after-{key.Length}";
+        await connect.CreateAsync($"before-{key.Length}", ("connector.class", Source), ("topic", "before"), ("count", "3"));
+        await connect.ReadAsync("before", 3);
+
+        // As a user writes it who wants a connector to begin anew. Kafka's worker leaves it out and logs that.
+        await using (var producer = connect.Client.CreateProducer(new ProducerOptions()))
+        {
+            await producer.SendAsync("connect-offsets", System.Text.Encoding.UTF8.GetBytes(key), null);
+        }
+
+        await connect.CreateAsync(name, ("connector.class", Source), ("topic", name), ("count", "3"));
+        Assert.Equal(["1", "2", "3"], (await connect.ReadAsync(name, 3)).Select(record => record.Value));
+    }
+}

@@ -1,0 +1,43 @@
+using Milena.Connect.Integration.Tests.Runtime.Plugins;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+/// <summary>A worker that soon gives up what does not end.</summary>
+public sealed class ImpatientWorker : ConnectInTest
+{
+    protected override IReadOnlyDictionary<string, string?> MoreSettings { get; } = new Dictionary<string, string?>
+    {
+        ["task.shutdown.graceful.timeout.ms"] = "1000"
+    };
+}
+
+public sealed class HangingPluginTests(ImpatientWorker connect) : IClassFixture<ImpatientWorker>
+{
+    private const string Source = "Milena.Connect.Integration.Tests.Runtime.Plugins.CountingSource";
+
+    [Fact]
+    public async Task A_plug_in_that_does_not_come_back_makes_room_for_the_next()
+    {
+        CountingSource.Faults["hangs-0"] = CountingSource.Hangs;
+        await connect.CreateAsync("hangs", ("connector.class", Source), ("topic", "hangs"), ("count", "3"));
+        await connect.WaitForStateAsync("hangs", "RUNNING");
+        CountingSource.Faults.TryRemove("hangs-0", out _);
+
+        await connect.DoAsync("POST", "/connectors/hangs/restart?includeTasks=true");
+
+        Assert.Equal(["1", "2", "3"], (await connect.ReadAsync("hangs", 3)).Select(record => record.Value));
+    }
+
+    [Fact]
+    public async Task A_connector_that_hangs_is_given_up_when_it_is_to_end()
+    {
+        CountingSource.Faults["stuck"] = CountingSource.Hangs;
+        await connect.CreateAsync("stuck", ("connector.class", Source), ("topic", "stuck"), ("count", "2"));
+        CountingSource.Faults.TryRemove("stuck", out _);
+
+        await connect.DoAsync("POST", "/connectors/stuck/restart");
+
+        await connect.WaitForStateAsync("stuck", "RUNNING");
+        await connect.ReadAsync("stuck", 2);
+    }
+}

@@ -1,0 +1,71 @@
+using System.Collections.Concurrent;
+using Milena.Client;
+using Milena.Connect.Runtime;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+public sealed class InternalTopicTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IDisposable
+{
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(1));
+    private readonly ConcurrentQueue<string?> _applied = [];
+    private readonly string _name = $"state-{Guid.NewGuid():N}";
+
+    private MilenaClient Client => milena.Broker.Client;
+
+    [Fact]
+    public async Task Aborted_records_are_not_applied_and_hold_up_no_reader()
+    {
+        await using var topic = await OpenAsync();
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = _name });
+        await using (var transaction = await producer.BeginTransactionAsync())
+        {
+            await producer.SendAsync(_name, "aborted", "1", Serdes.For<string>(), Serdes.For<string>());
+            // A worker that starts meanwhile does not wait for the transaction.
+            await (await OpenAsync()).DisposeAsync();
+            await transaction.AbortAsync();
+        }
+
+        await topic.CatchUpAsync(_patience.Token);
+
+        Assert.Empty(_applied);
+    }
+
+    [Fact]
+    public async Task A_write_to_a_topic_that_was_made_again_is_read_back_and_the_topic_is_compacted()
+    {
+        await using var topic = await OpenAsync();
+        await topic.WriteAsync([new("a", [1]), new("b", [2])], _patience.Token);
+        await Client.Admin.DeleteTopicAsync(_name);
+        await Client.Admin.CreateTopicAsync(_name, partitions: 1);
+
+        await topic.WriteAsync([new("c", [3])], _patience.Token);
+
+        Assert.Equal(["a", "b", "c"], _applied);
+        Assert.Equal("compact", (await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(_name)))["cleanup.policy"].Value);
+    }
+
+    [Fact]
+    public async Task Partitions_that_are_added_are_read_and_no_record_comes_twice()
+    {
+        await using var topic = await OpenAsync();
+        await topic.WriteAsync([new("a", [1])], _patience.Token);
+        await using var other = milena.Broker.CreateClient();
+        await other.Admin.CreatePartitionsAsync(_name, 2);
+        await other.SendAsync(_name, "b", "2", partition: 1);
+
+        await topic.CatchUpAsync(_patience.Token);
+
+        Assert.Equal(["a", "b"], _applied);
+    }
+
+    public void Dispose() => _patience.Dispose();
+
+    private async Task<CompactedTopic> OpenAsync()
+    {
+        var topic = new CompactedTopic(Client, _name, 1, record => _applied.Enqueue(record.Key), null, new KeptLogs());
+        await topic.OpenAsync(_patience.Token);
+        return topic;
+    }
+}

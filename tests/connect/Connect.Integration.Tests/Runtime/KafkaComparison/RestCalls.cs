@@ -1,0 +1,99 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
+
+/// <param name="Headers">Content-Type and Location.</param>
+internal sealed record RestAnswer(int Status, string Headers, string Body);
+
+/// <summary>Sends the calls of a table to a worker.</summary>
+/// <param name="folder">Stands where the table says DIR.</param>
+internal sealed class RestCalls(Uri worker, string folder) : IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(100);
+
+    private readonly HttpClient _http = new() { BaseAddress = worker, Timeout = TimeSpan.FromMinutes(2) };
+
+    public static IReadOnlyList<string> Read(string table) =>
+        [.. File.ReadLines(Path.Combine(AppContext.BaseDirectory, "Runtime", "KafkaComparison", table)).Where(line => line.Length > 0 && line[0] != '#')];
+
+    /// <returns>What it answered, with the same words for what differs between workers; null for a line that only waits.</returns>
+    public async Task<RestAnswer?> RunAsync(string line)
+    {
+        var words = line.Split(' ', 4, StringSplitOptions.RemoveEmptyEntries);
+        switch (words[0])
+        {
+            case "UNTIL":
+                await UntilAsync(
+                    async () => (await SendAsync("GET", $"/connectors/{words[1]}/status", null)).Body,
+                    status => IsIn(status, words[2], NumberOf(words[3])),
+                    line);
+                return null;
+            case "LINES":
+                var file = Path.Combine(folder, words[1]);
+                await UntilAsync(
+                    async () => File.Exists(file) ? await File.ReadAllTextAsync(file) : "",
+                    text => text.Count(letter => letter == '\n') >= NumberOf(words[2]),
+                    line);
+                return new RestAnswer(0, "", await File.ReadAllTextAsync(file));
+            default:
+                return await SendAsync(words[1], words[2], words.Length > 3 ? words[3] : null);
+        }
+    }
+
+    public async Task<RestAnswer> SendAsync(string method, string path, string? json)
+    {
+        using var request = new HttpRequestMessage(new HttpMethod(method), new Uri(path, UriKind.Relative));
+        request.Content = json is null
+            ? null
+            : new StringContent(json.Replace("DIR", folder, StringComparison.Ordinal), Encoding.UTF8, "application/json");
+        using var response = await _http.SendAsync(request);
+        var headers = $"{response.Content.Headers.ContentType?.MediaType} {response.Headers.Location}";
+        return new RestAnswer((int)response.StatusCode, Common(headers), Common(await response.Content.ReadAsStringAsync()));
+    }
+
+    /// <summary>Waits until the worker answers.</summary>
+    public Task ReadyAsync() => UntilAsync(
+        async () =>
+        {
+            try
+            {
+                return (await SendAsync("GET", "/connectors", null)).Body;
+            }
+            catch (HttpRequestException e)
+            {
+                return e.Message;
+            }
+        },
+        body => body == "[]",
+        "the worker answers");
+
+    public void Dispose() => _http.Dispose();
+
+    private static int NumberOf(string text) => int.Parse(text, CultureInfo.InvariantCulture);
+
+    private static bool IsIn(string status, string state, int tasks)
+    {
+        var json = JsonNode.Parse(status)!;
+        return (string?)json["connector"]?["state"] == state && json["tasks"]!.AsArray().Count == tasks
+            && json["tasks"]!.AsArray().All(task => (string?)task!["state"] == state);
+    }
+
+    private static async Task UntilAsync(Func<Task<string>> look, Predicate<string> isReached, string what)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        using var pace = new PeriodicTimer(LookEvery);
+        string found;
+        while (!isReached(found = await look()))
+        {
+            Assert.False(patience.IsCancellationRequested, $"Not within {Patience}: {what}. There is: {found}");
+            await pace.WaitForNextTickAsync(CancellationToken.None);
+        }
+    }
+
+    private string Common(string text) =>
+        text.Replace(folder, "DIR", StringComparison.Ordinal).Replace(worker.Authority, "WORKER", StringComparison.Ordinal);
+}

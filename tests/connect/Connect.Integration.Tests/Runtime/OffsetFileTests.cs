@@ -1,0 +1,91 @@
+using Milena.Connect.Api;
+using Milena.Connect.Runtime;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+public sealed class OffsetFileTests : IDisposable
+{
+    /// <summary>What the standalone worker of Kafka 4.3.1 wrote for two FileStreamSource connectors, after the offsets of one were reset.</summary>
+    private static readonly byte[] Kafkas = Convert.FromBase64String(
+        "rO0ABXNyABFqYXZhLnV0aWwuSGFzaE1hcAUH2sHDFmDRAwACRgAKbG9hZEZhY3RvckkACXRocmVzaG9sZHhwP0AAAAAAAAx3CAAAABAAAAACdXIAAltCrPMX+AYIVOAC"
+        + "AAB4cAAAABxbImluIix7ImZpbGVuYW1lIjoiaW4udHh0In1ddXEAfgACAAAADnsicG9zaXRpb24iOjl9dXEAfgACAAAAHlsiZ29uZSIseyJmaWxlbmFtZSI6ImluLnR4"
+        + "dCJ9XXB4");
+
+    private static readonly Dictionary<string, object?> Partition = new() { ["filename"] = "in.txt" };
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-offsets-");
+
+    private string Path => System.IO.Path.Combine(_folder.FullName, "connect.offsets");
+
+    [Fact]
+    public async Task The_file_of_Kafkas_worker_is_read_and_its_offsets_stay_beside_new_ones()
+    {
+        await File.WriteAllBytesAsync(Path, Kafkas);
+        await using (var first = OffsetFile.Open(Path))
+        {
+            await WriteAsync(first, "new", 1);
+            await WriteAsync(first, "reset", 2);
+            await WriteAsync(first, "reset", null);
+        }
+
+        await using var second = OffsetFile.Open(Path);
+
+        Assert.Equal([9L, 1L, null, null], await PositionsAsync(second, "in", "new", "reset", "gone"));
+    }
+
+    [Fact]
+    public void Every_file_that_is_cut_off_is_refused_and_left_as_it_is()
+    {
+        for (var length = 1; length < Kafkas.Length; length++)
+        {
+            File.WriteAllBytes(Path, Kafkas[..length]);
+
+            Assert.Contains("damaged", Assert.Throws<ConfigException>(() => OffsetFile.Open(Path)).Message, StringComparison.Ordinal);
+            Assert.Equal(length, new FileInfo(Path).Length);
+        }
+    }
+
+    [Fact]
+    public async Task A_write_that_fails_changes_no_offset()
+    {
+        await using (var first = OffsetFile.Open(Path))
+        {
+            await WriteAsync(first, "in", 1);
+            Directory.CreateDirectory($"{Path}.next");
+
+            await Assert.ThrowsAsync<UnauthorizedAccessException>(() => WriteAsync(first, "in", 2));
+
+            Assert.Equal([1L], await PositionsAsync(first, "in"));
+        }
+
+        // What a crash in the middle of a write leaves behind.
+        Directory.Delete($"{Path}.next");
+        await File.WriteAllBytesAsync($"{Path}.next", Kafkas[..50]);
+        await using var second = OffsetFile.Open(Path);
+        Assert.Equal([1L], await PositionsAsync(second, "in"));
+    }
+
+    [Fact]
+    public async Task A_second_worker_cannot_open_the_file()
+    {
+        await using var first = OffsetFile.Open(Path);
+
+        Assert.Contains("connect.offsets.lock", Assert.Throws<ConfigException>(() => OffsetFile.Open(Path)).Message, StringComparison.Ordinal);
+    }
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    private static Task WriteAsync(OffsetFile file, string connector, long? position) => file.WriteAsync(
+        connector, [new(Partition, position is null ? null : new Dictionary<string, object?> { ["position"] = position })], CancellationToken.None);
+
+    private static async Task<List<long?>> PositionsAsync(OffsetFile file, params string[] connectors)
+    {
+        var positions = new List<long?>();
+        foreach (var connector in connectors)
+        {
+            positions.Add((long?)(await file.FindAsync(connector, Partition, CancellationToken.None))?["position"]);
+        }
+
+        return positions;
+    }
+}

@@ -1,0 +1,43 @@
+using Milena.Client;
+using Milena.Connect.Api;
+using Milena.Connect.Runtime;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+public sealed class OffsetWithoutRecordTests
+{
+    [Fact]
+    public async Task They_are_wanted_at_once_and_arrive_when_they_are_stored()
+    {
+        var (partition, delivery) = (new Dictionary<string, object?>(), new TaskCompletionSource<RecordPosition>());
+        var sent = new SentRecords((_, _) => false);
+        var following = sent.FollowAsync();
+        sent.Add(
+            new SourceRecord(partition, new Dictionary<string, object?> { ["n"] = 1L }, "t", null, "first"),
+            new ValueTask<RecordPosition>(delivery.Task),
+            0);
+        sent.Add(SourceRecord.OfOffset(partition, new Dictionary<string, object?> { ["n"] = 2L }), default, 0);
+        Assert.False(sent.WhenWanted.IsCompleted);
+
+        delivery.SetResult(default);
+        await sent.WhenWanted.WaitAsync(TimeSpan.FromMinutes(1));
+
+        Assert.Equal("first", Assert.Single(sent.TakeArrived()).Value);
+        var (offsets, alone) = sent.TakeOffsets();
+        Assert.Equal(2L, Assert.Single(offsets).Value.SourceOffset["n"]);
+        Assert.Empty(sent.TakeArrived());
+        sent.Arrive(alone);
+        Assert.True(Assert.Single(sent.TakeArrived()).IsOffsetAlone);
+        Assert.False(sent.WhenWanted.IsCompleted);
+        sent.Complete();
+        await following;
+    }
+
+    [Fact]
+    public void A_record_whose_topic_a_transform_will_name_is_a_record()
+    {
+        var nowhere = new Dictionary<string, object?>();
+        Assert.False(new SourceRecord(nowhere, nowhere, "", null, "value").IsOffsetAlone);
+        Assert.True((SourceRecord.OfOffset(nowhere, nowhere) with { Headers = [] }).IsOffsetAlone);
+    }
+}

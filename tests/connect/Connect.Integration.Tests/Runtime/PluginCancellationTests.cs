@@ -1,0 +1,50 @@
+using Milena.Connect.Api;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+public sealed class PluginCancellationTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
+{
+    [Fact]
+    public async Task A_plug_in_that_fails_when_it_is_cancelled_begins_anew_all_the_same()
+    {
+        await connect.CreateAsync("objects", ("connector.class", typeof(ObjectingSource).FullName!));
+        await connect.WaitForStateAsync("objects", "RUNNING");
+
+        await connect.DoAsync("POST", "/connectors/objects/restart?includeTasks=true");
+
+        await connect.WaitForAsync("/connectors/objects/status", _ => ObjectingSource.Starts == 2);
+    }
+}
+
+/// <summary>Has nothing to give. What it does when it is cancelled fails, such as closing a connection that is closed.</summary>
+public sealed class ObjectingSource : SourceConnector
+{
+    private static int _starts;
+
+    public static int Starts => _starts;
+
+    public override ConfigDefinition Config { get; } = [];
+
+    public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation) => Task.CompletedTask;
+
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new([new Dictionary<string, string?>()]);
+
+    public override SourceTask CreateTask() => new ObjectingTask();
+
+    private sealed class ObjectingTask : SourceTask
+    {
+        public override Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+        {
+            Interlocked.Increment(ref _starts);
+            cancellation.Register(() => throw new InvalidOperationException("The connection is closed."));
+            return Task.CompletedTask;
+        }
+
+        public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(50), cancellation);
+            return [];
+        }
+    }
+}

@@ -1,0 +1,122 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Milena.Connect.Api;
+using Milena.Connect.Runtime;
+
+namespace Milena.Connect.Integration.Tests.Runtime.Plugins;
+
+/// <summary>Counts: each task from 1 to <c>count</c>, and on from where it was.</summary>
+public sealed class CountingSource : SourceConnector
+{
+    /// <summary>A fault of a task that does not come back.</summary>
+    public const string Hangs = "hangs";
+
+    /// <summary>The numbers of one batch.</summary>
+    public const int AtOnce = 7;
+
+    private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
+
+    /// <summary>Tasks that fail, by connector and index, with the reason; also connectors that hang, by name.</summary>
+    public static ConcurrentDictionary<string, string> Faults { get; } = [];
+
+    /// <summary>Called before each poll of a task, by connector and index.</summary>
+    public static ConcurrentDictionary<string, Action> PollHooks { get; } = [];
+
+    /// <summary>The last number that each task knows to have arrived.</summary>
+    public static ConcurrentDictionary<string, long> Arrived { get; } = [];
+
+    /// <summary>The offset that each task has had stored at its end.</summary>
+    public static ConcurrentDictionary<string, long> Stored { get; } = [];
+
+    public override ConfigDefinition Config { get; } =
+    [
+        new("topic", ConfigType.String, "Where the numbers go.") { IsRequired = true, Importance = ConfigImportance.High },
+        new("count", ConfigType.Long, "The last number.")
+        {
+            Default = "10", FindProblem = value => (long)value < 0 ? "Write a number of at least 0" : null
+        },
+        new("task", ConfigType.Int, "The number of the task.") { Default = "0" },
+        new("secret", ConfigType.Password, "Not used.") { Default = "" },
+    ];
+
+    public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
+    {
+        _settings = config.Settings;
+        return Faults.GetValueOrDefault(context.ConnectorName) == Hangs ? Task.Delay(Timeout.Infinite, CancellationToken.None) : Task.CompletedTask;
+    }
+
+    /// <summary>As most connectors do, it copies its own settings.</summary>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new(
+            [
+                .. Enumerable.Range(0, max)
+                    .Select(task => new Dictionary<string, string?>(_settings) { ["task"] = task.ToString(CultureInfo.InvariantCulture) })
+            ]);
+
+    public override SourceTask CreateTask() => new CountingTask();
+
+    private sealed class CountingTask : SourceTask
+    {
+        private string _name = "";
+        private string _topic = "";
+        private long _count;
+        private long _last;
+        private bool _hasEnded;
+        private Dictionary<string, object?> _partition = [];
+
+        public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+        {
+            (_topic, _count) = (config.GetString("topic"), config.GetLong("count"));
+            _name = $"{context.ConnectorName}-{config.GetInt("task")}";
+            _partition = new Dictionary<string, object?> { ["task"] = config.GetLong("task") };
+            _last = (await context.FindOffsetAsync(_partition, cancellation))?["number"] as long? ?? 0;
+            context.Tell("start", $"It begins after {_last}.");
+        }
+
+        public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
+        {
+            PollHooks.GetValueOrDefault(_name)?.Invoke();
+            if (Faults.TryGetValue(_name, out var fault))
+            {
+                // Some plug-ins wait without listening.
+                await (fault == Hangs ? Task.Delay(Timeout.Infinite, CancellationToken.None) : Task.CompletedTask);
+                throw new InvalidOperationException(fault);
+            }
+
+            if (_last >= _count && !_hasEnded)
+            {
+                _hasEnded = true;
+                return [SourceRecord.OfOffset(_partition, new Dictionary<string, object?> { ["number"] = _last })];
+            }
+
+            if (_last >= _count)
+            {
+                await Task.Delay(TimeSpan.FromMilliseconds(50), cancellation);
+                return [];
+            }
+
+            // Some at once, so that their order shows.
+            var numbers = Enumerable.Range(1, (int)Math.Min(AtOnce, _count - _last)).Select(step => _last + step).ToList();
+            _last = numbers[^1];
+            return
+            [
+                .. numbers.Select(number => new SourceRecord(
+                    _partition, new Dictionary<string, object?> { ["number"] = number }, _topic, Schema.Int64, number, Schema.String, _name,
+                    Timestamp: DateTimeOffset.FromUnixTimeMilliseconds(1_700_000_000_000 + number))
+                {
+                    Headers = [new Header("square", Schema.Int64, number * number)],
+                }),
+            ];
+        }
+
+        public override ValueTask ArrivedAsync(IReadOnlyList<SourceRecord> records, CancellationToken cancellation)
+        {
+            foreach (var record in records)
+            {
+                (record.IsOffsetAlone ? Stored : Arrived)[_name] = (long)record.SourceOffset["number"]!;
+            }
+
+            return ValueTask.CompletedTask;
+        }
+    }
+}

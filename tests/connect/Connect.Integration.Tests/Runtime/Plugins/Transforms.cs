@@ -1,0 +1,86 @@
+using System.Collections.Concurrent;
+using Milena.Connect.Api;
+using Milena.Connect.Runtime;
+
+namespace Milena.Connect.Integration.Tests.Runtime.Plugins;
+
+/// <summary>Refuses a value, or leaves it out.</summary>
+[Plugin("org.example.Refuse$Value")]
+public sealed class RefuseValue : Transform
+{
+    private string? _value;
+    private bool _isQuiet;
+
+    public override ConfigDefinition Config { get; } =
+    [
+        new("value", ConfigType.String, "Which value.") { IsRequired = true },
+        new("quiet", ConfigType.Boolean, "Leaves it out.") { Default = "false" },
+    ];
+
+    public override void Start(ConfigValues config) => (_value, _isQuiet) = (config.GetString("value"), config.GetBoolean("quiet"));
+
+    public override ConnectRecord? Apply(ConnectRecord record) =>
+        record.Value?.ToString() != _value ? record : _isQuiet ? null : throw new DataException($"{_value} is refused.");
+}
+
+/// <summary>Sends records to another topic.</summary>
+public sealed class Redirect : Transform
+{
+    private string _topic = "";
+
+    public override ConfigDefinition Config { get; } = [new("to", ConfigType.String, "The topic.") { IsRequired = true }];
+
+    public override void Start(ConfigValues config) => _topic = config.GetString("to");
+
+    public override ConnectRecord? Apply(ConnectRecord record) => record with { Topic = _topic };
+}
+
+/// <summary>Whether a number is even.</summary>
+public sealed class IsEven : Predicate
+{
+    public override ConfigDefinition Config { get; } = [];
+
+    public override void Start(ConfigValues config)
+    {
+    }
+
+    public override bool Test(ConnectRecord record) => (long)record.Value! % 2 == 0;
+}
+
+/// <summary>Needs a second try for each record.</summary>
+public sealed class SecondTry : Transform
+{
+    private ConnectRecord? _tried;
+
+    public override ConfigDefinition Config { get; } = [];
+
+    public override void Start(ConfigValues config)
+    {
+    }
+
+    public override ConnectRecord? Apply(ConnectRecord record)
+    {
+        if (ReferenceEquals(record, _tried))
+        {
+            return record;
+        }
+
+        _tried = record;
+        throw new RetriableException("Not yet.");
+    }
+}
+
+/// <summary>Has no memory for the first record of each topic, once in the life of the process.</summary>
+public sealed class Hungry : Transform
+{
+    private static readonly ConcurrentDictionary<string, bool> Failed = [];
+
+    public override ConfigDefinition Config { get; } = [];
+
+    public override void Start(ConfigValues config)
+    {
+    }
+
+    public override ConnectRecord? Apply(ConnectRecord record) =>
+        Failed.TryAdd(record.Topic, true) ? throw new DataException("The record cannot be changed.", new InsufficientMemoryException()) : record;
+}

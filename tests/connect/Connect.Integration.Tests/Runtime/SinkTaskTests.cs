@@ -1,0 +1,317 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Text;
+using Milena.Client;
+using Milena.Connect.Api;
+using Milena.Connect.Integration.Tests.Runtime.Plugins;
+using Milena.Model;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
+{
+    private const string Sink = "Milena.Connect.Integration.Tests.Runtime.Plugins.KeepingSink";
+
+    [Fact]
+    public async Task Records_come_with_all_that_they_have_and_are_committed_under_the_connectors_group()
+    {
+        await connect.Client.SendAsync(
+            "orders",
+            "\"alice\"",
+            """{"apples":2}""",
+            [new("tries", "3"u8.ToArray())],
+            timestamp: DateTimeOffset.FromUnixTimeMilliseconds(1_700_000_000_000));
+        await connect.Client.SendAsync<string, string>("orders", "\"alice\"", null);
+        await connect.CreateAsync("orders-sink", ("connector.class", Sink), ("topics", "orders"));
+
+        var records = await KeptAsync("orders-sink", 2);
+
+        Assert.Equal(("alice", 2L), (records[0].Key, ((IReadOnlyDictionary<object, object?>)records[0].Value!)["apples"]));
+        Assert.Equal((sbyte)3, Assert.Single(records[0].Headers).Value);
+        Assert.Equal(new RecordOrigin("orders", 0, 0), records[0].Origin);
+        Assert.Equal(1_700_000_000_000, records[0].Timestamp!.Value.ToUnixTimeMilliseconds());
+        Assert.True(records[1].IsTombstone);
+        var offsets = await connect.WaitForAsync(
+            "/connectors/orders-sink/offsets",
+            offsets =>
+                offsets.GetProperty("offsets").GetArrayLength() == 1
+                    && offsets.GetProperty("offsets")[0].GetProperty("offset").GetProperty("kafka_offset").GetInt64() == 2);
+        Assert.Equal("orders", offsets.GetProperty("offsets")[0].GetProperty("partition").GetProperty("kafka_topic").GetString());
+        Assert.Equal(2, (await connect.Client.Admin.ListGroupOffsetsAsync("connect-orders-sink"))[new TopicPartition("orders", 0)].Offset);
+        await connect.WaitForAsync(
+            "/connectors/orders-sink/topics", topics => topics.GetProperty("orders-sink").GetProperty("topics").GetArrayLength() == 1);
+    }
+
+    [Fact]
+    public async Task A_sink_that_asks_for_another_try_gets_the_same_records_while_its_sibling_goes_on()
+    {
+        await connect.Client.Admin.CreateTopicAsync("two", 2);
+        var tries = new ConcurrentQueue<string>();
+        KeepingSink.Hooks["tries"] = (_, records) =>
+        {
+            if (records.Any(record => record.Origin.Partition == 0) && tries.Count < 3)
+            {
+                tries.Enqueue(string.Join(',', records.Select(record => record.Value)));
+                throw new RetriableException("Not yet.");
+            }
+
+            return ValueTask.CompletedTask;
+        };
+        await connect.CreateAsync(
+            "tries", ("connector.class", Sink), ("topics.regex", "tw."), ("tasks.max", "2"), ("errors.retry.delay.max.ms", "100"));
+        await connect.WaitForStateAsync("tries", "RUNNING", tasks: 2);
+        await connect.Client.SendAsync("two", "1", "0", partition: 0);
+        await connect.Client.SendAsync("two", "2", "1", partition: 1);
+
+        var kept = await KeptAsync("tries", 2);
+
+        Assert.Equal([0L, 1L], kept.Select(record => (long)record.Value!).Order());
+        Assert.Equal(3, tries.Count);
+        await connect.WaitForStateAsync("tries", "RUNNING", tasks: 2);
+    }
+
+    [Fact]
+    public async Task A_sink_gets_the_pause_that_it_asks_for()
+    {
+        var tries = new ConcurrentQueue<long>();
+        KeepingSink.Hooks["pauses"] = (_, records) =>
+        {
+            if (records.Count > 0)
+            {
+                tries.Enqueue(TimeProvider.System.GetTimestamp());
+            }
+
+            return records.Count > 0 && tries.Count == 1
+                ? throw new RetriableException("Not yet.") { RetryAfter = TimeSpan.FromSeconds(1.5) }
+                : ValueTask.CompletedTask;
+        };
+        await connect.Client.SendAsync("paused", "1", "1");
+        await connect.CreateAsync("pauses", ("connector.class", Sink), ("topics", "paused"), ("errors.retry.delay.max.ms", "1"));
+
+        await KeptAsync("pauses", 1);
+
+        Assert.True(TimeProvider.System.GetElapsedTime(tries.First(), tries.ElementAt(1)) > TimeSpan.FromSeconds(1.4));
+    }
+
+    [Fact]
+    public async Task Dead_letters_keep_their_bytes_and_tell_why()
+    {
+        await connect.Client.SendAsync("mixed", "k", "{broken", [new("from", "shop"u8.ToArray())]);
+        await connect.Client.SendAsync("mixed", "\"k\"", "13");
+        await connect.Client.SendAsync("mixed", "\"k\"", "14");
+        await connect.Client.SendAsync("mixed", "\"k\"", "15");
+        KeepingSink.Hooks["mixed-sink"] = async (context, records) =>
+        {
+            foreach (var record in records.Where(record => record.Value is 14L))
+            {
+                await context.RejectAsync(record, new DataException("14 does not fit."), default);
+            }
+        };
+        await connect.CreateAsync(
+            "mixed-sink",
+            ("connector.class", Sink),
+            ("topics", "mixed"),
+            ("errors.tolerance", "all"),
+            ("errors.deadletterqueue.topic.name", "dead"),
+            ("errors.deadletterqueue.context.headers.enable", "true"),
+            ("transforms", "refuse"),
+            ("transforms.refuse.type", "org.example.Refuse$Value"),
+            ("transforms.refuse.value", "13"));
+
+        var dead = await connect.ReadAsync("dead", 3);
+
+        Assert.Equal(["{broken", "13", "14"], dead.Select(record => record.Value));
+        Assert.Equal("k", dead[0].Key);
+        Assert.Equal("shop", HeaderOf(dead[0], "from"));
+        Assert.Equal(
+            [
+                "mixed", "0", "0", "mixed-sink", "0", "KEY_CONVERTER", "org.apache.kafka.connect.json.JsonConverter",
+                "org.apache.kafka.connect.errors.DataException"
+            ],
+            new[]
+            {
+                "topic", "partition", "offset", "connector.name", "task.id", "stage", "class.name", "exception.class.name"
+            }.Select(name => HeaderOf(dead[0], $"__connect.errors.{name}")));
+        Assert.Equal(
+            ("TRANSFORMATION", "org.example.Refuse$Value", "13 is refused."),
+            (HeaderOf(dead[1], "__connect.errors.stage"), HeaderOf(dead[1], "__connect.errors.class.name"),
+                HeaderOf(dead[1], "__connect.errors.exception.message")));
+        Assert.Equal("TASK_PUT", HeaderOf(dead[2], "__connect.errors.stage"));
+        Assert.Contains(await KeptAsync("mixed-sink", 2), record => record.Value is 15L);
+    }
+
+    [Fact]
+    public async Task A_paused_sink_stays_in_its_group()
+    {
+        await connect.Client.SendAsync("calm", "1", "1");
+        await connect.CreateAsync("calm-sink", ("connector.class", Sink), ("topics", "calm"));
+        await KeptAsync("calm-sink", 1);
+        await connect.DoAsync("PUT", "/connectors/calm-sink/pause");
+        await connect.WaitForStateAsync("calm-sink", "PAUSED");
+
+        await connect.Client.SendAsync("calm", "2", "2");
+        await connect.DoAsync("PUT", "/connectors/calm-sink/resume");
+
+        Assert.Equal([1L, 2L], (await KeptAsync("calm-sink", 2)).Select(record => record.Value));
+        Assert.Equal(["calm-sink open 1"], KeepingSink.Events.Where(one => one.StartsWith("calm-sink", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task A_stopped_sink_reads_again_from_offsets_that_a_user_sets()
+    {
+        for (var number = 0; number < 5; number++)
+        {
+            await connect.Client.SendAsync("back", "1", $"{number}");
+        }
+
+        await connect.CreateAsync("back-sink", ("connector.class", Sink), ("topics", "back"));
+        await KeptAsync("back-sink", 5);
+        await connect.DoAsync("PUT", "/connectors/back-sink/stop");
+        await connect.WaitForStateAsync("back-sink", "STOPPED", tasks: 0);
+        var unknown = await connect.SendAsync(
+            "PATCH",
+            "/connectors/back-sink/offsets",
+            """{"offsets":[{"partition":{"kafka_topic":"nowhere","kafka_partition":0},"offset":{"kafka_offset":3}}]}""");
+        Assert.Equal(
+            (HttpStatusCode.BadRequest, true),
+            (unknown.Status, unknown.Body.GetProperty("message").GetString()!.Contains("nowhere", StringComparison.Ordinal)));
+        await connect.DoAsync(
+            "PATCH",
+            "/connectors/back-sink/offsets",
+            """{"offsets":[{"partition":{"kafka_topic":"back","kafka_partition":0},"offset":{"kafka_offset":3}}]}""");
+        await connect.DoAsync("PUT", "/connectors/back-sink/resume");
+
+        Assert.Equal([0L, 1L, 2L, 3L, 4L, 3L, 4L], (await KeptAsync("back-sink", 7)).Select(record => record.Value));
+    }
+
+    [Fact]
+    public async Task A_sink_moves_to_offsets_of_its_own_choice()
+    {
+        for (var number = 0; number < 4; number++)
+        {
+            await connect.Client.SendAsync("jumps", "1", $"{number}");
+        }
+
+        var hasMoved = false;
+        KeepingSink.Hooks["jumps-sink"] = (context, records) =>
+        {
+            if (records.Count > 0 && !hasMoved)
+            {
+                hasMoved = true;
+                context.Seek(new SinkPartition("jumps", 0), 2);
+            }
+
+            return ValueTask.CompletedTask;
+        };
+        await connect.CreateAsync("jumps-sink", ("connector.class", Sink), ("topics", "jumps"), ("consumer.override.max.poll.records", "1"));
+
+        Assert.Equal([0L, 2L, 3L], (await KeptAsync("jumps-sink", 3)).Select(record => record.Value));
+    }
+
+    [Fact]
+    public async Task A_sink_that_could_not_write_what_it_kept_gets_it_again()
+    {
+        var failures = 0;
+        KeepingSink.FlushHooks["flush-sink"] = () =>
+        {
+            if (!KeepingSink.RecordsOf("flush-sink").IsEmpty && failures++ == 0)
+            {
+                throw new RetriableException("The disk is full.");
+            }
+        };
+        await connect.Client.SendAsync("flush", "1", "1");
+        await connect.Client.SendAsync("flush", "2", "2");
+        await connect.CreateAsync("flush-sink", ("connector.class", Sink), ("topics", "flush"));
+
+        Assert.Equal([1L, 2L, 1L, 2L], (await KeptAsync("flush-sink", 4)).Select(record => record.Value));
+        await connect.WaitForAsync("/connectors/flush-sink/offsets", offsets => offsets.GetProperty("offsets").GetArrayLength() == 1);
+        await connect.WaitForStateAsync("flush-sink", "RUNNING");
+    }
+
+    /// <remarks>The sink has dropped what it kept. Asked once more while its task ends, it has nothing against a commit.</remarks>
+    [Fact]
+    public async Task What_a_sink_could_not_write_is_given_to_it_again()
+    {
+        var faults = 1;
+        KeepingSink.FlushHooks["drops"] = () =>
+        {
+            if (!KeepingSink.RecordsOf("drops").IsEmpty && Interlocked.Decrement(ref faults) == 0)
+            {
+                throw new InvalidOperationException("The disk is full.");
+            }
+        };
+        await connect.Client.SendAsync("dropped", "1", "13");
+        await connect.CreateAsync("drops", ("connector.class", Sink), ("topics", "dropped"));
+
+        Assert.Equal([13L, 13L], (await KeptAsync("drops", 2)).Select(record => record.Value));
+    }
+
+    /// <remarks>Many sinks write what they have kept when there is enough of it. When that fails, they may have dropped it.</remarks>
+    [Fact]
+    public async Task What_a_sink_kept_before_it_failed_is_given_to_it_again()
+    {
+        const int Count = 20;
+        long? kept = null;
+        long? dropped = null;
+        KeepingSink.FlushHooks["fails"] = () => kept = null;
+        KeepingSink.Hooks["fails"] = (_, records) =>
+        {
+            if (records.Count > 0 && dropped is null && kept is not null)
+            {
+                dropped = kept;
+                throw new InvalidOperationException("The disk is full.");
+            }
+
+            kept = records.Count > 0 ? (long)records[^1].Value! : kept;
+            return ValueTask.CompletedTask;
+        };
+        for (var number = 0; number < Count; number++)
+        {
+            await connect.Client.SendAsync("failing", "1", $"{number}");
+        }
+
+        await connect.CreateAsync("fails", ("connector.class", Sink), ("topics", "failing"), ("consumer.override.max.poll.records", "1"));
+
+        Assert.Equal(2, (await KeptAsync("fails", Count + 1)).Count(record => record.Value is long number && number == dropped));
+    }
+
+    [Fact]
+    public async Task No_offset_is_committed_behind_a_dead_letter_that_was_not_written()
+    {
+        await connect.Client.Admin.CreateTopicAsync("small-letters", 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" });
+        await connect.Client.SendAsync("lost", "1", "1");
+        await connect.Client.SendAsync("lost", "1", $"{{{new string('x', 1000)}");
+        await connect.Client.SendAsync("lost", "1", "2");
+        await connect.CreateAsync(
+            "lost-letters",
+            ("connector.class", Sink),
+            ("topics", "lost"),
+            ("errors.tolerance", "all"),
+            ("errors.deadletterqueue.topic.name", "small-letters"));
+        await connect.WaitForAsync(
+            "/connectors/lost-letters/status",
+            status => status.GetProperty("tasks").EnumerateArray().Any(task => ConnectInTest.StateOf(task) == "FAILED"));
+
+        await connect.DoAsync("PUT", "/connectors/lost-letters/stop");
+        await connect.WaitForStateAsync("lost-letters", "STOPPED", tasks: 0);
+
+        Assert.Empty((await connect.DoAsync("GET", "/connectors/lost-letters/offsets")).GetProperty("offsets").EnumerateArray());
+    }
+
+    private static string? HeaderOf(ConsumedRecord<string, string> record, string name) =>
+        record.Headers.Where(header => header.Key == name).Select(header => Encoding.UTF8.GetString(header.Value!)).SingleOrDefault();
+
+    private async Task<List<SinkRecord>> KeptAsync(string connector, int count)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        while (KeepingSink.RecordsOf(connector).Count < count)
+        {
+            Assert.False(
+                patience.IsCancellationRequested,
+                $"{connector} has got {KeepingSink.RecordsOf(connector).Count} records, and {count} are expected.\n{connect.Logs}");
+            await Task.Delay(TimeSpan.FromMilliseconds(20));
+        }
+
+        return [.. KeepingSink.RecordsOf(connector)];
+    }
+}

@@ -1,0 +1,61 @@
+using System.Text.Json;
+using Milena.Connect.Api;
+using Milena.Connect.Integration.Tests.Runtime.Plugins;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
+{
+    [Fact]
+    [Trait("Set", "Full")]
+    public async Task Say_why_and_since_when_until_their_records_flow_again()
+    {
+        var began = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        KeepingSink.Hooks["asks"] = (_, _) => throw new RetriableException("The shop is closed.");
+        KeepingSink.Hooks["tells"] = (context, _) =>
+        {
+            context.TellTrouble("shop", "The shop is closed.");
+            return ValueTask.CompletedTask;
+        };
+        string[] names = ["asks", "tells"];
+        await connect.Client.SendAsync<string, string>("held", null, "1");
+        foreach (var name in names)
+        {
+            await connect.CreateAsync(
+                name, ("connector.class", typeof(KeepingSink).FullName!), ("topics", "held"), ("errors.retry.delay.max.ms", "100"));
+        }
+
+        foreach (var name in names)
+        {
+            var task = (await connect.WaitForAsync($"/connectors/{name}/status", IsRetrying)).GetProperty("tasks")[0];
+            var retrying = task.GetProperty("retrying");
+            Assert.Equal(("RUNNING", "The shop is closed."), (ConnectInTest.StateOf(task), retrying.GetProperty("reason").GetString()));
+            Assert.InRange(retrying.GetProperty("since").GetInt64(), began, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            KeepingSink.Hooks.TryRemove(name, out _);
+        }
+
+        await connect.WaitForAsync("/connectors/asks/status", status => !IsRetrying(status));
+        // The next run cannot end a trouble that it does not know.
+        await connect.DoAsync("POST", "/connectors/tells/restart?includeTasks=true");
+        await connect.WaitForAsync(
+            "/connectors/tells/status",
+            status => status.GetProperty("tasks")[0] is var task
+                && ConnectInTest.StateOf(task) == "RUNNING" && !IsRetrying(status) && !task.TryGetProperty("notes", out _));
+    }
+
+    [Fact]
+    public async Task Say_that_they_leave_out_records()
+    {
+        await connect.Client.SendAsync<string, string>("no-numbers", null, "one");
+        await connect.CreateAsync(
+            "drops",
+            ("connector.class", typeof(KeepingSink).FullName!),
+            ("topics", "no-numbers"),
+            ("value.converter", "org.apache.kafka.connect.converters.LongConverter"),
+            ("errors.tolerance", "all"));
+        await connect.WaitForAsync("/connectors/drops/status", status => $"{status}".Contains(": 1 or more", StringComparison.Ordinal));
+    }
+
+    private static bool IsRetrying(JsonElement status) =>
+        status.GetProperty("tasks").EnumerateArray().Any(task => task.TryGetProperty("retrying", out _));
+}

@@ -1,0 +1,150 @@
+using System.Text.Json;
+using Milena.Client;
+using Milena.Connect.Integration.Tests.Runtime.Plugins;
+
+namespace Milena.Connect.Integration.Tests.Runtime.Transactions;
+
+/// <summary>A worker with <c>exactly.once.source.support=enabled</c>.</summary>
+public sealed class ExactWorker : ConnectInTest
+{
+    protected override IReadOnlyDictionary<string, string?> MoreSettings { get; } = new Dictionary<string, string?>
+    {
+        ["exactly.once.source.support"] = "enabled"
+    };
+}
+
+[Trait("Set", "Full")]
+public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<ExactWorker>
+{
+    private const string Counting = "CountingSource";
+
+    [Theory]
+    [InlineData("poll")]
+    [InlineData("interval")]
+    public async Task Records_and_offsets_are_committed_together(string boundary)
+    {
+        var name = $"by-{boundary}";
+        await connect.CreateAsync(
+            name,
+            ("connector.class", Counting),
+            ("topic", name),
+            ("count", "20"),
+            ("transaction.boundary", boundary),
+            ("transaction.boundary.interval.ms", "100"));
+        Assert.Equal(Numbers(1, 20), await ReadAsync(name, 20));
+        await connect.WaitForAsync($"/connectors/{name}/offsets", offsets => NumberOf(offsets) == 20);
+        await connect.WaitForAsync(
+            $"/connectors/{name}/status",
+            _ => CountingSource.Arrived.GetValueOrDefault($"{name}-0") == 20 && CountingSource.Stored.GetValueOrDefault($"{name}-0") == 20);
+    }
+
+    [Fact]
+    public async Task A_connector_can_say_itself_where_its_transactions_end_and_give_some_up()
+    {
+        await connect.CreateAsync(
+            "fives",
+            ("connector.class", "FivesSource"),
+            ("topic", "fives"),
+            ("count", "18"),
+            ("transaction.boundary", "connector"),
+            ("exactly.once.support", "required"));
+        Assert.Equal([.. Numbers(1, 5), .. Numbers(11, 15)], await ReadAsync("fives", 10));
+        await connect.WaitForAsync("/connectors/fives/offsets", offsets => NumberOf(offsets) == 15);
+
+        // What it has not ended is dropped with the task, and read again.
+        await connect.DoAsync(
+            "PUT",
+            "/connectors/fives/config",
+            """{"connector.class":"FivesSource","topic":"fives","count":"20","transaction.boundary":"connector"}""");
+        Assert.Equal([.. Numbers(1, 5), .. Numbers(11, 20)], await ReadAsync("fives", 15));
+    }
+
+    [Fact]
+    public async Task A_connector_keeps_its_offsets_in_a_topic_of_its_own()
+    {
+        await connect.CreateAsync("alone", ("connector.class", Counting), ("topic", "alone"), ("count", "5"));
+        await ReadAsync("alone", 5);
+        await connect.DoAsync(
+            "PUT",
+            "/connectors/alone/config",
+            """{"connector.class":"CountingSource","topic":"alone","count":"9","offsets.storage.topic":"alone-offsets"}""");
+
+        // It goes on where the topic of the workers says.
+        Assert.Equal(Numbers(1, 9), await ReadAsync("alone", 9));
+        await connect.WaitForAsync("/connectors/alone/offsets", offsets => NumberOf(offsets) == 9);
+        Assert.Equal("compact", (await connect.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("alone-offsets")))["cleanup.policy"].Value);
+
+        await connect.DoAsync("PUT", "/connectors/alone/stop");
+        await connect.WaitForStateAsync("alone", "STOPPED", tasks: 0);
+        await connect.DoAsync("DELETE", "/connectors/alone/offsets");
+        Assert.Equal(0, (await connect.DoAsync("GET", "/connectors/alone/offsets")).GetProperty("offsets").GetArrayLength());
+    }
+
+    [Fact]
+    public async Task A_connector_goes_on_where_it_was_without_the_topic_of_its_own()
+    {
+        await connect.CreateAsync(
+            "back", ("connector.class", Counting), ("topic", "back"), ("count", "5"), ("offsets.storage.topic", "back-offsets"));
+        await ReadAsync("back", 5);
+        await connect.DoAsync("PUT", "/connectors/back/config", """{"connector.class":"CountingSource","topic":"back","count":"9"}""");
+
+        Assert.Equal(Numbers(1, 9), await ReadAsync("back", 9));
+    }
+
+    [Fact]
+    public async Task Tasks_of_an_earlier_division_can_write_no_more()
+    {
+        await connect.CreateAsync("split", ("connector.class", Counting), ("topic", "split"), ("count", "5"), ("tasks.max", "2"));
+        await ReadAsync("split", 10);
+        // Behind its numbers, each stores an offset in one more transaction. Fenced within that, it would begin anew, and take its id back from the
+        // zombie.
+        await connect.WaitForAsync(
+            "/connectors/split/status", _ => new[] { "split-0", "split-1" }.All(task => CountingSource.Stored.GetValueOrDefault(task) == 5));
+
+        // As a task of a worker that the others take for dead.
+        await using var zombie = connect.Client.CreateProducer(new ProducerOptions { TransactionalId = "connect-cluster-split-1" });
+        await using var transaction = await zombie.BeginTransactionAsync();
+        await zombie.SendAsync("split", null, "0"u8.ToArray());
+        await connect.DoAsync(
+            "PUT", "/connectors/split/config", """{"connector.class":"CountingSource","topic":"split","count":"6","tasks.max":"1"}""");
+        await ReadAsync("split", 11);
+
+        await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync());
+        Assert.Equal(204, (int)(await connect.SendAsync("PUT", "/connectors/split/fence")).Status);
+        Assert.Equal(404, (int)(await connect.SendAsync("PUT", "/connectors/nobody/fence")).Status);
+    }
+
+    [Theory]
+    [InlineData("exactly.once.support", "required", "does not say whether it can deliver exactly once")]
+    [InlineData(
+        "exactly.once.support",
+        "maybe",
+        "The value 'maybe' is not valid for exactly.once.support: Write one of REQUIRED, REQUESTED")]
+    [InlineData("transaction.boundary", "connector", "cannot end transactions itself")]
+    [InlineData(
+        "transaction.boundary",
+        "",
+        "The value '' is not valid for transaction.boundary: Write one of INTERVAL, POLL, CONNECTOR")]
+    [InlineData(
+        "transaction.boundary.interval.ms", "-1", "'-1' is not valid for transaction.boundary.interval.ms: Write a number of at least 0")]
+    [InlineData("offsets.storage.topic", " ", "not valid for offsets.storage.topic: It cannot be empty")]
+    public async Task What_a_connector_cannot_do_is_refused(string name, string value, string problem)
+    {
+        var form = await connect.DoAsync(
+            "PUT", "/connector-plugins/CountingSource/config/validate",
+            JsonSerializer.Serialize(
+                new Dictionary<string, string> { ["name"] = "checked", ["connector.class"] = Counting, ["topic"] = "checked", [name] = value }));
+        var errors = form.GetProperty("configs").EnumerateArray().Select(one => one.GetProperty("value"))
+            .Single(one => one.GetProperty("name").GetString() == name).GetProperty("errors");
+        Assert.Contains(problem, Assert.Single(errors.EnumerateArray()).GetString(), StringComparison.Ordinal);
+        Assert.Equal(1, form.GetProperty("error_count").GetInt32());
+    }
+
+    private static IEnumerable<string?> Numbers(int first, int last) => Enumerable.Range(first, last - first + 1).Select(number => $"{number}");
+
+    private static long NumberOf(JsonElement offsets) =>
+        offsets.GetProperty("offsets") is var all && all.GetArrayLength() > 0 ? all[0].GetProperty("offset").GetProperty("number").GetInt64() : 0;
+
+    private async Task<IEnumerable<string?>> ReadAsync(string topic, int count) =>
+        (await connect.ReadAsync(topic, count, readCommitted: true)).Select(record => record.Value);
+}

@@ -1,0 +1,177 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Client;
+using Milena.Connect.Integration.Tests.Runtime.Plugins;
+using Milena.Connect.Runtime;
+using Milena.Testing;
+
+namespace Milena.Connect.Integration.Tests.Runtime.Transactions;
+
+/// <summary>
+/// A source's task is killed at each request that its transactions are made of, before the broker has it and after. Another one goes on each time.
+/// </summary>
+[Trait("Set", "Full")]
+public sealed class TaskKillTests : IAsyncLifetime
+{
+    private const string Connector = "numbers";
+
+    /// <summary>Two calls of the plug-in, and so two transactions.</summary>
+    private const int NumbersOfRun = 2 * CountingSource.AtOnce;
+
+    /// <summary>More than there are.</summary>
+    private const int MostSteps = 40;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private readonly Dictionary<string, string?> _worker = new(new ConnectOptions().Settings)
+    {
+        ["exactly.once.source.support"] = "enabled",
+        ["task.shutdown.graceful.timeout.ms"] = "1000"
+    };
+    private MilenaTestBroker _broker = null!;
+    private MilenaClient _client = null!;
+    private ConnectStore _store = null!;
+
+    [Fact]
+    public async Task Each_record_arrives_once_whatever_the_step_at_which_a_task_is_killed()
+    {
+        var (count, killed) = (0, 0);
+        foreach (var arrives in new[] { false, true })
+        {
+            for (var (steps, hasDied) = (0, true); hasDied && steps <= MostSteps; steps++)
+            {
+                count += NumbersOfRun;
+                await DivideAsync(count);
+                hasDied = await RunUntilKilledAsync(steps, arrives, count);
+                killed += hasDied ? 1 : 0;
+                await RunAsync(_client, count);
+            }
+        }
+
+        Assert.InRange(killed, 10, 2 * MostSteps);
+        Assert.Equal(Enumerable.Range(1, count).Select(number => $"{number}"), await ReadAsync(count));
+    }
+
+    [Fact]
+    public async Task A_worker_starts_after_a_crash_that_has_left_a_transaction_open()
+    {
+        await _store.OpenAsync(CancellationToken.None);
+        await using var killed = _client.CreateProducer(new ProducerOptions { TransactionalId = "killed", TransactionTimeout = 10 * Patience });
+        await using var transaction = await killed.BeginTransactionAsync();
+        await killed.SendAsync(new ConnectOptions().OffsetTopic, "killed"u8.ToArray(), null);
+        await _broker.KillAsync();
+        await _broker.RestartAsync();
+        await using var restarted = new ConnectStore(_client, new ConnectOptions(), NullLogger.Instance);
+        await restarted.OpenAsync(CancellationToken.None).WaitAsync(Patience);
+    }
+
+    public async Task InitializeAsync()
+    {
+        _broker = await MilenaTestBroker.StartAsync();
+        _client = MilenaClient.Connect(_broker.BootstrapServers);
+        await _client.Admin.CreateTopicAsync(Connector, partitions: 1);
+        _store = new ConnectStore(_client, new ConnectOptions(), NullLogger.Instance);
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _store.DisposeAsync();
+        await _client.DisposeAsync();
+        await _broker.DisposeAsync();
+    }
+
+    /// <summary>Gives the connector one task, which counts so far.</summary>
+    private async Task DivideAsync(int count)
+    {
+        var settings = new Dictionary<string, string?>
+        {
+            ["name"] = Connector,
+            ["connector.class"] = "CountingSource",
+            ["topic"] = Connector,
+            ["count"] = $"{count}"
+        };
+        await _store.WriteConfigsAsync(
+            [ConfigReplay.Connector(Connector, settings), .. ConfigReplay.Tasks(Connector, [settings])], CancellationToken.None);
+        await Fence(_client).FenceAsync(Connector, always: false, CancellationToken.None);
+    }
+
+    /// <returns>False where the task came to its end before.</returns>
+    private async Task<bool> RunUntilKilledAsync(int steps, bool arrives, int count)
+    {
+        var carrier = new DyingCarrier(steps, arrives);
+        await using var client = MilenaClient.Connect(carrier, _broker.BootstrapServers, new ClientOptions { CallTimeout = TimeSpan.FromSeconds(1) });
+        var running = RunAsync(client, count);
+        var hasDied = await Task.WhenAny(running, carrier.Died) != running;
+        if (hasDied)
+        {
+            // What is left of it in this process hears no answer, and its successor begins before it gives up.
+            await RunAsync(_client, count);
+            carrier.Bury();
+            await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        else
+        {
+            try
+            {
+                await running;
+            }
+            catch (ClientException)
+            {
+                // On a busy machine it may give up before it is killed, which is an end as well.
+                return true;
+            }
+        }
+
+        return hasDied;
+    }
+
+    /// <summary>Runs the task until it knows that its last number has arrived.</summary>
+    private async Task RunAsync(MilenaClient client, int count)
+    {
+        var config = _store.Connectors[Connector];
+        var parts = new WorkerParts(
+            client, new ConnectInTest.NoRegistry(), new PluginCatalog(typeof(TaskKillTests).Assembly), _store, _worker, settings => settings,
+            (_, _, _, _) => { }, (_, _) => { }, NullLoggerFactory.Instance, TimeProvider.System)
+        {
+            Fence = Fence(client),
+        };
+        using var stopping = new CancellationTokenSource(Patience);
+        await using var task = TaskRunners.Create(
+            new TaskSetup(Connector, 0, config.Settings, config.Tasks[0], parts) { Version = config.TasksVersion });
+        Assert.IsType<ExactlyOnceRunner>(task);
+        var running = task.RunAsync(() => { }, stopping.Token);
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
+        while (!running.IsCompleted && await StoredAsync() < count)
+        {
+            await pace.WaitForNextTickAsync(CancellationToken.None);
+        }
+
+        Assert.False(stopping.IsCancellationRequested, "The task does not come to its end.");
+        await stopping.CancelAsync();
+        try
+        {
+            await running;
+        }
+        catch (OperationCanceledException)
+        {
+            // All was there already, and it was told to end while it began.
+        }
+    }
+
+    private TaskFence Fence(MilenaClient client) => new(client, _store, "killed");
+
+    private async Task<long> StoredAsync() =>
+        (await _store.FindAsync(Connector, new Dictionary<string, object?> { ["task"] = 0L }, CancellationToken.None))?["number"] as long? ?? 0;
+
+    private async Task<List<string?>> ReadAsync(int count)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        await using var consumer = _client.CreateConsumer<string, string>([Connector], group: null, new ConsumerOptions { ReadCommitted = true });
+        var numbers = new List<string?>();
+        while (numbers.Count < count)
+        {
+            numbers.AddRange((await consumer.NextBatchAsync(patience.Token)).Select(record => record.Value));
+        }
+
+        return numbers;
+    }
+}

@@ -1,0 +1,89 @@
+using System.Text.Json.Nodes;
+using Milena.Connect.Api;
+using Milena.Connect.Runtime;
+
+namespace Milena.Connect.Integration.Tests.Runtime.Transforms;
+
+/// <summary>Holds transforms and predicates against the answers of Kafka's own, which <c>RecordTransforms.java</c> has recorded.</summary>
+public sealed class KafkaTransformTests
+{
+    private static readonly PluginCatalog Catalog = new();
+    private static readonly JsonNode Cases = JsonNode.Parse(File.ReadAllText(PathOf("cases.json")))!;
+
+    private static readonly ILookup<string, (JsonNode Run, JsonObject Answer)> Recorded = Cases["runs"]!.AsArray()
+        .SelectMany(run => (run!["records"] is JsonValue group ? Cases[group.GetValue<string>()]! : run["records"]!).AsArray(), (run, _) => run!)
+        .Zip(File.ReadLines(PathOf("answers.jsonl")), (run, line) => (run, JsonNode.Parse(line)!.AsObject()))
+        .ToLookup(one => one.run["plugin"]!.GetValue<string>());
+
+    public static TheoryData<string> Plugins => [.. Recorded.Select(group => group.Key)];
+
+    [Theory]
+    [MemberData(nameof(Plugins))]
+    public void Have_the_same_results(string plugin)
+    {
+        var differences = Recorded[plugin].Select(one => FindDifference(one.Run, one.Answer)).OfType<string>().ToList();
+        Assert.True(differences.Count == 0, string.Join('\n', differences));
+    }
+
+    private static string PathOf(string file) => Path.Combine(AppContext.BaseDirectory, "Runtime", "Transforms", file);
+
+    private static string? FindDifference(JsonNode run, JsonObject recorded)
+    {
+        var expected = recorded.DeepClone().AsObject();
+        expected.Remove("record", out var name);
+        var actual = Answer(run, Cases["values"]![name!.GetValue<string>()]!);
+        actual.Remove("message", out var own);
+        if (expected["error"] is not null && (string?)actual["error"] == "config")
+        {
+            // What Kafka's plug-in finds out with the first record may be found in its settings here.
+            return null;
+        }
+
+        if (run["valuesOnly"] is not null)
+        {
+            // Kafka leaves the name of a logical type on data that has it no more, and its converters then fail.
+            expected["value"]?.AsObject().Remove("schema");
+            actual["value"]?.AsObject().Remove("schema");
+        }
+
+        return JsonNode.DeepEquals(expected, actual) ? null
+            : $"{run["plugin"]} {run["config"]!.ToJsonString()} of '{name}'\n   Kafka: {expected.ToJsonString()}\n  Milena: {actual.ToJsonString()} {own}";
+    }
+
+    /// <returns>What has changed in the record, or the kind of error.</returns>
+    private static JsonObject Answer(JsonNode run, JsonNode data)
+    {
+        var name = $"org.apache.kafka.connect.transforms.{run["plugin"]}";
+        var config = run["config"]!.AsObject().ToDictionary(one => one.Key, one => (string?)one.Value!.GetValue<string>());
+        var record = RecordedRecord.Read(run, data);
+        try
+        {
+            if (Catalog.Find(PluginKind.Predicate, name) is not null)
+            {
+                var predicate = Catalog.Create<Predicate>(PluginKind.Predicate, name);
+                predicate.Start(predicate.Config.Parse(config));
+                return new JsonObject { ["test"] = predicate.Test(record) };
+            }
+
+            using var transform = Catalog.Create<Transform>(PluginKind.Transformation, name);
+            transform.Start(transform.Config.Parse(config));
+            if (transform.Apply(record) is not { } result)
+            {
+                return new JsonObject { ["topic"] = null };
+            }
+
+            var before = RecordedRecord.Describe(record);
+            return new JsonObject(
+                RecordedRecord.Describe(result).Where(one => !JsonNode.DeepEquals(one.Value, before[one.Key]))
+                    .Select(one => KeyValuePair.Create(one.Key, one.Value?.DeepClone())));
+        }
+        catch (ConfigException e)
+        {
+            return new JsonObject { ["error"] = "config", ["message"] = e.Message };
+        }
+        catch (Exception e)
+        {
+            return new JsonObject { ["error"] = e is DataException ? "data" : "crash", ["message"] = e.ToString() };
+        }
+    }
+}

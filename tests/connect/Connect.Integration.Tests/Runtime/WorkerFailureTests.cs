@@ -1,0 +1,78 @@
+using Milena.Client;
+using Milena.Connect.Integration.Tests.Runtime.Plugins;
+using Milena.Connect.Runtime;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+[Trait("Set", "Full")]
+public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly (string, string)[] Tolerant =
+        [("errors.tolerance", "all"), ("transforms", "hungry"), ("transforms.hungry.type", "Hungry")];
+
+    [Fact]
+    public async Task A_tolerant_source_passes_over_nothing_for_a_lack_of_memory()
+    {
+        await connect.CreateAsync("hungry-source", [("connector.class", "CountingSource"), ("topic", "made"), ("count", "3"), .. Tolerant]);
+
+        Assert.Equal("1", (await connect.ReadAsync("made", 1))[0].Value);
+    }
+
+    [Fact]
+    public async Task A_tolerant_sink_makes_no_dead_letter_for_a_lack_of_memory()
+    {
+        await connect.Client.SendAsync("taken", "1", "1");
+        await connect.Client.SendAsync("taken", "2", "2");
+        (string, string)[] sink = [("connector.class", "KeepingSink"), ("topics", "taken"), ("errors.deadletterqueue.topic.name", "dead")];
+        await connect.CreateAsync("hungry-sink", [.. sink, .. Tolerant]);
+
+        await connect.WaitForAsync("/connectors/hungry-sink/status", _ => KeepingSink.RecordsOf("hungry-sink").Any());
+
+        Assert.Equal(1L, KeepingSink.RecordsOf("hungry-sink").First().Value);
+    }
+
+    [Fact]
+    public async Task A_reader_of_a_workers_topic_applies_a_record_that_found_no_memory()
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        var (applied, tries) = (new List<string?>(), 0);
+        await using var topic = new CompactedTopic(connect.Client, "state", 1, Apply, null, new KeptLogs());
+        await topic.OpenAsync(patience.Token);
+
+        await topic.WriteAsync([new("a", [1]), new("b", [2]), new("c", [3])], patience.Token);
+
+        Assert.Equal(["a", "b", "c"], applied);
+
+        void Apply(ConsumedRecord<string, byte[]> record) => applied.Add(++tries == 2 ? throw new InsufficientMemoryException() : record.Key);
+    }
+
+    /// <param name="failing">The first such request fails: while the worker looks for its topics, or while it opens them.</param>
+    [Theory]
+    [InlineData(ApiKey.Metadata)]
+    [InlineData(ApiKey.DescribeConfigs)]
+    public async Task A_worker_whose_start_fails_says_so_and_starts_again(ApiKey failing)
+    {
+        await connect.CreateAsync($"before-{failing}", ("connector.class", "CountingSource"), ("topic", "before"), ("count", "1"));
+        var failures = 0;
+        var carrier = new WatchedCarrier { Asking = FailOnce };
+        await using var client = MilenaClient.Connect(carrier, connect.BrokerAddress, new ClientOptions());
+
+        var worker = await connect.StartWorkerAsync(client);
+
+        using var http = new HttpClient { Timeout = Patience };
+        Assert.Contains($"before-{failing}", await http.GetStringAsync(new Uri(worker.Address, "/connectors")), StringComparison.Ordinal);
+        Assert.Contains($"and tries again: No {failing}", connect.Logs, StringComparison.Ordinal);
+        await connect.StopWorkerAsync(worker);
+
+        void FailOnce(ApiKey key, IRequestMessage request)
+        {
+            if (key == failing && Interlocked.Increment(ref failures) == 1)
+            {
+                throw new InsufficientMemoryException($"No {failing}");
+            }
+        }
+    }
+}

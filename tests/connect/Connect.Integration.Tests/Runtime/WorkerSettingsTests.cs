@@ -1,0 +1,135 @@
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Connect.Api;
+using Milena.Connect.Runtime;
+using Milena.Model;
+using Milena.Support;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+/// <summary>What stands in a worker's own configuration.</summary>
+public sealed class WorkerSettingsTests
+{
+    private static readonly Dictionary<string, string?> Connector = new()
+    {
+        ["producer.override.linger.ms"] = "7",
+        ["producer.override.sasl.mechanism"] = "PLAIN"
+    };
+
+    [Fact]
+    public void A_connectors_client_has_the_settings_of_the_worker_below_its_own()
+    {
+        var worker = new Dictionary<string, string?>
+        {
+            ["producer.linger.ms"] = "5",
+            ["producer.compression.type"] = "zstd",
+            ["consumer.max.poll.records"] = "9"
+        };
+        var producer = ClientSettings.ProducerOf(new Dictionary<string, string?> { ["producer.override.linger.ms"] = "7" }, worker);
+        Assert.Equal((TimeSpan.FromMilliseconds(7), CompressionCodec.Zstd), (producer.Linger, producer.Compression));
+        Assert.Equal(9, ClientSettings.ConsumerOf(new Dictionary<string, string?>(), worker).MaxBatchRecords);
+    }
+
+    [Theory]
+    [InlineData(null, "")]
+    [InlineData("All", "")]
+    [InlineData("None", "linger.ms, sasl.mechanism")]
+    [InlineData("org.apache.kafka.connect.connector.policy.PrincipalConnectorClientConfigOverridePolicy", "linger.ms")]
+    [InlineData("Allowlist", "sasl.mechanism")]
+    public void A_policy_says_which_settings_of_the_client_are_a_connectors_own(string? policy, string refused)
+    {
+        var worker = new Dictionary<string, string?>
+        {
+            ["connector.client.config.override.policy"] = policy,
+            ["connector.client.config.override.allowlist"] = "acks, linger.ms"
+        };
+        var problems = OverridePolicy.Of(worker).FindProblems(Connector);
+        Assert.Equal(
+            refused, string.Join(", ", problems.Select(problem => problem.Name["producer.override.".Length..]).Order(StringComparer.Ordinal)));
+    }
+
+    [Fact]
+    public void A_policy_that_there_is_not_is_refused() =>
+        Assert.Throws<ConfigException>(
+            () => OverridePolicy.Of(new Dictionary<string, string?> { ["connector.client.config.override.policy"] = "Some" }));
+
+    [Fact]
+    public void The_encoding_of_a_secret_is_not_guessed_and_the_cause_is_told()
+    {
+        var (file, warnings) = (Path.GetTempFileName(), new List<string>());
+        var providers = new ConfigProviders(
+            new Dictionary<string, string?> { ["config.providers"] = "file", ["config.providers.file.class"] = "FileConfigProvider" }, warnings.Add);
+        try
+        {
+            File.WriteAllText(file, "# für\r\npassword=Jürgen\r\n", System.Text.Encoding.Latin1);
+            Assert.Equal("J\uFFFDrgen", providers.Resolve(new Dictionary<string, string?> { ["key"] = $"${{file:{file}:password}}" })["key"]);
+            Assert.StartsWith($"{file}: Line 2 is not in UTF-8.", Assert.Single(warnings), StringComparison.Ordinal);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    /// <remarks>Users that may create connectors would else read what lies where the node was started.</remarks>
+    [Fact]
+    public void A_secret_without_a_path_is_in_no_file()
+    {
+        var providers = new ConfigProviders(new Dictionary<string, string?>
+        {
+            ["config.providers"] = "file,directory",
+            ["config.providers.file.class"] = "org.apache.kafka.common.config.provider.FileConfigProvider",
+            ["config.providers.directory.class"] = "org.apache.kafka.common.config.provider.DirectoryConfigProvider",
+            ["config.providers.directory.param.allowed.paths"] = "/run/secrets",
+        }, Assert.Fail);
+        var name = $"{Guid.NewGuid():N}.txt";
+        File.WriteAllText(name, "password=hammer");
+        try
+        {
+            foreach (var reference in new[] { $"${{directory:{name}}}", $"${{directory::{name}}}", $"${{file:{name}}}", "${file:\0:password}" })
+            {
+                Assert.Throws<ConfigException>(() => providers.Resolve(new Dictionary<string, string?> { ["password"] = reference }));
+            }
+        }
+        finally
+        {
+            File.Delete(name);
+        }
+    }
+
+    [Fact]
+    public void A_configuration_of_Kafkas_worker_is_understood()
+    {
+        var options = ConnectOptions.Of(new Dictionary<string, string?>
+        {
+            ["group.id"] = "shop",
+            ["config.storage.topic"] = "shop-configs",
+            ["value.converter"] = "org.apache.kafka.connect.json.JsonConverter",
+            ["offset.flush.interval.ms"] = "10000",
+        });
+        Assert.Equal(
+            ("shop", "shop-configs", "connect-offsets", "10000"),
+            (options.Group, options.ConfigTopic, options.OffsetTopic, options.Settings["offset.flush.interval.ms"]));
+        // Kafka's converter writes schemas unless it is told not to.
+        Assert.False(options.Settings.ContainsKey("value.converter.schemas.enable"));
+        Assert.Equal("false", options.Settings["key.converter.schemas.enable"]);
+    }
+
+    [Fact]
+    public void Levels_of_loggers_change_while_they_are_in_use()
+    {
+        using var lines = new KeptLogs();
+        using var logs = new LogLevels(lines, LogLevel.Warning);
+        var (task, other) = (logs.CreateLogger("Milena.Connect.shop-0"), logs.CreateLogger("Milena.Http"));
+        Assert.Equal((false, false), (task.IsEnabled(LogLevel.Debug), other.IsEnabled(LogLevel.Debug)));
+
+        Assert.Contains("Milena.Connect.shop-0", logs.Set("org.apache.kafka.connect", LogLevel.Debug));
+        Assert.Equal((true, false), (task.IsEnabled(LogLevel.Debug), other.IsEnabled(LogLevel.Debug)));
+
+        logs.Set("Milena.Connect.shop-0", LogLevel.Error);
+        Assert.False(task.IsEnabled(LogLevel.Warning));
+        logs.Set("root", LogLevel.Information);
+        Assert.Equal((true, true), (task.IsEnabled(LogLevel.Information), other.IsEnabled(LogLevel.Information)));
+        Assert.Null(logs.Of("nothing"));
+    }
+}

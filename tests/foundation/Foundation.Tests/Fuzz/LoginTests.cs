@@ -1,0 +1,115 @@
+using System.Buffers.Text;
+using System.Text;
+using Milena.Security.Authentication;
+using Milena.Security.Tokens;
+using Milena.Support;
+
+namespace Milena.Foundation.Tests.Fuzz;
+
+/// <summary>What a client sends before it is known, in every mechanism: valid, damaged and random messages.</summary>
+[Trait("Set", "Full")]
+public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
+{
+    private const int CasesPerRun = 100;
+
+    // A message is turned into text, split and decoded: some copies of it, and what a refusal quotes.
+    private const int AllocatedAtLeast = 32 * 1024;
+    private const int AllocatedPerByte = 64;
+
+    private static readonly ScramCredential Credential = ScramCredential.Of(ScramHash.Sha256, "secret");
+
+    private static readonly IMechanism[] Mechanisms =
+    [
+        new PlainMechanism(new ConfiguredPasswords([new("alice", "secret")])),
+        new ScramMechanism(new ScramUsers(ScramHash.Sha256, new OneUser())),
+        new OAuthBearerMechanism(new UnsecuredTokens(new TokenRules(), TimeProvider.System)),
+        new OAuthBearerMechanism(new SignedTokens(
+            new JsonWebKeys(_ => Task.FromResult("""{"keys":[]}"""), e => throw e, TimeSpan.FromHours(1), TimeSpan.Zero, TimeProvider.System),
+            new TokenRules(), TimeProvider.System)),
+    ];
+
+    private static readonly string[] Messages =
+    [
+        "\0alice\0secret",
+        "n,,n=alice,r=fyko+d2lbbFgONRv9qkxdawL",
+        "c=biws,r=fyko+d2lbbFgONRv9qkxdawL3rfcNHYJY1ZVvWVs7j,p=v0X8v3Bz2T0CJGbJQyF0X+HI4Ts=",
+        $"n,,\u0001auth=Bearer {Token("""{"alg":"none"}""")}.{Token("""{"sub":"alice","exp":4000000000,"scope":["a","b"]}""")}.\u0001\u0001",
+        $"n,a=alice,\u0001auth=Bearer {Token("""{"alg":"RS256","kid":"1"}""")}.{Token("""{"sub":"alice","exp":1e9}""")}.AAAA\u0001extension=value\u0001\u0001",
+    ];
+
+    [Fact]
+    public void Whatever_a_client_sends_to_log_in_is_answered_in_bounded_memory()
+    {
+        output.WriteLine($"FUZZ_SEED={Fuzzing.Seed} FUZZ_COUNT={Fuzzing.Count}");
+        Fuzzing.Try("login", CasesPerRun * Fuzzing.Count, random =>
+        {
+            var mechanism = Mechanisms[random.Next(Mechanisms.Length)];
+            byte[][] messages = [RandomMessage(random), RandomMessage(random), RandomMessage(random)];
+            ExchangeStep[] answers = [];
+            var allocated = Allocation.Of(() => answers = Answer(mechanism, messages), messages.Sum(BoundOf));
+            Assert.True(
+                allocated <= messages.Sum(BoundOf), $"{allocated} bytes allocated for {string.Join(' ', messages.Select(Convert.ToHexString))}");
+            foreach (var (message, answer) in messages.Zip(answers))
+            {
+                if (answer is ExchangeStep.Refused refused)
+                {
+                    Assert.DoesNotContain(refused.Reason, char.IsControl);
+                    Assert.InRange(refused.Reason.Length, 1, 1000);
+                    Assert.InRange(refused.Answer.Length, 1, 1000);
+                }
+                else if (answer is ExchangeStep.Accepted accepted)
+                {
+                    // Nothing but the whole password, or a token that anybody may write, lets a client in.
+                    Assert.True(
+                        accepted.ValidUntil is not null || Encoding.UTF8.GetString(message).EndsWith("alice\0secret", StringComparison.Ordinal));
+                }
+            }
+        });
+    }
+
+    [Fact]
+    public void Keys_of_an_issuer_that_are_damaged_are_refused_or_left_out()
+    {
+        var keys = Encoding.UTF8.GetBytes("""{"keys":[{"kty":"EC","crv":"P-256","x":"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU","y":"x0FA7KcWkbH8dHAMvOWfKzCDyVHP_zxvGGqU8z1yZgM","kid":"1"}]}""");
+        Fuzzing.Try("keys", 20 * Fuzzing.Count, random =>
+        {
+            try
+            {
+                JsonWebKey.ReadSet(Encoding.UTF8.GetString(Damage.Apply(keys, [], random))).ToList()
+                    .ForEach(key => key.Verifies("ES256", "a.b", new byte[64]));
+            }
+            catch (FormatException e)
+            {
+                Assert.NotEmpty(e.Message);
+            }
+        });
+    }
+
+    private static ExchangeStep[] Answer(IMechanism mechanism, byte[][] messages)
+    {
+        var exchange = mechanism.Begin(new ClientOrigin("CLIENTS", "127.0.0.1"));
+        return [.. messages.Select(message => exchange.NextAsync(message, CancellationToken.None).AsTask().GetAwaiter().GetResult())];
+    }
+
+    private static long BoundOf(byte[] message) => AllocatedAtLeast + ((long)AllocatedPerByte * message.Length);
+
+    private static byte[] RandomMessage(Random random)
+    {
+        var message = Encoding.UTF8.GetBytes(Messages[random.Next(Messages.Length)]);
+        return random.Next(4) switch
+        {
+            0 => message,
+            1 => [.. message, .. Enumerable.Repeat((byte)random.Next(256), random.Next(100_000))],
+            _ => Damage.Apply(message, [], random),
+        };
+    }
+
+    private static string Token(string json) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json));
+
+    private sealed class OneUser : IScramCredentials
+    {
+        public ScramCredential? First => Credential;
+
+        public ScramCredential? Find(string user) => user == "alice" ? Credential : null;
+    }
+}

@@ -1,0 +1,68 @@
+using System.Diagnostics;
+using Milena.Security;
+using Milena.Security.Authentication;
+using Milena.Security.Rules;
+using Xunit.Abstractions;
+
+namespace Milena.Foundation.Tests.Security;
+
+/// <summary>Writes what decisions and logins cost; the figures of the room's page are from here.</summary>
+public class AclScaleTests(ITestOutputHelper output)
+{
+    private const int Rules = 10_000;
+    private const int Questions = 50_000;
+
+    [Theory]
+    [InlineData("a thousand users with ten prefixes each", 1000)]
+    [InlineData("one user with all prefixes", 1)]
+    public void Ten_thousand_of_them_are_asked_for_topics_in_turn(string what, int users)
+    {
+        var rules = Enumerable.Range(0, Rules).ToDictionary(_ => Guid.NewGuid(), number => new AccessRule(
+            ResourceType.Topic, $"team-{number}.", RulePattern.Prefixed, $"User:user-{number % users}", AccessRule.Any, Operation.Read,
+            RulePermission.Allow));
+        var authorizer = new RuleAuthorizer(() => rules, ["User:admin"], allowWithoutRule: false);
+        var questions = Enumerable.Range(0, Rules)
+            .Select(number => (User: Principal.User($"user-{number % users}"), Topic: Resource.Topic($"team-{number}.orders"))).ToArray();
+        var began = Stopwatch.GetTimestamp();
+        Assert.True(authorizer.IsAllowed(questions[0].User, "10.0.0.1", Operation.Read, questions[0].Topic));
+        output.WriteLine($"{what}: compiled in {Stopwatch.GetElapsedTime(began).TotalMilliseconds:F1} ms");
+        var (allowed, best) = (0, double.MaxValue);
+        for (var round = 0; round < 5; round++)
+        {
+            began = Stopwatch.GetTimestamp();
+            for (var number = 0; number < Questions; number++)
+            {
+                var (user, topic) = questions[number % Rules];
+                allowed += authorizer.IsAllowed(user, "10.0.0.1", Operation.Read, topic) ? 1 : 0;
+            }
+
+            best = Math.Min(best, Stopwatch.GetElapsedTime(began).TotalNanoseconds / Questions);
+        }
+
+        output.WriteLine($"{what}: {best:F0} ns a decision");
+        Assert.Equal(5 * Questions, allowed);
+    }
+
+    [Fact]
+    public async Task A_login_by_scram_costs_the_server_little()
+    {
+        const int logins = 100;
+        var users = new ScramUsers(ScramHash.Sha256, new NoUsers());
+        var began = Stopwatch.GetTimestamp();
+        for (var login = 0; login < logins; login++)
+        {
+            var exchange = new ScramMechanism(users).Begin();
+            var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=alice,r=abc")).Bytes.Text().Split(',')[0];
+            Assert.IsType<ExchangeStep.Refused>(await exchange.Say($"c=biws,{nonce},p=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="));
+        }
+
+        output.WriteLine($"{Stopwatch.GetElapsedTime(began).TotalMicroseconds / logins:F0} µs a login by SCRAM-SHA-256");
+    }
+
+    private sealed class NoUsers : IScramCredentials
+    {
+        public ScramCredential? First => null;
+
+        public ScramCredential? Find(string user) => null;
+    }
+}

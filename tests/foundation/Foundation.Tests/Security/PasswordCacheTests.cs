@@ -1,0 +1,50 @@
+using Milena.Security.Authentication;
+
+namespace Milena.Foundation.Tests.Security;
+
+/// <summary>Passwords that come with each request are judged once in a while.</summary>
+public sealed class PasswordCacheTests : IPasswords
+{
+    private readonly Clock _time = new();
+    private readonly RememberedPasswords _passwords;
+    private object _credential = new();
+    private string _right = "secret";
+    private int _judged;
+
+    public PasswordCacheTests() => _passwords = new RememberedPasswords(this, _ => _credential, _time);
+
+    [Fact]
+    public async Task A_right_password_is_judged_again_after_a_minute_and_with_another_credential()
+    {
+        Assert.Equal((true, true, 1), (await IsRight("alice", "secret"), await IsRight("alice", "secret"), _judged));
+        _time.Minutes++;
+        Assert.Equal((true, 2), (await IsRight("alice", "secret"), _judged));
+        (_right, _credential) = ("another", new object());
+        Assert.Equal((false, true, 4), (await IsRight("alice", "secret"), await IsRight("alice", "another"), _judged));
+    }
+
+    [Fact]
+    public async Task A_wrong_password_is_judged_each_time()
+    {
+        await IsRight("alice", "secret");
+        Assert.Equal((false, false, 3), (await IsRight("alice", "wrong"), await IsRight("alice", "wrong"), _judged));
+        Assert.Equal((true, 4), (await IsRight("bob", "secret"), _judged));
+    }
+
+    ValueTask<bool> IPasswords.IsRightAsync(string user, string password, CancellationToken cancellation)
+    {
+        _judged++;
+        return new(password == _right);
+    }
+
+    private ValueTask<bool> IsRight(string user, string password) => _passwords.IsRightAsync(user, password);
+
+    private sealed class Clock : TimeProvider
+    {
+        public int Minutes { get; set; }
+
+        public override long TimestampFrequency => 1;
+
+        public override long GetTimestamp() => 60 * Minutes;
+    }
+}

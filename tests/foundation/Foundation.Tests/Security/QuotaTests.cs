@@ -1,0 +1,112 @@
+using System.Collections.Immutable;
+using Milena.Security;
+using Milena.Security.Quotas;
+
+namespace Milena.Foundation.Tests.Security;
+
+public class QuotaTests
+{
+    private static readonly Principal Alice = Principal.User("alice");
+    private readonly Clock _clock = new();
+    private ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>> _set = ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Empty;
+
+    [Fact]
+    public void Without_a_quota_nothing_is_held_back()
+    {
+        Assert.False(Quotas().AreSet);
+        Assert.Equal(TimeSpan.Zero, Quotas().Take(QuotaKeys.ProducerByteRate, Alice, "app", 1e12));
+    }
+
+    [Fact]
+    public void A_burst_is_free_and_what_follows_is_paid_by_a_pause()
+    {
+        Set(new("alice"), null, 100);
+        var quotas = Quotas();
+        Assert.Equal(TimeSpan.Zero, Take(quotas, Alice, "app", 1000));
+        Assert.Equal(TimeSpan.FromSeconds(2), Take(quotas, Alice, "app", 200));
+        _clock.Now += TimeSpan.FromSeconds(2);
+        Assert.Equal(TimeSpan.FromSeconds(1), Take(quotas, Alice, "app", 100));
+        _clock.Now += TimeSpan.FromMinutes(1);
+        Assert.Equal(TimeSpan.Zero, Take(quotas, Alice, "app", 1000));
+        Assert.Equal(TimeSpan.FromSeconds(10), Take(quotas, Alice, "app", 1e9));
+    }
+
+    [Fact]
+    public void The_most_precise_quota_counts()
+    {
+        var anyone = new QuotaPart(null);
+        // From the least precise to the most: each beats all before it.
+        (QuotaPart? User, QuotaPart? ClientId)[] order =
+            [
+                (null, anyone), (null, new("app")), (anyone, null), (anyone, anyone), (anyone, new("app")), (new("alice"), null),
+                (new("alice"), anyone), (new("alice"), new("app"))
+            ];
+        var rate = 1;
+        foreach (var (user, clientId) in order)
+        {
+            Set(user, clientId, rate);
+            Assert.Equal(TimeSpan.FromSeconds(5), Take(Quotas(), Alice, "app", 15 * rate));
+            rate *= 2;
+        }
+    }
+
+    [Fact]
+    public void Clients_share_the_quota_of_their_user_and_each_user_has_the_default_for_itself()
+    {
+        Set(new(null), null, 100);
+        var quotas = Quotas();
+        Take(quotas, Alice, "one", 1000);
+        Assert.Equal(TimeSpan.FromSeconds(1), Take(quotas, Alice, "two", 100));
+        Assert.Equal(TimeSpan.Zero, Take(quotas, Principal.User("bob"), "one", 1000));
+    }
+
+    [Fact]
+    public void What_is_refused_takes_nothing()
+    {
+        Set(new("alice"), null, 1, QuotaKeys.ControllerMutationRate);
+        var quotas = Quotas();
+        Assert.Equal(TimeSpan.Zero, quotas.TryTake(QuotaKeys.ControllerMutationRate, Alice, null, 12));
+        Assert.Equal(TimeSpan.FromSeconds(2), quotas.TryTake(QuotaKeys.ControllerMutationRate, Alice, null, 100));
+        _clock.Now += TimeSpan.FromSeconds(2);
+        Assert.Equal(TimeSpan.Zero, quotas.TryTake(QuotaKeys.ControllerMutationRate, Alice, null, 1));
+    }
+
+    [Fact]
+    public void Addresses_open_connections_at_their_rate()
+    {
+        _set = _set.Add(new(null, null, new(null)), ImmutableSortedDictionary<string, double>.Empty.Add(QuotaKeys.ConnectionCreationRate, 1));
+        var quotas = Quotas();
+        var opened = Enumerable.Range(0, 100).Count(_ => quotas.TryConnect("10.0.0.1") == TimeSpan.Zero);
+        Assert.InRange(opened, 10, 11);
+        Assert.Equal(TimeSpan.Zero, quotas.TryConnect("10.0.0.2"));
+    }
+
+    [Fact]
+    public void Client_ids_that_are_made_up_take_bounded_memory_and_win_nothing_in_the_end()
+    {
+        Set(new(null), new(null), 1);
+        var quotas = Quotas();
+        for (var id = 0; id < 60_000; id++)
+        {
+            Take(quotas, Alice, $"app-{id}", 1);
+        }
+
+        Assert.InRange(quotas.Buckets, 1, 50_001);
+        Assert.True(Take(quotas, Alice, "another", 1) > TimeSpan.Zero);
+    }
+
+    private static TimeSpan Take(ClientQuotas quotas, Principal user, string clientId, double amount) =>
+        quotas.Take(QuotaKeys.ProducerByteRate, user, clientId, amount);
+
+    private ClientQuotas Quotas() => new(() => _set, TimeSpan.FromSeconds(10), _clock);
+
+    private void Set(QuotaPart? user, QuotaPart? clientId, double rate, string key = QuotaKeys.ProducerByteRate) =>
+        _set = _set.SetItem(new(user, clientId, null), ImmutableSortedDictionary<string, double>.Empty.Add(key, rate));
+
+    private sealed class Clock : TimeProvider
+    {
+        public DateTimeOffset Now { get; set; } = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+        public override DateTimeOffset GetUtcNow() => Now;
+    }
+}

@@ -1,0 +1,233 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Milena.Cli;
+using Milena.Client;
+using Milena.Operations.Access;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Cli;
+
+/// <summary>One node with access rules, so that a rule is in force when the command that added it ends.</summary>
+public sealed class RuledCluster() : MilenaFixture(new TestBrokerOptions
+{
+    SchemaRegistry = true,
+    Topics = [new("orders"), new("order-book"), new("audit")],
+    Settings = new Dictionary<string, string>
+    {
+        ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT",
+        ["milena.add-scram"] = "SCRAM-SHA-512=[name=admin,password=secret]",
+        ["milena.audit.topic"] = "audit",
+        ["milena.http.authentication"] = "basic",
+        ["sasl.mechanism.inter.broker.protocol"] = "SCRAM-SHA-512",
+        ["sasl.jaas.config"] = "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"admin\" password=\"secret\";",
+        ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        ["super.users"] = "User:admin;User:ANONYMOUS",
+    },
+});
+
+public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClassFixture<RuledCluster>, IDisposable
+{
+    private readonly string _settings = Path.GetTempFileName();
+
+    private AdminClient Admin => cluster.Broker.Client.Admin;
+
+    public void Dispose() => File.Delete(_settings);
+
+    [Fact]
+    public async Task The_answer_is_what_the_broker_does_for_random_rules_with_seed_43()
+    {
+        var random = new Random(43);
+        await using var client = await NewUserAsync("rita");
+        var (allowed, refused) = (0, 0);
+        for (var round = 0; round < 60; round++)
+        {
+            var rules = Enumerable.Range(0, random.Next(1, 9)).Select(_ => RandomRule()).Distinct().ToList();
+            (await Admin.CreateAclsAsync(rules)).ThrowIfFailed();
+            foreach (var topic in new[] { "orders", "order-book", "audit" })
+            {
+                // The broker tells a client what it may do, and refuses if the client may not even describe the topic.
+                var onTopic = (await client.Admin.DescribeTopicsAsync([topic], includeAuthorizedOperations: true)).Values.GetValueOrDefault(topic);
+                foreach (var (produces, operation) in new[] { (false, AclOperation.Read), (true, AclOperation.Write) })
+                {
+                    var answer = await AccessInquiry.AskAsync(Admin, new AccessQuestion("rita", produces, topic) { Host = "127.0.0.1" });
+                    Assert.True(
+                        answer.IsAllowed == (onTopic?.AuthorizedOperations!.Contains(operation) == true),
+                        $"{answer.Verdict} The broker disagrees, with the rules {string.Join("; ", rules)}");
+                    _ = answer.IsAllowed ? allowed++ : refused++;
+                }
+            }
+
+            (await Admin.DeleteAclsAsync([new(Principal: "User:rita"), new(Principal: "User:*"), new(Principal: "User:Rita")])).ThrowIfFailed();
+        }
+
+        Assert.True(allowed > 30 && refused > 30, $"Too one-sided: {allowed} allowed, {refused} refused.");
+
+        AclRule RandomRule() => new(
+            AclResourceType.Topic,
+            Any("orders", "order", "order*", "*", "*", "audit"),
+            Any("User:rita", "User:rita", "User:*", "User:Rita"),
+            Any(AclOperation.Read, AclOperation.Write, AclOperation.All, AclOperation.Describe),
+            Any(AclPermission.Allow, AclPermission.Allow, AclPermission.Allow, AclPermission.Deny),
+            Any(AclPattern.Literal, AclPattern.Literal, AclPattern.Prefixed),
+            Any("*", "*", "127.0.0.1", "10.0.0.7"));
+
+        T Any<T>(params T[] values) => values[random.Next(values.Length)];
+    }
+
+    [Fact]
+    public async Task The_commands_of_the_cure_let_the_client_read_and_delete_no_other_rule()
+    {
+        await using var vera = await NewUserAsync("vera");
+        await cluster.Broker.Client.SendAsync("orders", "a", "1");
+        await RunAsync("admin", "acl allow vera read --group 'vera*'");
+        (await RunAsync("admin", "acl deny vera describe delete --topic orders")).Succeeded();
+        (await RunAsync("admin", "acl deny vera alter --topic orders --prefix")).Succeeded();
+        await Assert.ThrowsAsync<ClientException>(() => vera.Admin.DescribeTopicAsync("orders"));
+
+        const string why = "acl why vera consume --topic orders --group vera-1";
+        var refused = await RunAsync("admin", why);
+        Assert.Equal(ExitCodes.Failure, refused.ExitCode);
+        Assert.Contains("User:vera may not consume from the topic 'orders' with the group 'vera-1'.", refused.Output);
+        Assert.Contains("A rule denies it, whatever others allow: deny User:vera describe on the topic 'orders'.", refused.Output);
+        Assert.Contains("\"allow User:vera read on the group 'vera*'\" does not apply: its * is no wildcard.", refused.Output);
+        foreach (var cure in JsonNode.Parse((await RunAsync("admin", $"{why} --output json")).Output)!["cures"]!.AsArray())
+        {
+            var command = ((string)cure!["cure"]!)["milena ".Length..];
+            (await RunAsync("admin", command.StartsWith("acl delete", StringComparison.Ordinal) ? $"{command} --yes" : command)).Succeeded();
+        }
+
+        Assert.Contains("A rule allows it: allow User:vera read on the group 'vera-1'.", (await RunAsync("admin", why)).Succeeded());
+        Assert.Equal(2, (await Admin.DescribeAclsAsync(new(Principal: "User:vera", Permission: AclPermission.Deny))).Count);
+        await using var consumer = vera.CreateConsumer<string, string>(["orders"], "vera-1");
+        await using var records = consumer.GetAsyncEnumerator();
+        Assert.True(await records.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(2)));
+    }
+
+    [Fact]
+    public async Task The_answer_names_super_users_hosts_the_audit_topic_and_what_it_cannot_know()
+    {
+        await using var hugo = await NewUserAsync("hugo");
+        (await RunAsync("admin", "acl allow hugo write --topic '*' --host 10.0.0.7")).Succeeded();
+        (await RunAsync("admin", "acl allow hugo describe --cluster")).Succeeded();
+        Assert.Contains("one of super.users", (await RunAsync("admin", "acl why admin produce --topic orders")).Succeeded());
+        Assert.Contains("From 10.0.0.7 the client may.", (await RunAsync("admin", "acl why hugo produce --topic orders")).Output);
+        Assert.Contains(
+            "milena acl allow hugo write --topic orders --host 10.0.0.8",
+            (await RunAsync("admin", "acl why hugo produce --topic orders --host 10.0.0.8")).Output);
+        Assert.Contains("This is the audit topic.", (await RunAsync("admin", "acl why hugo produce --topic audit --host 10.0.0.7")).Output);
+        Assert.Contains("By the rules alone, User:admin may not", (await RunAsync("hugo", "acl why admin produce --topic orders")).Output);
+        Assert.Contains("No user 'hgo' has a password", (await RunAsync("admin", "acl why hgo consume --topic orders")).Output);
+        Assert.Equal(ExitCodes.Usage, (await RunAsync("admin", "acl why hugo consume --topic orders --host localhost")).ExitCode);
+    }
+
+    [Fact]
+    public async Task The_answer_counts_the_groups_of_a_token_and_names_those_that_would_change_it()
+    {
+        (await RunAsync("admin", "role grant Group:sales DeveloperRead --topic leads")).Succeeded();
+        (await RunAsync("admin", "acl deny Group:guests read --topic leads")).Succeeded();
+        const string why = "acl why tina consume --topic leads";
+        Assert.Contains("As a member of Group:sales, by its token or in a directory, the client may.", (await RunAsync("admin", why)).Output);
+        var allowed = (await RunAsync("admin", $"{why} --member-of sales")).Succeeded();
+        Assert.Contains("A rule allows it: allow Group:sales read on the topic 'leads'.", allowed);
+        Assert.Contains("As a member of Group:guests, by its token or in a directory, the client may not.", allowed);
+        var refused = await RunAsync("admin", $"{why} --member-of sales --member-of Group:guests");
+        Assert.Equal(ExitCodes.Failure, refused.ExitCode);
+        Assert.Contains("\"deny Group:guests read on the topic 'leads'\" holds for more than this question", refused.Output);
+    }
+
+    [Fact]
+    public async Task A_role_gives_its_rights_until_it_is_revoked_and_other_roles_keep_theirs()
+    {
+        await using var rosa = await NewUserAsync("rosa");
+        (await RunAsync("admin", "role grant rosa DeveloperWrite --topic order --prefixed")).Succeeded();
+        (await RunAsync("admin", "role grant rosa Operator")).Succeeded();
+        (await RunAsync("admin", "role grant rosa clusteradmin")).Succeeded();
+        Assert.Equal(["ClusterAdmin everything", "Operator everything", "DeveloperWrite topics that begin with 'order'"], await RolesAsync());
+
+        Assert.Contains("Those that Operator on everything needs stay.", (await RunAsync("admin", "role revoke rosa ClusterAdmin")).Succeeded());
+        Assert.Equal(["Operator everything", "DeveloperWrite topics that begin with 'order'"], await RolesAsync());
+        Assert.Equal([AclOperation.Write, AclOperation.Describe, AclOperation.DescribeConfigs], await RightsAsync());
+
+        (await RunAsync("admin", "role revoke rosa DeveloperWrite --topic order --prefixed")).Succeeded();
+        Assert.Equal([AclOperation.Describe, AclOperation.DescribeConfigs], await RightsAsync());
+        (await RunAsync("admin", "role revoke rosa Operator")).Succeeded();
+        Assert.Empty(await Admin.DescribeAclsAsync(new(Principal: "User:rosa")));
+
+        async Task<IEnumerable<string>> RolesAsync() =>
+            JsonNode.Parse($"[{(await RunAsync("admin", "role list --user rosa --output json")).Succeeded().Trim().Replace('\n', ',')}]")!.AsArray()
+                .Select(row => $"{row!["role"]} {row["on"]}");
+
+        async Task<IEnumerable<AclOperation>> RightsAsync() =>
+            (await rosa.Admin.DescribeTopicsAsync(["orders"], includeAuthorizedOperations: true)).Values["orders"].AuthorizedOperations!.Order();
+    }
+
+    [Theory]
+    [InlineData("role grant nils Reader --topic a", "'Reader' is no role")]
+    [InlineData("role grant nils DeveloperRead", "is granted on resources of these kinds")]
+    [InlineData("role grant nils ResourceOwner --topic a --cluster", "is granted on resources of these kinds")]
+    [InlineData("role grant nils SystemAdmin --topic a", "is for the whole cluster")]
+    [InlineData("role revoke nils DeveloperRead --topic a", "has no rule of DeveloperRead")]
+    public async Task A_role_that_does_not_fit_changes_nothing(string command, string refusal)
+    {
+        var run = await RunAsync("admin", command);
+        Assert.NotEqual(ExitCodes.Success, run.ExitCode);
+        Assert.Contains(refusal, run.Errors);
+        Assert.Empty(await Admin.DescribeAclsAsync(new(Principal: "User:nils")));
+    }
+
+    [Theory]
+    [InlineData("acl allow wanda read --group 'vera*'", "write 'vera' with --prefixed")]
+    [InlineData("acl deny wanda read --topic 'eu-*' --prefixed", "write 'eu-' with --prefixed")]
+    [InlineData("acl allow wanda write --transactional-id '*-tx'", "with * alone for all")]
+    [InlineData("acl allow wanda read write --topic a,b", "fits no topic")]
+    [InlineData("acl allow 'wanda*' read --topic a", "a rule is for one user")]
+    [InlineData("acl allow user:wanda read --topic a", "write User:wanda")]
+    [InlineData("role grant group:wanda DeveloperRead --topic a", "write Group:wanda")]
+    [InlineData("acl allow wanda read --topic a --host 10.0.0.0/8", "one IP address")]
+    [InlineData("quota set --user 'wanda*' producer_byte_rate=1000", "write 'default'")]
+    public async Task A_name_that_is_no_pattern_is_taken_with_one_warning(string command, string warning)
+    {
+        var run = await RunAsync("admin", command);
+        Assert.Equal(ExitCodes.Success, run.ExitCode);
+        Assert.Contains(warning, Assert.Single(run.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)));
+    }
+
+    [Fact]
+    public async Task A_user_without_rights_is_not_told_that_there_is_nothing()
+    {
+        await using var nora = await NewUserAsync("nora");
+        foreach (var (command, what) in new[]
+        {
+            ("topic list", "topic"), ("topic list --unhealthy", "topic"), ("group list", "group"), ("transaction list", "transactional id"),
+            ("transaction hanging", "topic"),
+        })
+        {
+            Assert.StartsWith($"You may see no {what}.", (await RunAsync("nora", command)).Succeeded());
+        }
+
+        var registry = new UriBuilder(cluster.Broker.SchemaRegistryUrl) { UserName = "nora", Password = "secret" }.Uri.AbsoluteUri;
+        Assert.StartsWith("You may see no subject.", (await Run.OfAsync(["schema", "subjects", "--registry", registry])).Succeeded());
+        Assert.Equal("There are no such groups.\n", (await RunAsync("admin", "group list nothing")).Succeeded());
+        Assert.Equal("There are no such transactional producers.\n", (await RunAsync("admin", "transaction list")).Succeeded());
+    }
+
+    [GeneratedRegex("'([^']*)'|(\\S+)")]
+    private static partial Regex Words();
+
+    private async Task<MilenaClient> NewUserAsync(string user)
+    {
+        await Admin.SetScramPasswordAsync(user, "secret");
+        return MilenaClient.Connect(
+            cluster.Broker.BootstrapServers,
+            new ClientOptions { AllowTopicCreation = false, Security = new() { Sasl = new() { User = user, Password = "secret" } } });
+    }
+
+    /// <param name="command">As typed in a shell, without the program.</param>
+    private async Task<Run> RunAsync(string user, string command)
+    {
+        await File.WriteAllTextAsync(
+            _settings, $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username={user}\nsasl.password=secret\n");
+        var words = Words().Matches(command).Select(word => word.Groups[1].Value + word.Groups[2].Value);
+        return await Run.OfAsync([.. words, "--server", cluster.Broker.BootstrapServers, "--config", _settings]);
+    }
+}

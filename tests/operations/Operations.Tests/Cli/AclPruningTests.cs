@@ -1,0 +1,47 @@
+using Milena.Cli;
+
+namespace Milena.Operations.Tests.Cli;
+
+public sealed class AclPruningTests(RuledCluster cluster) : IClassFixture<RuledCluster>, IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-pruning-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public async Task The_login_keeps_its_user_and_rules_and_the_right_to_delete_rules_goes_last()
+    {
+        Write("password", "secret");
+        await PruneAsync("admin", """
+            users: {ci: {password: {file: password}}, zed: {password: {file: password}}}
+            rules:
+              - {user: '*', allow: all, cluster: true, topics: shared}
+              - {user: ci, allow: read, topics: orders}
+              - {user: zed, allow: read, topics: orders}
+            """);
+        var run = await PruneAsync("ci", "{users: {}, rules: []}", "plan");
+        Assert.Equal(["- user zed", "- rules of User:zed", "- rules of User:*"], run.Lines.Where(line => line[0] == '-'));
+        Assert.EndsWith("on the cluster", run.Lines.Last(line => line.Contains("allow", StringComparison.Ordinal)), StringComparison.Ordinal);
+        Assert.Contains("The rules of User:ci are not in the file, and not pruned", run.Errors, StringComparison.Ordinal);
+
+        // A file that has rules for the login says what it is to have.
+        run = await PruneAsync("ci", "rules: [{user: ci, allow: all, cluster: true}]");
+        Assert.Contains("- rules of User:ci", run.Lines);
+    }
+
+    private async Task<Run> PruneAsync(string user, string text, string command = "apply")
+    {
+        var login = Write("login", $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username={user}\nsasl.password=secret\n");
+        string[] words = [command, Write("file.yaml", text), "--prune", "--server", cluster.Broker.BootstrapServers, "--config", login];
+        var run = await Run.OfAsync(command == "apply" ? [.. words, "--yes"] : words);
+        Assert.True(run.ExitCode == ExitCodes.Success, run.Errors);
+        return run;
+    }
+
+    private string Write(string name, string text)
+    {
+        var path = Path.Combine(_folder, name);
+        File.WriteAllText(path, text);
+        return path;
+    }
+}

@@ -1,0 +1,198 @@
+using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Json.Nodes;
+using Milena.Cli;
+using Milena.Client;
+using Milena.Model;
+using Milena.Testing;
+using Milena.Wire;
+
+namespace Milena.Operations.Tests.Cli;
+
+/// <summary>Two nodes that ask every client for a login. Clients within the process are anonymous, and as super users prepare tests.</summary>
+public sealed class ClosedCluster() : MilenaFixture(new TestBrokerOptions
+{
+    Nodes = 2,
+    Rest = true,
+    Topics = [new("orders"), new("secret"), new("shared", Partitions: 2, ReplicationFactor: 1)],
+    Settings = new Dictionary<string, string>
+    {
+        ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT",
+        ["milena.add-scram"] = $"SCRAM-SHA-512=[name=broker,password={Password}]",
+        ["sasl.mechanism.inter.broker.protocol"] = "SCRAM-SHA-512",
+        ["sasl.jaas.config"] = $"org.apache.kafka.common.security.scram.ScramLoginModule required username=\"broker\" password=\"{Password}\";",
+        ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        ["super.users"] = "User:broker;User:ANONYMOUS",
+    },
+})
+{
+    public const string Password = "wonderland";
+}
+
+public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFixture<ClosedCluster>, IDisposable
+{
+    private readonly string _settings = Path.GetTempFileName();
+
+    public void Dispose() => File.Delete(_settings);
+
+    [Fact]
+    public async Task A_user_logs_in_with_its_password_and_may_do_what_its_rules_say()
+    {
+        await MilenaAsync(["user", "set", "alice"], typed: "secret");
+        await using var alice = Connect("alice", "secret");
+        await UntilAsync(() => SeesAsync(alice), "alice logs in, and sees nothing");
+        await MilenaAsync("acl", "allow", "alice", "produce", "--topic", "orders");
+        await MilenaAsync("acl", "allow", "alice", "consume", "--topic", "orders", "--group", "billing");
+        await UntilAsync(() => SeesAsync(alice, "orders"), "alice sees her topic and no other");
+        await UntilAsync(() => SucceedsAsync(() => alice.SendAsync("orders", "a", "1").AsTask()), "alice writes");
+        string? read = null;
+        await UntilAsync(() => SucceedsAsync(async () => read = await ReadAsync(alice)), "alice reads");
+        Assert.Equal("1", read);
+        Assert.Equal(
+            ErrorCode.TopicAuthorizationFailed, (await Assert.ThrowsAsync<ClientException>(() => alice.SendAsync("secret", "a", "1").AsTask())).Code);
+        await using var stranger = Connect("alice", "guessed");
+        var refusal = await Assert.ThrowsAsync<ClientException>(() => stranger.Admin.ListTopicsAsync());
+        Assert.Equal(ErrorCode.SaslAuthenticationFailed, refusal.Code);
+        Assert.Contains("wrong user name or password", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_rules_for_a_service_hold_at_the_brokers_of_other_nodes_too()
+    {
+        using var http = new HttpClient();
+        await MilenaAsync("acl", "allow", "Service:rest-proxy", "produce", "--topic", "shared");
+        await UntilAsync(async () => await WrittenAsync() == 2, "the REST proxy writes to both nodes");
+        await MilenaAsync("acl", "deny", "Service:rest-proxy", "write", "--topic", "shared");
+        await UntilAsync(async () => await WrittenAsync() == 0, "the REST proxy writes to neither node");
+        await MilenaAsync("acl", "delete", "--yes", "--topic", "shared", "--only", "deny");
+        await UntilAsync(async () => await WrittenAsync() == 2, "the REST proxy writes as before");
+
+        async Task<int> WrittenAsync()
+        {
+            using var records = new StringContent("""{"records":[{"value":"QQ==","partition":0},{"value":"QQ==","partition":1}]}""", Encoding.UTF8);
+            records.Headers.ContentType = new MediaTypeHeaderValue("application/vnd.kafka.binary.v2+json");
+            using var answer = await http.PostAsync(new Uri($"{cluster.Broker.RestUrl}/topics/shared"), records);
+            return JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["offsets"]?.AsArray().Count(one => one!["offset"] is not null) ?? 0;
+        }
+    }
+
+    [Fact]
+    public async Task A_wrong_password_is_told_as_such()
+    {
+        await File.WriteAllTextAsync(
+            _settings, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=broker\nsasl.password=guessed\n");
+        var run = await Run.OfAsync(["topic", "list", "--server", cluster.Broker.BootstrapServers, "--command-config", _settings]);
+        Assert.Equal(ExitCodes.Unreachable, run.ExitCode);
+        Assert.StartsWith("milena: The broker refuses the login of 'broker' by SCRAM-SHA-512: ", run.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("milena start", run.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_super_user_is_not_deleted_without_a_warning()
+    {
+        await File.WriteAllTextAsync(
+            _settings,
+            $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=broker\nsasl.password={ClosedCluster.Password}\n");
+        var run = await Run.OfAsync(["user", "delete", "broker", "--server", cluster.Broker.BootstrapServers, "--command-config", _settings]);
+        Assert.Equal(ExitCodes.Usage, run.ExitCode);
+        Assert.StartsWith("milena: broker is one of super.users", run.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_backup_keeps_what_a_user_with_fewer_rights_cannot_read()
+    {
+        var folder = Directory.CreateTempSubdirectory("milena-backup-").FullName;
+        try
+        {
+            var admin = cluster.Broker.Client;
+            await admin.SendAsync("orders", "a", "1");
+            (await admin.Admin.AlterGroupOffsetsAsync("audit", new Dictionary<TopicPartition, CommittedOffset> { [new("orders", 0)] = new(1, "") }))
+                .ThrowIfFailed();
+            await admin.Admin.AlterConfigAsync(ConfigResource.Group("audit"), "consumer.session.timeout.ms", "50000");
+            var manifest = Path.Combine(folder, "manifest.json");
+            await UntilAsync(
+                async () =>
+                {
+                    await MilenaAsync("backup", folder, "--topics", "orders");
+                    return (await File.ReadAllTextAsync(manifest)).Contains("\"50000\"", StringComparison.Ordinal);
+                },
+                "both nodes have heard of the group's setting");
+            await MilenaAsync(["user", "set", "bob"], typed: "secret");
+            AclOperation[] allowed = [AclOperation.Read, AclOperation.DescribeConfigs];
+            (await admin.Admin.CreateAclsAsync([.. allowed.Select(operation => new AclRule(AclResourceType.Topic, "orders", "User:bob", operation))]))
+                .ThrowIfFailed();
+            await File.WriteAllTextAsync(
+                _settings, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=bob\nsasl.password=secret\n");
+            Run? run = null;
+            // Before the rules have come, there is no topic, and nothing to copy.
+            await UntilAsync(
+                async () => (run = await Run.OfAsync(["backup", folder, "--topics", "orders", "--server", cluster.Broker.BootstrapServers, "--command-config", _settings]))
+                    is { ExitCode: ExitCodes.Success } && run.Output.Contains(" of 1 topic ", StringComparison.Ordinal),
+                "bob copies the topic");
+            Assert.Contains("The settings of the group 'audit' in the backup are those of an earlier run", run!.Errors, StringComparison.Ordinal);
+            var backup = await File.ReadAllTextAsync(manifest);
+            Assert.Contains("""{"consumer.session.timeout.ms":"50000"}""", backup, StringComparison.Ordinal);
+            Assert.Contains("\"audit\":{\"offset\":1,", backup, StringComparison.Ordinal);
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    private MilenaClient Connect(string user, string password) => MilenaClient.Connect(
+        cluster.Broker.BootstrapServers,
+        new ClientOptions { AllowTopicCreation = false, Security = new() { Sasl = new() { User = user, Password = password } } });
+
+    private static async Task<string?> ReadAsync(MilenaClient client)
+    {
+        await using var consumer = client.CreateConsumer<string, string>(["orders"], "billing");
+        await using var orders = consumer.GetAsyncEnumerator();
+        Assert.True(await orders.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(2)));
+        return orders.Current.Value;
+    }
+
+    /// <returns>False too where a node does not know the user yet.</returns>
+    private static async Task<bool> SeesAsync(MilenaClient client, params string[] topics)
+    {
+        List<string> seen = [];
+        return await SucceedsAsync(async () => seen.AddRange((await client.Admin.ListTopicsAsync()).Select(topic => topic.Name)))
+            && seen.SequenceEqual(topics);
+    }
+
+    private Task MilenaAsync(params string[] arguments) => MilenaAsync(arguments, typed: null);
+
+    /// <summary>Runs a command as the first user.</summary>
+    private async Task MilenaAsync(string[] arguments, string? typed)
+    {
+        await File.WriteAllTextAsync(
+            _settings,
+            $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=broker\nsasl.password={ClosedCluster.Password}\n");
+        var run = await Run.OfAsync([.. arguments, "--server", cluster.Broker.BootstrapServers, "--command-config", _settings], typed);
+        Assert.True(run.ExitCode == ExitCodes.Success, run.Errors);
+    }
+
+    /// <returns>False where the cluster refuses: users and rules reach its nodes one after the other.</returns>
+    private static async Task<bool> SucceedsAsync(Func<Task> ask)
+    {
+        try
+        {
+            await ask();
+            return true;
+        }
+        catch (Exception e) when (e is ClientException or IOException)
+        {
+            return false;
+        }
+    }
+
+    private static async Task UntilAsync(Func<Task<bool>> condition, string what)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        while (!await condition())
+        {
+            Assert.False(patience.IsCancellationRequested, $"Not within two minutes: {what}");
+            await Task.Delay(50);
+        }
+    }
+}

@@ -1,0 +1,257 @@
+using System.Net.Http.Json;
+using System.Text;
+using Milena.Cli;
+using Milena.Client;
+using Milena.Model;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Cli;
+
+[Trait("Set", "Full")]
+public sealed class BackupCommandTests(BackupCommandTests.Source milena) : CommandTest(milena), IClassFixture<BackupCommandTests.Source>, IDisposable
+{
+    private static readonly DateTimeOffset Noon = new(2026, 5, 1, 12, 0, 0, TimeSpan.Zero);
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-backup-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public async Task A_cluster_is_restored_in_another_with_all_that_it_had()
+    {
+        var orders = await FillAsync();
+        await using var other = await MilenaTestBroker.StartAsync(Options);
+        Assert.Equal(0, (await RunAsync("backup", _folder)).ExitCode);
+        // What comes later is added by the next run alone.
+        orders += 1;
+        await Client.SendAsync("orders", "late", "value", partition: 1, timestamp: Noon);
+        await CommitAsync("done", 1, await EndAsync("orders", 1));
+        var second = await RunAsync("backup", _folder, "--topics", "orders");
+        Assert.Equal((0, $"Copied 1 new record of 1 topic to {_folder}.\n"), (second.ExitCode, second.Output));
+        Assert.Contains("Set them anew after restoring: alice.", second.Errors);
+
+        var restored = await Run.OfAsync(["restore", _folder, "--server", other.BootstrapServers]);
+        var all = orders + 2 + await EndAsync("_schemas", 0);
+        Assert.Equal((0, $"Restored {all} records of 3 topics, and the offsets of 3 groups."), (restored.ExitCode, restored.Output.Trim()));
+
+        Assert.Equal(await ReadAsync(Client, "orders", orders), await ReadAsync(other.Client, "orders", orders));
+        Assert.Equal(await ReadAsync(Client, "states", 2), await ReadAsync(other.Client, "states", 2));
+        Assert.Equal(orders, (await other.Client.Admin.ListOffsetsAsync("orders", OffsetSpec.Latest)).Sum(end => end.Value.Offset));
+        foreach (var (group, partition) in new[] { ("halfway", 0), ("done", 0), ("done", 1) })
+        {
+            Assert.Equal(await NextOfAsync(Client, group, partition), await NextOfAsync(other.Client, group, partition));
+        }
+
+        // Its first two records were deleted before.
+        Assert.Equal(2, (await other.Client.Admin.ListShareOffsetsAsync(["sharers"]))["sharers"][new TopicPartition("orders", 0)].Offset);
+        Assert.Equal("50000", (await other.Client.Admin.DescribeConfigsAsync(ConfigResource.Group("halfway")))["consumer.session.timeout.ms"].Value);
+        Assert.Equal("2000000", (await other.Client.Admin.DescribeConfigsAsync(ConfigResource.AllBrokers))["message.max.bytes"].Value);
+        var settings = await other.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("states"));
+        Assert.Equal(("compact", "LogAppendTime"), (settings["cleanup.policy"].Value, settings["message.timestamp.type"].Value));
+        Assert.Equal(
+            ConfigSource.Default, (await other.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("orders")))["message.timestamp.type"].Source);
+        Assert.Equal(await Client.Admin.DescribeAclsAsync(), await other.Client.Admin.DescribeAclsAsync());
+        Assert.Equal(1e6, (await other.Client.Admin.DescribeQuotasAsync())[new QuotaEntity("alice")]["producer_byte_rate"]);
+        using var http = new HttpClient();
+        Assert.Contains("\\\"string\\\"", await http.GetStringAsync($"{other.SchemaRegistryUrl}/subjects/orders-value/versions/1"));
+
+        var again = await Run.OfAsync(["restore", _folder, "--server", other.BootstrapServers]);
+        Assert.Equal(
+            (ExitCodes.Failure, "milena: These topics have records already: _schemas, orders, states. Nothing was changed.\n"),
+            (again.ExitCode, again.Errors));
+    }
+
+    [Fact]
+    public async Task A_compacted_topic_that_may_have_forgotten_keys_is_copied_anew()
+    {
+        var topic = NewName("forgetful");
+        await Client.Admin.CreateTopicAsync(
+            topic, partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["delete.retention.ms"] = "0" });
+        await Client.SendAsync(topic, "key", "value");
+        for (var run = 0; run < 2; run++)
+        {
+            Assert.Equal($"Copied 1 new record of 1 topic to {_folder}.\n", (await RunAsync("backup", _folder, "--topics", topic)).Output);
+        }
+
+        Assert.Equal("00000000000000000000.1.log", Path.GetFileName(Assert.Single(Directory.GetFiles(Path.Combine(_folder, $"{topic}-0")))));
+        Assert.Equal(0, (await RunAsync("restore", _folder, "--append", "--dry-run")).ExitCode);
+        // The other test copies all topics.
+        await Client.Admin.DeleteTopicAsync(topic);
+    }
+
+    [Fact]
+    public async Task Records_keep_times_that_new_topics_refuse()
+    {
+        var topic = NewName("planned");
+        await Client.Admin.CreateTopicAsync(
+            topic, partitions: 1, configs: new Dictionary<string, string> { ["message.timestamp.after.max.ms"] = $"{long.MaxValue}" });
+        await Client.SendAsync(topic, "key", "value", timestamp: DateTimeOffset.UtcNow.AddDays(2));
+        Assert.Equal(0, (await RunAsync("backup", _folder, "--topics", topic)).ExitCode);
+        await Client.Admin.DeleteTopicAsync(topic);
+        var restored = await RunAsync("restore", _folder, "--topics", topic);
+        Assert.Equal((0, "Restored 1 record of 1 topic, and the offsets of 0 groups.\n"), (restored.ExitCode, restored.Output));
+        var settings = await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic));
+        Assert.Equal($"{long.MaxValue}", settings["message.timestamp.after.max.ms"].Value);
+        Assert.Equal(ConfigSource.Default, settings["message.timestamp.before.max.ms"].Source);
+        // The other test copies all topics.
+        await Client.Admin.DeleteTopicAsync(topic);
+    }
+
+    [Fact]
+    public async Task A_backup_that_is_damaged_or_incomplete_is_refused_with_the_name_of_the_file()
+    {
+        var topic = NewName("damaged");
+        await Client.SendAsync(topic, "key", "value", partition: 0);
+        var manifest = Path.Combine(_folder, "manifest.json");
+        Assert.Equal(
+            (ExitCodes.Failure, $"milena: {manifest} is missing: {_folder} holds no backup, or one that was not completed.\n"), await RefusalAsync());
+        Assert.Equal(0, (await RunAsync("backup", _folder, "--topics", topic)).ExitCode);
+        Assert.Equal(0, (await RunAsync("restore", _folder, "--append", "--dry-run")).ExitCode);
+
+        var file = Path.Combine(_folder, $"{topic}-0", "00000000000000000000.log");
+        var bytes = await File.ReadAllBytesAsync(file);
+        bytes[^1] ^= 1;
+        await File.WriteAllBytesAsync(file, bytes);
+        Assert.Equal((ExitCodes.Failure, $"milena: {file} is damaged: its checksum is wrong.\n"), await RefusalAsync());
+        File.Delete(file);
+        Assert.StartsWith($"milena: {file} is missing", (await RefusalAsync()).Errors);
+        await File.WriteAllTextAsync(manifest, (await File.ReadAllTextAsync(manifest)).Replace("\"records\":1", "\"records\":2"));
+        Assert.Equal((ExitCodes.Failure, $"milena: {manifest} is damaged: its checksum is wrong.\n"), await RefusalAsync());
+        // The other test copies all topics.
+        await Client.Admin.DeleteTopicAsync(topic);
+    }
+
+    [Fact]
+    public async Task A_group_with_members_is_named_and_not_counted()
+    {
+        var (topic, group) = (NewName("read"), NewName("readers"));
+        await Client.Admin.CreateTopicAsync(topic, partitions: 1);
+        await Client.SendAsync(topic, "key", "value");
+        var offsets = new Dictionary<TopicPartition, CommittedOffset> { [new(topic, 0)] = new(1, "") };
+        (await Client.Admin.AlterGroupOffsetsAsync(group, offsets)).ThrowIfFailed();
+        Assert.Equal(0, (await RunAsync("backup", _folder, "--topics", topic)).ExitCode);
+        (await Client.Admin.DeleteGroupsAsync([group])).ThrowIfFailed();
+        var other = NewName("other");
+        await Client.Admin.CreateTopicAsync(other, partitions: 1);
+        await Client.SendAsync(other, "key", "value");
+        await using (var member = Client.CreateConsumer<string, string>([other], group))
+        {
+            using var deadline = new CancellationTokenSource(Patience);
+            await member.NextAsync(deadline.Token);
+            Assert.Contains(
+                $"The group '{group}' has members", (await RunAsync("restore", _folder, "--append", "--topics", topic, "--dry-run")).Errors);
+            var restored = await RunAsync("restore", _folder, "--append", "--topics", topic);
+            Assert.Equal((0, "Restored 1 record of 1 topic, and the offsets of 0 groups.\n"), (restored.ExitCode, restored.Output));
+            Assert.StartsWith($"The group '{group}' does not go on where it was", restored.Errors);
+        }
+
+        // The other test copies all topics.
+        (await Client.Admin.DeleteTopicsAsync([topic, other])).ThrowIfFailed();
+    }
+
+    private async Task<(int ExitCode, string Errors)> RefusalAsync()
+    {
+        var run = await RunAsync("restore", _folder, "--append");
+        return (run.ExitCode, run.Errors);
+    }
+
+    /// <summary>Topics with all that records and logs can have, three groups, a schema, settings, and a user with a rule and a quota.</summary>
+    /// <returns>How many records can be read in the topic 'orders'.</returns>
+    private async Task<int> FillAsync()
+    {
+        await Client.Admin.CreateTopicAsync("orders", partitions: 2, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+        await Client.Admin.CreateTopicAsync(
+            "states",
+            partitions: 1,
+            configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["message.timestamp.type"] = "LogAppendTime" });
+        await Client.SendAsync("states", "a", "1");
+        await Client.SendAsync("states", "a", (string?)null);
+        for (var i = 0; i < 6; i++)
+        {
+            await Client.SendAsync<string, string>(
+                "orders", i == 3 ? null : $"{i}", i == 4 ? null : $"value {i}", [new("h", [1, 2]), new("h", null)], 0, Noon.AddMinutes(i));
+        }
+
+        await Client.Admin.DeleteRecordsAsync(new TopicPartition("orders", 0), before: 2);
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "billing" });
+        foreach (var commits in new[] { false, true })
+        {
+            await using var transaction = await producer.BeginTransactionAsync();
+            await producer.SendAsync("orders", Encoding.UTF8.GetBytes(commits ? "kept" : "aborted"), [], partition: 0, timestamp: Noon);
+            if (commits)
+            {
+                await transaction.CommitAsync();
+            }
+        }
+
+        // It is decided when the client is answered, and in the log when its coordinator has written so.
+        await Wait.UntilAsync(
+            async () => (await Client.Admin.DescribeTransactionsAsync(["billing"]))["billing"].State == "CompleteCommit", Patience,
+            () => "the transaction is complete");
+        await CommitAsync("halfway", 0, 4);
+        await CommitAsync("done", 0, await EndAsync("orders", 0));
+        (await Client.Admin.AlterShareOffsetsAsync("sharers", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 4 })).ThrowIfFailed();
+        await Client.Admin.AlterConfigAsync(ConfigResource.Group("halfway"), "consumer.session.timeout.ms", "50000");
+        await Client.Admin.AlterConfigAsync(ConfigResource.AllBrokers, "message.max.bytes", "2000000");
+        using var http = new HttpClient();
+        using var registered = await http.PostAsJsonAsync(
+            $"{milena.Broker.SchemaRegistryUrl}/subjects/orders-value/versions", new { schema = "\"string\"" });
+        registered.EnsureSuccessStatusCode();
+        (await Client.Admin.CreateAclsAsync([new AclRule(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read)])).ThrowIfFailed();
+        await Client.Admin.AlterQuotasAsync(new QuotaEntity("alice"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1e6 });
+        await Client.Admin.SetScramPasswordAsync("alice", "secret");
+        return 5;
+    }
+
+    private async Task CommitAsync(string group, int partition, long offset) =>
+        (await Client.Admin.AlterGroupOffsetsAsync(group, new Dictionary<TopicPartition, CommittedOffset> { [new("orders", partition)] = new(offset, "note") })).ThrowIfFailed();
+
+    private async Task<long> EndAsync(string topic, int partition) =>
+        (await Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest))[partition].Offset!.Value;
+
+    /// <summary>Records as text, without their offsets.</summary>
+    private static async Task<IReadOnlyList<string>> ReadAsync(MilenaClient client, string topic, int count)
+    {
+        using var deadline = new CancellationTokenSource(Patience);
+        await using var consumer = client.CreateConsumer<string, string>([topic], group: null, new ConsumerOptions { ReadCommitted = true });
+        var records = new List<ConsumedRecord<string, string>>();
+        while (records.Count < count)
+        {
+            records.Add(await consumer.NextAsync(deadline.Token));
+        }
+
+        return [.. records.OrderBy(record => record.Partition).ThenBy(record => record.Offset).Select(TextOf)];
+    }
+
+    private static string TextOf(ConsumedRecord<string, string> record) =>
+        $"{record.Partition} {record.Timestamp:O} {record.Key ?? "null"}={record.Value ?? "null"} {string.Join(',', record.Headers.Select(header => $"{header.Key}:{(header.Value is null ? "null" : Convert.ToHexString(header.Value))}"))}";
+
+    /// <summary>What a group reads next, and the note that it has left.</summary>
+    private static async Task<string> NextOfAsync(MilenaClient client, string group, int partition)
+    {
+        var place = new TopicPartition("orders", partition);
+        var committed = (await client.Admin.ListGroupOffsetsAsync(group))[place];
+        if (committed.Offset == (await client.Admin.ListOffsetsAsync("orders", OffsetSpec.Latest))[partition].Offset)
+        {
+            return $"the end, {committed.Metadata}";
+        }
+
+        using var deadline = new CancellationTokenSource(Patience);
+        await using var consumer = client.CreateConsumer<string, string>(group: null, new ConsumerOptions { ReadCommitted = true });
+        consumer.Assign(new Dictionary<TopicPartition, long> { [place] = committed.Offset });
+        return $"{TextOf(await consumer.NextAsync(deadline.Token))}, {committed.Metadata}";
+    }
+
+    private static TestBrokerOptions Options => new()
+    {
+        SchemaRegistry = true,
+        Settings = new Dictionary<string, string>
+        {
+            ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            ["super.users"] = "User:ANONYMOUS",
+        },
+    };
+
+    public sealed class Source() : MilenaFixture(Options);
+}

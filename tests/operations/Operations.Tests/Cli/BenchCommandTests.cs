@@ -1,0 +1,26 @@
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Cli;
+
+/// <summary>The lines that scripts read out of Kafka's own tools.</summary>
+public sealed class BenchCommandTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>
+{
+    [Fact]
+    public async Task Producing_and_consuming_are_told_in_the_lines_of_Kafkas_tools()
+    {
+        var topic = NewName("measured");
+        (await RunAsync("topic", "create", topic, "--partitions", "2")).Succeeded();
+        Assert.Matches(
+            @"^500 records sent, \d+\.\d{6} records/sec \(\d+\.\d\d MB/sec\), \d+\.\d\d ms avg latency, \d+\.\d\d ms max latency, \d+ ms 50th, \d+ ms 95th, \d+ ms 99th, \d+ ms 99\.9th\.$",
+            (await RunAsync("bench", "produce", topic, "--records", "500", "--size", "100", "--set", "acks=1")).Lines[^1]);
+        var consumed = (await RunAsync("bench", "consume", topic)).Lines;
+        Assert.Equal("start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec", consumed[0]);
+        // The first record finds the leaders, and is not measured.
+        Assert.Equal("501", consumed[1].Split(", ")[4]);
+        var (average, percentiles) = ((await RunAsync("bench", "end-to-end", topic, "--records", "20")).Lines is [.., var one, var two])
+            ? (one, two)
+            : ("", "");
+        Assert.Matches(@"^Avg latency: \d+\.\d{4} ms$", average);
+        Assert.Matches(@"^Percentiles: 50th = \d+, 99th = \d+, 99\.9th = \d+$", percentiles);
+    }
+}

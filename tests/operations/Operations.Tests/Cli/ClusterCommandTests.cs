@@ -1,0 +1,93 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json;
+using Milena.Cli;
+using Milena.Client;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Cli;
+
+/// <summary>Settings, brokers and partitions.</summary>
+public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) : CommandTest(milena), IClassFixture<ClusterCommandTests.ThreeNodes>
+{
+    [Fact]
+    public async Task Settings_are_shown_with_their_meaning_and_source()
+    {
+        var topic = NewName("kept");
+        (await RunAsync("topic", "create", topic)).Succeeded();
+        (await RunAsync("config", "set", "topic", topic, "retention.ms=60000")).Succeeded();
+        var json = await RunUntilAsync(
+            run => run.Output.Contains("60000", StringComparison.Ordinal), "config", "describe", "topic", topic, "retention.ms", "--output", "json");
+        Assert.Equal(
+            """{"setting":"retention.ms","value":"60000","source":"topic","meaning":"How long records are kept."}""" + "\n", json.Succeeded());
+        (await RunAsync("config", "reset", "topic", topic, "retention.ms")).Succeeded();
+        var reset = await RunUntilAsync(
+            run => run.Output.Contains("604800000", StringComparison.Ordinal), "config", "describe", "topic", topic, "retention.ms");
+        Assert.Matches(@"retention\.ms +604800000 +default ", reset.Succeeded());
+        (await RunAsync("config", "set", "broker", "all", "log.retention.ms=70000")).Succeeded();
+        var all = await RunUntilAsync(run => run.Output.Contains("70000", StringComparison.Ordinal), "config", "describe", "broker", "all");
+        Assert.Matches(@"log\.retention\.ms +70000 +all brokers +How long records are kept\.", all.Succeeded());
+        (await RunAsync("config", "reset", "broker", "all", "log.retention.ms")).Succeeded();
+        var threads = await RunAsync("config", "set", "broker", "1", "num.io.threads=9");
+        Assert.Contains("num.io.threads: No effect", threads.Succeeded(), StringComparison.Ordinal);
+        (await RunAsync("config", "reset", "broker", "1", "num.io.threads")).Succeeded();
+        var unknown = await RunAsync("config", "set", "topic", topic, "retention=1");
+        Assert.Equal((ExitCodes.Failure, ""), (unknown.ExitCode, unknown.Output));
+    }
+
+    [Fact]
+    public async Task The_cluster_tells_its_brokers_and_what_they_agree_on()
+    {
+        Assert.Equal(4, (await RunUntilAsync(run => run.Lines.Count == 4, "cluster", "brokers")).Lines.Count);
+        Assert.Contains("metadata.version", (await RunAsync("cluster", "features")).Succeeded());
+        using var quorum = JsonDocument.Parse((await RunAsync("cluster", "quorum", "--output", "json")).Succeeded());
+        Assert.Equal(3, quorum.RootElement.GetProperty("nodes").GetArrayLength());
+        Assert.Equal(4, (await RunUntilAsync(run => run.Lines.Count == 4, "partition", "directories")).Lines.Count);
+    }
+
+    [Fact]
+    public async Task Partitions_are_shared_out_among_the_brokers_that_are_named()
+    {
+        var topic = NewName("moved");
+        (await RunAsync("topic", "create", topic, "--partitions", "4", "--replicas", "1")).Succeeded();
+        (await RunUntilAsync(run => run.ExitCode == 0, "partition", "reassign", topic, "--brokers", "2,3", "--replicas", "2", "--wait")).Succeeded();
+        IReadOnlyList<PartitionDescription> partitions = [];
+        await Wait.UntilAsync(
+            async () => (partitions = (await Client.Admin.DescribeTopicAsync(topic)).Partitions).All(partition => partition.Replicas.Count == 2),
+            Patience, () => $"two replicas of each partition of {topic}");
+        Assert.All(partitions, partition => Assert.Equal([2, 3], partition.Replicas.Order()));
+        Assert.Equal(2, partitions.Count(partition => partition.Replicas[0] == 2));
+        (await RunAsync("partition", "elect", $"{topic}:0,1")).Succeeded();
+        var missing = await RunAsync("partition", "elect", $"{topic}:4");
+        Assert.Equal(
+            (ExitCodes.Failure, $"milena: The topic '{topic}' has no partition 4: its last one is 3.\n"), (missing.ExitCode, missing.Errors));
+    }
+
+    [Fact]
+    public async Task The_doctor_tells_what_to_do()
+    {
+        var topic = NewName("strict");
+        (await RunAsync("topic", "create", topic, "--replicas", "3", "--set", "min.insync.replicas=3")).Succeeded();
+        var findings = (await RunUntilAsync(run => run.Output.Contains(topic, StringComparison.Ordinal), "doctor", "--json")).Lines.Select(line => JsonDocument.Parse(line).RootElement).ToList();
+        var strict = Assert.Single(
+            findings, finding => finding.GetProperty("problem").GetString()!.EndsWith($": {topic}.", StringComparison.Ordinal));
+        Assert.Equal("warning", strict.GetProperty("danger").GetString());
+        Assert.Contains("milena config set topic", strict.GetProperty("remedy").GetString());
+        (await RunAsync("topic", "delete", topic, "--yes")).Succeeded();
+    }
+
+    [Fact]
+    public async Task The_doctor_looks_at_the_machine_where_no_broker_answers()
+    {
+        // Bound and not listening: connections are refused, and no other process gets the port.
+        using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var run = await Run.OfAsync(["doctor", "--server", $"{silent.LocalEndPoint}", "--data", Path.GetTempPath()]);
+        Assert.Equal((ExitCodes.Unreachable, ""), (run.ExitCode, run.Errors));
+        Assert.StartsWith(
+            $"serious: The cluster at {silent.LocalEndPoint} cannot be looked at. No broker answers at {silent.LocalEndPoint}: ", run.Lines[0]);
+    }
+
+    public sealed class ThreeNodes() : MilenaFixture(new TestBrokerOptions { Nodes = 3 });
+}

@@ -1,0 +1,53 @@
+using Milena.Cli;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Cli;
+
+/// <summary>What shells are told when the user presses Tab.</summary>
+public sealed class CompletionTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>
+{
+    [Theory]
+    [InlineData("milena to", "topic")]
+    [InlineData("milena topic de", "describe", "delete")]
+    [InlineData("milena topic create new --par", "--partitions")]
+    [InlineData("milena topic list --output ", "table", "json")]
+    [InlineData("milena config describe ", "topic", "broker", "group")]
+    [InlineData("milena schema compatibility a --set FORW", "FORWARD", "FORWARD_TRANSITIVE")]
+    [InlineData("milena completion --", "")]
+    [InlineData("milena nothing ", "")]
+    public async Task Commands_options_and_their_values_are_completed(string line, params string[] expected)
+    {
+        var run = await Run.OfAsync(["complete", line]);
+        Assert.Equal(expected.Where(one => one.Length > 0), run.Lines.Select(found => found.Split('\t')[0]));
+    }
+
+    [Fact]
+    public async Task Names_come_from_the_cluster_that_the_line_names()
+    {
+        var topic = NewName("sensors");
+        await Client.SendAsync(topic, "key", "value");
+        Assert.Equal([topic], (await CompleteAsync($"milena topic describe --server {Server} {topic[..12]}")).Lines);
+        Assert.Equal([topic], (await CompleteAsync($"milena config describe --server {Server} topic {topic[..12]}")).Lines);
+    }
+
+    [Theory]
+    [InlineData("bash")]
+    [InlineData("zsh")]
+    [InlineData("fish")]
+    [InlineData("pwsh")]
+    public async Task Each_shell_has_a_script(string shell) =>
+        Assert.Contains("milena complete", (await Run.OfAsync(["completion", shell])).Succeeded().Replace("\"$1\"", "milena"));
+
+    [Fact]
+    public async Task The_manual_has_the_help_of_the_node_and_of_both_kinds_of_commands()
+    {
+        using var output = new StringWriter();
+        Assert.Equal(0, await Node.Commands.CommandList.RunAsync(["manual"], new Terminal(output, output)));
+        var sections = output.ToString().Split("\n.SS milena ").ToDictionary(section => section.Split('\n')[0]);
+        Assert.Contains(".TP\n\\fB\\&\\-\\-registry\\-listen HOST:PORT\\fR\n\\&where the", sections["start"], StringComparison.Ordinal);
+        Assert.Contains(@"\-\-partitions N\fR", sections["topic create"], StringComparison.Ordinal);
+        Assert.Contains(@"tr \-d \(aq\en\(aq", sections["sql test"], StringComparison.Ordinal);
+    }
+
+    private static Task<Run> CompleteAsync(string line) => Run.OfAsync(["complete", line]);
+}

@@ -1,0 +1,142 @@
+using System.CommandLine;
+using System.Text.RegularExpressions;
+using Milena.Cli;
+using Milena.Node.Commands;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Cli;
+
+/// <summary>Messages, alerts, scripts and pages advise commands. Each of them, with its options, must be one that the program has.</summary>
+/// <remarks>A command ends at a quote, a sign of the shell, a sentence's punctuation or the line's end. Quote one that other words follow.</remarks>
+public sealed partial class DocumentedCommandTests
+{
+    private static readonly string[] Endings =
+        ["", ".cs", ".resx", ".razor", ".js", ".md", ".yml", ".yaml", ".json", ".sh", ".ps1", ".conf", ".service"];
+
+    [Fact]
+    public async Task Each_exists_with_its_options()
+    {
+        string[] folders = ["src", "deploy", "config"];
+        var files = folders.SelectMany(FilesBelow).Concat(Directory.EnumerateFiles(Checkout.Root))
+            .Concat(FilesBelow("tests").Where(file => Path.GetExtension(file) == ".md"))
+            .Where(file => Endings.Contains(Path.GetExtension(file)) && !Path.GetFileName(file).StartsWith('.')).ToList();
+        Assert.Contains(Checkout.PathOf("deploy", "monitoring", "alerts.yml"), files);
+        List<string> mistakes = [];
+        foreach (var file in files)
+        {
+            var found = await MistakesInAsync(await File.ReadAllTextAsync(file));
+            mistakes.AddRange(found.Select(mistake => $"{Path.GetRelativePath(Checkout.Root, file)}: {mistake}"));
+        }
+
+        Assert.True(mistakes.Count == 0, $"The program does not take these commands:\n{string.Join('\n', mistakes)}");
+    }
+
+    [Theory]
+    [InlineData("Try: milena topics list", "topics")]
+    [InlineData("action: \"milena cluster describe lists them.\"", "describe")]
+    [InlineData("\"Try: milena topic \"\n    + $\"create {Name(topic)} --copies 3\"", "--copies")]
+    [InlineData("$\"Try: {CommandTree.Program} group drop {name}\"", "drop")]
+    [InlineData("<value>Try: <code>milena connect install NAME --feed X</code></value>", "--feed")]
+    [InlineData("See `milena doctor\nrepair` first.", "repair")]
+    [InlineData("milena produce a --value '{\"a\": 1}' \\\n  --keys b  # comment", "--keys")]
+    [InlineData("milena sql migrations undo", "undo")]
+    [InlineData("ExecStart=/opt/milena/milena start --data-dir x", "--data-dir")]
+    [InlineData("milena --port 1", "--port")]
+    public async Task A_wrong_one_is_found(string text, string word) =>
+        Assert.EndsWith($"'{word}' is unknown", Assert.Single(await MistakesInAsync(text)), StringComparison.Ordinal);
+
+    private static IEnumerable<string> FilesBelow(string folder) => Directory.EnumerateDirectories(Checkout.PathOf(folder))
+        .Where(below => Path.GetFileName(below) is not ("bin" or "obj" or "node_modules"))
+        .SelectMany(FilesBelow).Concat(Directory.EnumerateFiles(Checkout.PathOf(folder)));
+
+    private static async Task<List<string>> MistakesInAsync(string text)
+    {
+        text = ProgramConstant().Replace(text.ReplaceLineEndings("\n"), CommandTree.Program);
+        if (!text.Contains(CommandTree.Program, StringComparison.Ordinal))
+        {
+            return [];
+        }
+
+        text = Continuation().Replace(text, "");
+        text = Interpolation().Replace(WrappedCode().Replace(text, code => code.Value.Replace('\n', ' ')), "VALUE");
+        List<string> mistakes = [];
+        foreach (Match mention in Mention().Matches(text))
+        {
+            string[] words = [.. mention.Groups["word"].Captures.Select(word => word.Value.TrimEnd('.', ',', ':'))];
+            if (await UnknownInAsync(words, isWhole: mention.Groups["opening"].Success) is { } unknown)
+            {
+                mistakes.Add($"milena {string.Join(' ', words)}: '{unknown}' is unknown");
+            }
+        }
+
+        return mistakes;
+    }
+
+    /// <param name="isWhole">False where the words may run on into a sentence.</param>
+    /// <returns>The first word that the program does not know; null if it knows all.</returns>
+    private static async Task<string?> UnknownInAsync(string[] words, bool isWhole)
+    {
+        if (words[0] == CommandTree.Complete)
+        {
+            return null;
+        }
+
+        if (await HelpAsync(words.TakeWhile(word => word[0] != '-')) is not { } help)
+        {
+            return words[0];
+        }
+
+        var options = words.Where(word => OptionName().IsMatch(word) && word is not ("--help" or "-h")).Select(word => word.Split('=')[0]);
+        if (CommandTree.GroupOf(words[0])?.Parse(words, CommandTree.Parsing) is { CommandResult.Command: ClusterCommand command } parsed)
+        {
+            return options.Except(command.Options.SelectMany(option => option.Aliases.Append(option.Name))).FirstOrDefault()
+                ?? parsed.UnmatchedTokens.FirstOrDefault(word => isWhole && char.IsAsciiLetterLower(word[0]));
+        }
+
+        // Groups, and the commands that read their arguments by themselves, are judged by their help.
+        if (GroupUsage().Match(help) is { Success: true } group
+            && words.ElementAtOrDefault(group.Groups["word"].Captures.Count) is [>= 'a' and <= 'z', ..] next
+            && !Regex.IsMatch(help, $"(?m)^  {Regex.Escape(next)} "))
+        {
+            return next;
+        }
+
+        help += help.Contains("the options of milena start", StringComparison.Ordinal) ? await HelpAsync([]) : "";
+        return options.FirstOrDefault(option => !Regex.IsMatch(help, $@"(?<![\w-]){Regex.Escape(option)}(?![\w-])"));
+    }
+
+    /// <returns>Null where the program has no such command.</returns>
+    private static async Task<string?> HelpAsync(IEnumerable<string> words)
+    {
+        using var output = new StringWriter();
+        return await CommandList.RunAsync([.. words, "--help"], new Terminal(output, TextWriter.Null)) == 0 ? output.ToString() : null;
+    }
+
+    // Not a folder of that name, nor the value of another program's option. A word with punctuation behind it is the last.
+    [GeneratedRegex("""
+        (?<opening>[`'>]|^[ ]*)? (?<![\w.$=-]|(?<!milena|net\d+\.0)/|\s--?[a-zA-Z-]+[ ]) milena (?=[ ](--)?[a-z])
+        ((?<![.,:]) [ ] (?<word>"[^"\n]*"|'[^'\n]*'|[^\s"'`|;\#&<>()\\]+))+
+        """, RegexOptions.IgnorePatternWhitespace | RegexOptions.Multiline)]
+    private static partial Regex Mention();
+
+    // The seam of two strings of C#, and a shell's backslash at the end of a line.
+    [GeneratedRegex("""
+        "\s*\+\s*\$?"|(?<=[ ])\\\n\s*
+        """)]
+    private static partial Regex Continuation();
+
+    [GeneratedRegex("`milena[^`\n]*\n[^`\n]*`")]
+    private static partial Regex WrappedCode();
+
+    [GeneratedRegex(@"\{(CommandTree\.)?Program\}")]
+    private static partial Regex ProgramConstant();
+
+    [GeneratedRegex(@"\{\w[^{}\n]*\}")]
+    private static partial Regex Interpolation();
+
+    [GeneratedRegex("^--?[a-zA-Z]")]
+    private static partial Regex OptionName();
+
+    [GeneratedRegex("^usage: milena( (?<word>[a-z]+))+ COMMAND")]
+    private static partial Regex GroupUsage();
+}

@@ -1,0 +1,124 @@
+using Milena.Cli;
+using Milena.Client;
+using Milena.Operations.Backup;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Cli;
+
+[Trait("Set", "Full")]
+public sealed class LiveBackupTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>, IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-backup-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public async Task What_lies_behind_the_open_transaction_of_another_producer_is_in_the_backup()
+    {
+        var topic = NewName("shared");
+        await Client.Admin.CreateTopicAsync(topic, partitions: 1);
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = NewName("slow") });
+        await using var transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync(topic, "slow"u8.ToArray(), [], partition: 0);
+        await Client.SendAsync(topic, "done", "a group has committed what this was made from");
+        var questions = 0;
+        var hasAskedAgain = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var carrier = new WatchedCarrier
+        {
+            Asking = (_, request) =>
+            {
+                if (request is ListOffsetsRequest { IsolationLevel: 1 } && Interlocked.Increment(ref questions) == 2)
+                {
+                    hasAskedAgain.SetResult();
+                }
+            },
+        };
+        await using var client = MilenaClient.Connect(carrier, Server);
+        using var store = new FolderStore(_folder);
+        var run = new ClusterBackup(client, store).RunAsync(name => name == topic, null);
+        await hasAskedAgain.Task.WaitAsync(Patience);
+        await transaction.CommitAsync();
+        Assert.Equal(2, (await run).Records);
+    }
+
+    /// <param name="isReplaced">Whether another topic gets its name at once: its records are not those that were to be copied.</param>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_topic_that_is_deleted_meanwhile_does_not_hold_the_others_up(bool isReplaced)
+    {
+        var (first, second) = (NewName("a"), NewName("b"));
+        foreach (var topic in new[] { first, second })
+        {
+            await Client.Admin.CreateTopicAsync(topic, partitions: 1);
+            await Client.SendAsync(topic, "key", "value");
+        }
+
+        using var store = new FolderStore(_folder);
+        var isDeleted = false;
+        var result = await new ClusterBackup(Client, store).RunAsync(topic => topic == first || topic == second, (_, _) =>
+        {
+            if (!isDeleted)
+            {
+                isDeleted = true;
+                Task.Run(() => DeleteAsync(second, isReplaced)).GetAwaiter().GetResult();
+            }
+        }).WaitAsync(Patience);
+        var copied = result.Manifest.Topics.Select(topic => topic.Name).ToList();
+        Assert.Contains(first, copied);
+        Assert.False(isReplaced && copied.Contains(second));
+    }
+
+    [Fact]
+    public async Task A_topic_that_was_made_anew_keeps_no_other_from_being_copied()
+    {
+        var first = NewName("anew");
+        var second = $"{first}-beside";
+        await Client.SendAsync(first, "key", "value");
+        await Client.SendAsync(second, "key", "value");
+        (await RunAsync("backup", _folder, "--topics", $"{first}*")).Succeeded();
+        await DeleteAsync(first, isReplaced: true);
+        await Client.SendAsync(second, "key", "later");
+        var run = await RunAsync("backup", _folder, "--topics", $"{first}*");
+        Assert.NotEqual(ExitCodes.Success, run.ExitCode);
+        Assert.Contains($"The topic '{first}' is not the one", run.Errors, StringComparison.Ordinal);
+        Assert.StartsWith("Copied 0 new records", (await RunAsync("backup", _folder, "--topics", second)).Succeeded(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_retention_of_all_topics_holds_before_their_records_are_back()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync(
+            new TestBrokerOptions { Settings = new Dictionary<string, string> { ["log.retention.check.interval.ms"] = "10" } });
+        var admin = broker.Client.Admin;
+        await admin.AlterConfigAsync(ConfigResource.AllBrokers, "log.retention.ms", "-1");
+        var topics = Enumerable.Range(0, 5).Select(_ => NewName("old")).ToList();
+        foreach (var topic in topics)
+        {
+            await admin.CreateTopicAsync(topic, partitions: 1);
+            await broker.Client.SendAsync(topic, "key", "value", timestamp: new DateTimeOffset(2020, 1, 1, 0, 0, 0, TimeSpan.Zero));
+        }
+
+        Assert.Equal(0, (await Run.OfAsync(["backup", _folder, "--server", broker.BootstrapServers])).ExitCode);
+        // As in a new cluster.
+        (await admin.DeleteTopicsAsync(topics)).ThrowIfFailed();
+        await admin.AlterConfigsAsync(ConfigResource.AllBrokers, [ConfigChange.Reset("log.retention.ms")]);
+        Assert.Equal(0, (await Run.OfAsync(["restore", _folder, "--server", broker.BootstrapServers])).ExitCode);
+        foreach (var topic in topics)
+        {
+            Assert.Equal(0, (await admin.ListOffsetsAsync(topic, OffsetSpec.Earliest))[0].Offset);
+        }
+    }
+
+    private async Task DeleteAsync(string topic, bool isReplaced)
+    {
+        await Client.Admin.DeleteTopicAsync(topic);
+        if (isReplaced)
+        {
+            await Client.Admin.CreateTopicAsync(topic, partitions: 1);
+            await Client.SendAsync(topic, "key", "another value");
+        }
+    }
+}

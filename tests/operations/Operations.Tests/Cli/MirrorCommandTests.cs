@@ -1,0 +1,74 @@
+using System.Text.Json;
+using Milena.Cli;
+using Milena.Client;
+using Milena.Model;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Cli;
+
+public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>
+{
+    [Fact]
+    public async Task A_mirror_is_started_watched_switched_handed_back_and_stopped_and_never_shows_its_secrets()
+    {
+        const string Secret = "open-sesame";
+        await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["orders", "payments"] });
+        await source.Client.SendAsync("orders", "key", "value");
+        string[] start =
+        [
+            "mirror", "start", "old", "--from", source.BootstrapServers, "--topics", "orders,payments,paymnets", "--set", "switch.quiet.ms=1",
+            "--set", $"ssl.key.password={Secret}", "--set", $"other.url=http://user:{Secret}@127.0.0.1",
+        ];
+        var tried = await RunAsync([.. start, "--exclude-topics", @"tmp-*,old.*,a\d*", "--dry-run"]);
+        Assert.Contains("It takes orders, payments.", tried.Output, StringComparison.Ordinal);
+        Assert.Equal(
+            """
+            milena: No topic of the source is taken by: paymnets
+            milena: In 'tmp-*' the * only repeats the character before it. For any characters, write 'tmp-.*'.
+            milena: A mirror has no setting 'other.url', so it has no effect.
+            milena: Without --groups no offsets are copied, so consumers that move lose their place.
+
+            """,
+            tried.Errors);
+        Assert.StartsWith("There are no mirrors.", (await RunAsync("mirror", "list")).Succeeded(), StringComparison.Ordinal);
+        var offsets = new Dictionary<TopicPartition, CommittedOffset> { [new("orders", 0)] = new(1) };
+        (await source.Client.Admin.AlterGroupOffsetsAsync("billing", offsets)).ThrowIfFailed();
+        Assert.Equal(ExitCodes.Success, (await RunAsync([.. start, "--groups", "biling"])).ExitCode);
+        Assert.Matches("offsets are not copied: billing.", (await StatusWithAsync("billing")).Output);
+
+        var status = await RunUntilAsync(
+            run => run.Output.Contains("2 in step", StringComparison.Ordinal), "mirror", "status", "old", "--settings", "--partitions");
+        Assert.Matches("(?m)^topics +paymnets +no +It matches no topic", status.Succeeded());
+        Assert.Matches(@"(?m)^ssl.key.password +\(hidden\)$", status.Output);
+        Assert.DoesNotContain(Secret, status.Output, StringComparison.Ordinal);
+        var stored = new ConfigResource(ConfigResourceType.Broker, "mirror:old");
+        await Assert.ThrowsAsync<ClientException>(() => Client.Admin.DescribeConfigsAsync(stored));
+
+        (await RunAsync("mirror", "pause", "old", "orders,payments")).Succeeded();
+        var refused = await RunAsync("mirror", "switch", "old", "orders");
+        Assert.Equal((ExitCodes.Failure, true), (refused.ExitCode, refused.Errors.Contains("'orders' is paused", StringComparison.Ordinal)));
+        (await RunAsync("mirror", "resume", "old", "orders", "payments")).Succeeded();
+        using var switched = JsonDocument.Parse((await RunAsync("mirror", "switch", "old", "orders", "--output", "json")).Succeeded());
+        Assert.Equal("[1]", switched.RootElement.GetProperty("offsets").GetRawText());
+
+        await Client.SendAsync("orders", "key", "for the source");
+        Assert.StartsWith("Would send", (await RunAsync("mirror", "back", "old", "orders", "--dry-run")).Succeeded(), StringComparison.Ordinal);
+        Assert.Equal(
+            "The source has all records of orders. Write there; this cluster follows.\n",
+            (await RunAsync("mirror", "back", "old", "orders", "--finish", "--wait", "3m")).Succeeded());
+        (await RunAsync("mirror", "back", "old", "--all", "--finish")).Succeeded();
+        (await RunAsync("mirror", "switch", "old", "orders")).Succeeded();
+
+        Assert.Equal(ExitCodes.Failure, (await RunAsync("mirror", "stop", "old")).ExitCode);
+        Assert.Equal(ExitCodes.Usage, (await RunAsync("mirror", "stop", "old", "--delete-topics")).ExitCode);
+        await source.Client.SendAsync("orders", "key", "from a writer that was forgotten");
+        Assert.Equal(ExitCodes.Failure, (await StatusWithAsync("another writer")).ExitCode);
+        var stopped = await RunAsync("mirror", "stop", "old", "--delete-topics", "--yes");
+        Assert.Equal("Stopped the mirror 'old', and deleted payments.\n", stopped.Output);
+        Assert.Contains("Its records do not come here", stopped.Errors, StringComparison.Ordinal);
+        Assert.Equal(2, (await Client.SendAsync("orders", "key", "here")).Offset);
+
+        Task<Run> StatusWithAsync(string words) =>
+            RunUntilAsync(run => run.Output.Contains(words, StringComparison.Ordinal), "mirror", "status", "old");
+    }
+}

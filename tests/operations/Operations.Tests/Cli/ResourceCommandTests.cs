@@ -1,0 +1,271 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Milena.Cli;
+using Milena.Client;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Cli;
+
+[Collection(nameof(WholeNode))]
+[Trait("Set", "Full")]
+public sealed class ResourceCommandTests(WholeNode node)
+{
+    private const string Password = "hunter2-of-the-shop";
+
+    /// <summary>The second version of the address is not compatible, and the order refers to it by a number that no new registry gives it.</summary>
+    private const string History = """
+        schemas:
+          order:
+            schema: '{"type":"record","name":"O","fields":[{"name":"to","type":"A"}]}'
+            references: [{name: A, subject: address, version: 7}]
+            metadata: '{"properties":{"owner":"sales"}}'
+          address:
+            versions:
+              - {version: 4, schema: '{"type":"record","name":"A","fields":[]}'}
+              - {version: 7, schema: '{"type":"record","name":"A","fields":[{"name":"town","type":"string"}]}'}
+          ping:
+            type: PROTOBUF
+            schema: 'syntax = "proto3"; message Ping { int32 id = 1; }'
+        """;
+
+    [Fact]
+    public async Task The_file_of_the_guide_is_applied_once_and_its_export_has_nothing_to_change()
+    {
+        var file = await ApplyGuideAsync(node);
+        Assert.Equal("Nothing has to change.\n", Done(await node.RunAsync("apply", file)).Output);
+        var export = Done(await node.RunAsync("export")).Output;
+        Assert.Contains("connection.password: {env: CONNECTOR_ARCHIVE_CONNECTION_PASSWORD}", export, StringComparison.Ordinal);
+        Assert.Contains("auto.offset.reset' = 'earliest';", export, StringComparison.Ordinal);
+        Assert.Equal("Nothing would change.\n", Done(await node.RunAsync("plan", node.Write(export), "--prune", "--exit-code")).Output);
+
+        // The topic that a query writes to stays, though the file does not name it.
+        Assert.DoesNotContain("LARGE_ORDERS", Done(await node.RunAsync("plan", file, "--prune")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_export_applies_to_an_empty_cluster()
+    {
+        await ApplyGuideAsync(node);
+        Done(await node.RunAsync("apply", node.Write(History)));
+        await using var empty = await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true });
+        string[] there = ["--server", empty.BootstrapServers, "--registry", empty.SchemaRegistryUrl!];
+        string[] export = ["export", "--only", "cluster,topics,groups,quotas,schemas"];
+        var text = Done(await node.RunAsync(export)).Output;
+        Assert.Contains("\"owner\":\"sales\"", text, StringComparison.Ordinal);
+        Done(await Run.OfAsync(["apply", node.Write(text), "--yes", .. there]));
+        Assert.Equal(Unnumbered(text), Unnumbered(Done(await Run.OfAsync([.. export, .. there])).Output));
+    }
+
+    [Fact]
+    public async Task A_secret_in_a_rule_set_is_exported_as_a_variable()
+    {
+        const string variable = "SUBJECT_CARDS_1_RULE_SET";
+        const string rules = $$$"""{"domainRules":[{"name":"a","type":"CEL","expr":"true","params":{"secret":"{{{Password}}}"}}]}""";
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true });
+        string[] there = ["--server", broker.BootstrapServers, "--registry", broker.SchemaRegistryUrl!];
+        var file = node.Write($"schemas:\n  cards:\n    schema: '\"int\"'\n    rule-set: '{rules}'\n");
+        Assert.DoesNotContain(Password, Done(await Run.OfAsync(["apply", file, "--yes", .. there])).Output, StringComparison.Ordinal);
+
+        var export = Done(await Run.OfAsync(["export", "--only", "schemas", .. there])).Output;
+        Assert.Contains($"rule-set: {{env: {variable}}}", export, StringComparison.Ordinal);
+        Assert.DoesNotContain(Password, export, StringComparison.Ordinal);
+        string[] plan = ["plan", node.Write(export), .. there];
+        Assert.Contains($"the variable {variable} does not exist", (await Run.OfAsync(plan)).Errors, StringComparison.Ordinal);
+        Environment.SetEnvironmentVariable(variable, rules);
+        Assert.Equal("Nothing would change.\n", Done(await Run.OfAsync(plan)).Output);
+    }
+
+    [SkippableFact]
+    public async Task An_export_with_connectors_and_queries_applies_to_an_empty_node()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It starts a second node.");
+        await ApplyGuideAsync(node);
+        using var empty = new WholeNode();
+        await empty.InitializeAsync();
+        var text = Done(await node.RunAsync("export")).Output;
+        Assert.Equal(ExitCodes.Failure, (await empty.RunAsync("apply", empty.Write(text))).ExitCode);
+        empty.Write(Password, "secret");
+        Done(await empty.RunAsync("apply", empty.Write(Regex.Replace(text, @"\{env: \w+\}", "{file: secret}")), "--yes"));
+        Assert.Equal(Unnumbered(text), Unnumbered(Done(await empty.RunAsync("export")).Output));
+    }
+
+    [Theory]
+    [InlineData("topics: {first: {}, fixed: {partitions: 1}}", "cannot go down to 1")]
+    [InlineData("topics: {first: {}, fixed: {replicas: 2}}", "replication factor of 1, not 2")]
+    [InlineData("topics: {first: {}, a.b: {}, a_b: {}}", "collides with 'a.b'")]
+    [InlineData("topics: {first: {}, other: {settings: {retention.sm: 1}}}", "retention.sm")]
+    [InlineData("topics: {first: {}, fixed: {settings: {retention.ms: 1e3}}}", "1e3")]
+    [InlineData("{topics: {first: {}}, users: {new: {password: {env: NO_SUCH_VARIABLE}}}}", "NO_SUCH_VARIABLE does not exist")]
+    [InlineData("{topics: {first: {}}, schemas: {fixed: {schema: '\"int\"'}}}", "not compatible (BACKWARD)")]
+    [InlineData("{topics: {first: {}}, schemas: {fixed: {compatibility: FULL, schema: '\"double\"'}}}", "not compatible (FULL)")]
+    [InlineData("{topics: {first: {}}, schemas: {new: {versions: [{schema: '\"long\"'}, {schema: '\"int\"'}]}}}", "not compatible")]
+    [InlineData("{topics: {first: {}}, schemas: {new: {schema: '{'}}}", "not valid")]
+    [InlineData("{topics: {first: {}}, schemas: {new: {schema: '\"A\"', references: [{name: A, subject: new}]}}}", "circle")]
+    [InlineData("{topics: {first: {}}, connectors: {new: {settings: {connector.class: NoSuchSink}}}}", "NoSuchSink")]
+    [InlineData("{topics: {first: {}}, sql: 'CREATE STREAM b AS SELECT nothing FROM fixed;'}", "NOTHING")]
+    [InlineData("{topics: {first: {}}, sql: \"CREATE STREAM fixed (b INT) WITH (KAFKA_TOPIC='fixed', FORMAT='JSON');\"}", "cannot upgrade")]
+    [InlineData("{topics: {first: {}}, sql: 'DROP STREAM fixed DELETE TOPIC;'}", "defines nothing")]
+    public async Task What_cannot_be_done_is_refused_before_anything_changes(string text, string reason)
+    {
+        Done(await node.RunAsync("apply", node.Write("""
+            topics: {fixed: {partitions: 2}}
+            schemas: {fixed: {schema: '"long"'}}
+            sql: CREATE STREAM fixed (a INT) WITH (KAFKA_TOPIC='fixed', FORMAT='JSON');
+            """)));
+        var run = await node.RunAsync("apply", node.Write($"# A comment.\n{text}"), "--yes");
+        Assert.Equal((ExitCodes.Failure, ""), (run.ExitCode, run.Output));
+        Assert.Matches($"line 2: .*{Regex.Escape(reason)}", run.Errors);
+        Assert.DoesNotContain("first", await TopicsAsync());
+    }
+
+    [Fact]
+    public async Task Records_are_lost_only_on_request_and_after_a_confirmation()
+    {
+        Done(await node.RunAsync("apply", node.Write("topics: {spare: {}, kept: {settings: {retention.ms: -1, min.cleanable.dirty.ratio: 0.50}}}")));
+        var fewer = node.Write("topics: {kept: {settings: {min.cleanable.dirty.ratio: 0.5}}}");
+        Assert.Equal("Nothing has to change.\n", Done(await node.RunAsync("apply", fewer, "--yes")).Output);
+        var shorter = await node.RunAsync("apply", node.Write("topics: {kept: {settings: {retention.ms: 1000}}}"));
+        Assert.Equal((ExitCodes.Usage, ""), (shorter.ExitCode, shorter.Output));
+        var declined = await Run.OfAsync(["apply", fewer, "--prune", .. node.Options], typed: "n");
+        Assert.Equal((ExitCodes.Failure, ""), (declined.ExitCode, declined.Output));
+        Assert.Contains("update topic kept: The change of retention.ms may delete records.", declined.Errors, StringComparison.Ordinal);
+        Assert.Contains("delete topic spare: All its records are deleted.", declined.Errors, StringComparison.Ordinal);
+        Assert.Contains("spare", await TopicsAsync());
+    }
+
+    [Fact]
+    public async Task Pruning_deletes_all_in_an_order_that_works_and_spares_super_users_and_the_topics_of_services()
+    {
+        await ApplyGuideAsync(node);
+        Done(await node.RunAsync("apply", node.Write($"{History}\nusers: {{root: {{password: {{file: secrets/archive}}}}}}")));
+        var none = node.Write("{topics: {}, groups: {}, users: {}, rules: [], quotas: [], schemas: {}, connectors: {}, sql: []}");
+        Done(await node.RunAsync("apply", none, "--prune", "--yes"));
+        var left = Done(await node.RunAsync("export", "--only", "topics,groups,users,rules,quotas,schemas,connectors,sql")).Output;
+        Assert.Matches(@"^users:\n  root:\n(    .*\n)+\z", left);
+        Assert.Superset(new HashSet<string> { "_schemas", "connect-configs" }, (await TopicsAsync()).ToHashSet());
+    }
+
+    [Fact]
+    public async Task Pruning_spares_the_processing_log_and_the_topics_of_workers_under_other_names()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync();
+        Done(await Run.OfAsync(["apply", "--server", broker.BootstrapServers, node.Write("""
+            topics:
+              docker-connect-configs: &compacted {settings: {cleanup.policy: compact}}
+              docker-connect-offsets: *compacted
+              docker-connect-status: *compacted
+              default_ksql_processing_log: {}
+              lamp-config: *compacted
+              lamp-offset: {}
+              lamp-status: *compacted
+            """)]));
+        Assert.Equal(
+            ["- topic lamp-config", "- topic lamp-offset", "- topic lamp-status"],
+            Done(await Run.OfAsync(["plan", node.Write("topics: {}"), "--prune", "--server", broker.BootstrapServers])).Lines
+                .Where(line => line[0] == '-'));
+    }
+
+    [Fact]
+    public async Task A_query_of_the_processing_log_is_left_to_the_server()
+    {
+        var plan = Done(await node.RunAsync("plan", node.Write("sql: CREATE STREAM failures AS SELECT logger FROM ksql_processing_log;")));
+        Assert.Contains("+ stream FAILURES", plan.Lines);
+    }
+
+    [Fact]
+    public async Task Edits_are_planned_as_JSON_and_applied()
+    {
+        var text = await File.ReadAllTextAsync(await ApplyGuideAsync(node));
+        node.Write($"{Password}-2\n", "secrets/renewed");
+        var edited = node.Write(Regex.Replace(text, "> 1000|1048576|secrets/archive|paused", found => found.Value switch
+        {
+            "> 1000" => "> 2000",
+            "1048576" => "2097152",
+            "paused" => "stopped",
+            _ => "secrets/renewed",
+        }));
+        var plan = await node.RunAsync("plan", edited, "--exit-code", "--output", "json");
+        Assert.Equal(ExitCodes.Differs, plan.ExitCode);
+        Assert.Equal(
+            ["update quota", "update connector", "update connector", "update stream"],
+            plan.Lines.Select(line => JsonNode.Parse(line)!).Select(change => $"{change["action"]} {change["kind"]}"));
+        Assert.Contains("connection.password: (secret) -> (secret)", Done(await node.RunAsync("apply", edited)).Output, StringComparison.Ordinal);
+        Done(await node.RunAsync("plan", edited, "--exit-code"));
+        Assert.Contains("~ user shop", Done(await node.RunAsync("plan", edited, "--secrets")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Types_added_columns_and_inserting_queries_are_known_again()
+    {
+        const string text = """
+            sql: |
+              CREATE TYPE place AS STRUCT<town VARCHAR, zip INT>;
+              CREATE STREAM IF NOT EXISTS `west; 1` (origin place) WITH (KAFKA_TOPIC='west', FORMAT='JSON', PARTITIONS=1);
+              ALTER STREAM `west; 1` ADD COLUMN n INT;
+              CREATE STREAM everywhere (n INT) WITH (KAFKA_TOPIC='everywhere', FORMAT='JSON', PARTITIONS=1);
+              INSERT INTO everywhere SELECT n FROM `west; 1` WHERE n > 1;
+            """;
+        Done(await node.RunAsync("apply", node.Write(text)));
+        var restyled = Done(await node.RunAsync("plan", node.Write(text.Replace("SELECT n", "select /* all */ N", StringComparison.Ordinal))));
+        Assert.Equal("Nothing would change.\n", restyled.Output);
+        Assert.DoesNotContain("stays as it is", restyled.Errors, StringComparison.Ordinal);
+        Done(await node.RunAsync("plan", node.Write(Done(await node.RunAsync("export", "--only", "sql")).Output), "--prune", "--exit-code"));
+
+        // Beside the old query, the edited one would write each record twice.
+        var edited = node.Write(text.Replace("n > 1", "n > 2", StringComparison.Ordinal));
+        Assert.Equal(ExitCodes.Failure, (await node.RunAsync("apply", edited)).ExitCode);
+        Done(await node.RunAsync("apply", edited, "--prune", "--yes"));
+        Assert.Equal("n > 2", Assert.Single(Regex.Matches(Done(await node.RunAsync("export", "--only", "sql")).Output, @"n > \d")).Value);
+    }
+
+    [Fact]
+    public async Task A_failure_halfway_says_what_was_done()
+    {
+        var run = await node.RunAsync("apply", node.Write("""
+            topics: {halfway: {}}
+            sql: |
+              CREATE STREAM halfway (a INT) WITH (KAFKA_TOPIC='halfway', FORMAT='JSON');
+              CREATE STREAM never AS SELECT custom_function(a) AS b FROM halfway;
+            """));
+        Assert.Equal(ExitCodes.Failure, run.ExitCode);
+        Assert.Equal(["+ topic halfway", "+ stream HALFWAY"], run.Lines.Where(line => line[0] != ' '));
+        Assert.Matches("Cannot create stream NEVER: .*\nmilena: 2 of 3 changes were made", run.Errors);
+    }
+
+    [Fact]
+    public async Task The_default_address_of_a_service_does_not_count_for_other_brokers()
+    {
+        var run = await Run.OfAsync(["apply", node.Write("schemas: {a: {schema: '\"int\"'}}"), "--server", node.Server]);
+        Assert.Equal((ExitCodes.Usage, "milena: Name the schema registry of this cluster with --registry URL.\n"), (run.ExitCode, run.Errors));
+        Assert.Contains("'schemas' is left out", Done(await Run.OfAsync(["export", "--server", node.Server])).Errors, StringComparison.Ordinal);
+    }
+
+    /// <returns>The path of the file.</returns>
+    internal static async Task<string> ApplyGuideAsync(WholeNode node)
+    {
+        var guide = (await File.ReadAllTextAsync(Checkout.PathOf("deploy", "resources.md"))).ReplaceLineEndings("\n");
+        Directory.CreateDirectory(Path.Combine(node.Folder, "secrets"));
+        node.Write($"{Password}\n", "secrets/archive");
+        Environment.SetEnvironmentVariable("SHOP_PASSWORD", Password);
+        var file = node.Write(guide.Split("```yaml\n")[1].Split("```")[0].Replace("db:5432", node.Nowhere, StringComparison.Ordinal));
+        Done(await node.RunAsync("apply", file, "--yes"));
+        return file;
+    }
+
+    /// <summary>The versions of a subject that another test has deleted do not begin with 1.</summary>
+    private static string Unnumbered(string export) => Regex.Replace(export, @"version: \d+", "version");
+
+    private static Run Done(Run run)
+    {
+        Assert.True(run.ExitCode == ExitCodes.Success, $"Exit code {run.ExitCode}:\n{run.Output}{run.Errors}");
+        Assert.DoesNotContain(Password, run.Output + run.Errors, StringComparison.Ordinal);
+        return run;
+    }
+
+    private async Task<List<string>> TopicsAsync()
+    {
+        await using var client = MilenaClient.Connect(node.Server);
+        return [.. (await client.Admin.ListTopicsAsync()).Select(topic => topic.Name)];
+    }
+}

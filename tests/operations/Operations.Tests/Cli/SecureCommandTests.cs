@@ -1,0 +1,67 @@
+using Milena.Cli;
+using Milena.Node.Commands.Secure;
+using Milena.Node.Configuration;
+
+namespace Milena.Operations.Tests.Cli;
+
+/// <summary><c>milena secure</c>, without nodes that use what it writes.</summary>
+public sealed class SecureCommandTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-secure-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public async Task Nodes_are_named_by_addresses_of_IPv6_too_and_keep_their_own_user()
+    {
+        await RunAsync(new SecureInitCommand(TimeProvider.System), "--nodes", "[::1]");
+        Assert.Contains(
+            "listeners=CLIENTS://[::1]:9092\n", (await ReadAsync("node-1.properties")).ReplaceLineEndings("\n"), StringComparison.Ordinal);
+        Assert.Contains(
+            "'node'",
+            (await Assert.ThrowsAsync<StartupException>(() => RunAsync(new SecureInitCommand(TimeProvider.System), "--admin", "node"))).Message,
+            StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("ca.pem", "certificate of CN=Milena cluster CA, and none that this authority has issued for a node")]
+    [InlineData("client.properties", "PEM")]
+    public async Task A_file_that_is_not_the_certificate_of_a_node_keeps_all_from_being_renewed(string other, string reason)
+    {
+        await RunAsync(new SecureInitCommand(TimeProvider.System));
+        var (first, second) = (await ReadAsync("node-1.pem"), await ReadAsync("node-2.pem"));
+        File.Copy(Path.Combine(_folder, other), Path.Combine(_folder, "node-2.pem"), overwrite: true);
+        var refusal = await Assert.ThrowsAsync<StartupException>(() => RunAsync(new SecureRenewCommand(TimeProvider.System)));
+        Assert.Contains("node-2.pem", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(first, await ReadAsync("node-1.pem"));
+        await File.WriteAllTextAsync(Path.Combine(_folder, "node-2.pem"), second);
+        await RunAsync(new SecureRenewCommand(TimeProvider.System));
+        Assert.NotEqual(first, await ReadAsync("node-1.pem"));
+    }
+
+    [Fact]
+    public async Task The_authority_of_another_cluster_renews_nothing()
+    {
+        await RunAsync(new SecureInitCommand(TimeProvider.System));
+        var before = await ReadAsync("node-1.pem");
+        var other = Path.Combine(_folder, "other");
+        using var output = new StringWriter();
+        await new SecureInitCommand(TimeProvider.System).RunAsync([other], new Terminal(output, output));
+        foreach (var file in new[] { "ca.pem", "ca.key" })
+        {
+            File.Copy(Path.Combine(other, file), Path.Combine(_folder, file), overwrite: true);
+        }
+
+        await Assert.ThrowsAsync<StartupException>(() => RunAsync(new SecureRenewCommand(TimeProvider.System)));
+        Assert.Equal(before, await ReadAsync("node-1.pem"));
+    }
+
+    private Task<string> ReadAsync(string file) => File.ReadAllTextAsync(Path.Combine(_folder, file));
+
+    private async Task RunAsync(ICommand command, params string[] options)
+    {
+        using var output = new StringWriter();
+        Assert.Equal(ExitCodes.Success, await command.RunAsync([_folder, .. options], new Terminal(output, output)));
+    }
+}

@@ -1,0 +1,135 @@
+using System.Text.Json;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Cli;
+using Milena.Cli.Plugins;
+using Milena.Connectors.Files;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Cli;
+
+public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>, IDisposable
+{
+    private static readonly PluginHost Host = new(
+        () => [typeof(FileStreamSourceConnector).Assembly], paths => paths.Split(',', StringSplitOptions.RemoveEmptyEntries), _ => [],
+        () => NullLoggerFactory.Instance);
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-standalone-");
+
+    [Fact]
+    public async Task A_worker_runs_the_connectors_of_its_files_and_continues_after_a_restart_without_topics_of_its_own()
+    {
+        var (input, output) = (Write("in.txt", "1\n22\n"), Write("out.txt", ""));
+        string[] files =
+        [
+            WriteWorker(),
+            Write("in.properties", $"name=in\nconnector.class=FileStreamSource\ntopic=lines\nfile={input}\n"),
+            Write("out.json", $$"""{"name": "out", "connector.class": "FileStreamSink", "topics": "lines", "file": "{{output}}"}"""),
+            Write(
+                "later.json",
+                """{"name": "later", "initial_state": "STOPPED", "config": {"connector.class": "FileStreamSink", "topics": "a", "file": "a"}}"""),
+        ];
+        (await RunAsync("topic", "create", "lines")).Succeeded();
+
+        var first = await RunWorkerAsync(files, async http =>
+        {
+            await UntilAsync(async () => await File.ReadAllTextAsync(output) == "1\n22\n");
+            Assert.Equal("""["in","later","out"]""", await http.GetStringAsync(new Uri("connectors", UriKind.Relative)));
+            await UntilAsync(async () =>
+                JsonElement.Parse(await http.GetStringAsync(new Uri("connectors/later/status", UriKind.Relative)))
+                    .GetProperty("connector").GetProperty("state").GetString() == "STOPPED");
+        });
+        await File.AppendAllTextAsync(input, "333\n");
+        var second = await RunWorkerAsync(
+            files, _ => UntilAsync(async () => (await File.ReadAllTextAsync(output)).EndsWith("333\n", StringComparison.Ordinal)));
+
+        Assert.Equal((0, "", 0), (first.ExitCode, first.Errors, second.ExitCode));
+        Assert.Equal("1\n22\n333\n", await File.ReadAllTextAsync(output));
+        Assert.DoesNotContain("connect-", (await RunAsync("topic", "list")).Succeeded(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("offset.storage.file.filename=", "offset.storage.file.filename")]
+    [InlineData("exactly.once.source.support=enabled", "needs a distributed worker")]
+    [InlineData("listeners=https://127.0.0.1:0", "https is not supported")]
+    [InlineData("rest.extension.classes=BasicAuthSecurityRestExtension", "rest.extension.classes is not supported")]
+    [InlineData("security.protocol=PLAINTEXT\nproducer.security.protocol=SSL", "producer.security.protocol differs")]
+    public async Task A_setting_that_the_worker_cannot_honour_is_refused(string line, string reason)
+    {
+        var run = await RunWorkerAsync([WriteWorker(line)], _ => Task.CompletedTask);
+
+        Assert.Equal(ExitCodes.Usage, run.ExitCode);
+        Assert.Contains(reason, run.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_wrong_connector_ends_the_worker_and_its_file_is_named()
+    {
+        var run = await RunWorkerAsync(
+            [WriteWorker(), Write("in.properties", "name=in\nconnector.class=FileStreamSource\nfile=a")], _ => Task.CompletedTask);
+
+        Assert.Equal(ExitCodes.Failure, run.ExitCode);
+        Assert.Matches("(?s)in.properties is refused.*\"topic\"", run.Errors);
+    }
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    /// <param name="use">Called when the worker runs. The worker is stopped afterwards.</param>
+    private static async Task<Run> RunWorkerAsync(string[] files, Func<HttpClient, Task> use)
+    {
+        using var stop = new CancellationTokenSource();
+        using var output = new FirstLine();
+        using var errors = new StringWriter();
+        var command = new ConnectStandaloneCommand(Host, Host.OpenLogs) { Stopping = stop.Token };
+        var running = new CommandTree([command]).RunAsync(["connect", "standalone", .. files], new Terminal(output, errors));
+        try
+        {
+            if (await Task.WhenAny(running, output.Written.Task).WaitAsync(Patience) != running)
+            {
+                using var http = new HttpClient { BaseAddress = new Uri((await output.Written.Task).Split(' ')[^1]) };
+                await use(http);
+            }
+        }
+        finally
+        {
+            await stop.CancelAsync();
+        }
+
+        return new Run(await running.WaitAsync(Patience), "", errors.ToString());
+    }
+
+    private static async Task UntilAsync(Func<Task<bool>> isReached)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+        while (!await isReached())
+        {
+            await pace.WaitForNextTickAsync(patience.Token);
+        }
+    }
+
+    private string WriteWorker(string more = "") => Write("worker.properties", $"""
+        bootstrap.servers={Server}
+        listeners=http://127.0.0.1:0
+        key.converter=org.apache.kafka.connect.json.JsonConverter
+        value.converter=org.apache.kafka.connect.json.JsonConverter
+        offset.storage.file.filename={PathOf("connect.offsets")}
+        task.shutdown.graceful.timeout.ms=60000
+        {more}
+        """);
+
+    private string Write(string name, string text)
+    {
+        File.WriteAllText(PathOf(name), text);
+        return PathOf(name);
+    }
+
+    /// <summary>With slashes, which need no escape in properties or JSON.</summary>
+    private string PathOf(string name) => Path.Combine(_folder.FullName, name).Replace('\\', '/');
+
+    private sealed class FirstLine : StringWriter
+    {
+        public TaskCompletionSource<string> Written { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public override Task WriteLineAsync(string? value) => Task.FromResult(Written.TrySetResult(value ?? ""));
+    }
+}

@@ -1,0 +1,101 @@
+using System.Text.Json;
+using Milena.Cli;
+using Milena.Client;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Cli;
+
+public sealed class TopicCommandTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>
+{
+    [Fact]
+    public async Task Older_records_are_deleted_and_later_ones_stay()
+    {
+        var topic = NewName("history");
+        await Client.Admin.CreateTopicAsync(topic, partitions: 1);
+        var noon = new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero);
+        for (var minute = 0; minute < 6; minute++)
+        {
+            await Client.SendAsync(topic, "key", $"{minute}", timestamp: noon.AddMinutes(minute));
+        }
+
+        var refused = await RunAsync("topic", "empty", topic, "--before", "2");
+        Assert.Equal("milena: This deletes 2 records in 1 partition. Add --yes to do it without being asked.\n", refused.Errors);
+        (await RunAsync("topic", "empty", topic, "--before", "2", "--yes")).Succeeded();
+        (await RunAsync("topic", "empty", topic, "--before", "2026-05-01T12:04Z", "--yes")).Succeeded();
+        Assert.Equal(["4", "5"], (await RunAsync("consume", topic, "--from", "earliest", "--values-only")).Lines);
+    }
+
+    [Fact]
+    public async Task A_topic_is_created_changed_and_deleted()
+    {
+        var topic = NewName("orders");
+        Assert.Equal(
+            $"Created the topic '{topic}' with 3 partitions on 1 broker.\n",
+            (await RunAsync("topic", "create", topic, "--partitions", "3", "--set", "retention.ms=60000")).Succeeded());
+        (await RunAsync("topic", "alter", topic, "--partitions", "4", "--set", "cleanup.policy=compact", "--reset", "retention.ms")).Succeeded();
+        using var described = JsonDocument.Parse((await RunAsync("topic", "describe", topic, "--output", "json")).Succeeded());
+        Assert.Equal(4, described.RootElement.GetProperty("partitions").GetArrayLength());
+        Assert.Equal("""[{"setting":"cleanup.policy","value":"compact"}]""", described.RootElement.GetProperty("settings").GetRawText());
+        (await RunAsync("topic", "delete", topic, "--yes")).Succeeded();
+        Assert.DoesNotContain(topic, (await RunAsync("topic", "list")).Succeeded());
+    }
+
+    [Fact]
+    public async Task A_list_is_a_table_for_people_and_an_object_a_line_for_scripts()
+    {
+        var name = NewName("listed");
+        (await RunAsync("topic", "create", $"{name}-a", $"{name}-b", "--partitions", "2")).Succeeded();
+        var table = (await RunAsync("topic", "list", $"{name}-*")).Lines;
+        Assert.Equal(["TOPIC", "PARTITIONS", "REPLICAS", "HEALTH"], table[0].Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Equal([$"{name}-b", "2", "1", "ok"], table[2].Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Equal(
+            [
+                $$"""{"topic":"{{name}}-a","partitions":2,"replicas":1,"health":"ok"}""",
+                $$"""{"topic":"{{name}}-b","partitions":2,"replicas":1,"health":"ok"}"""
+            ],
+            (await RunAsync("topic", "list", $"{name}-*", "--output", "json")).Lines);
+    }
+
+    [Fact]
+    public async Task What_a_deletion_loses_is_named_before()
+    {
+        var topic = NewName("precious");
+        await Client.SendAsync(topic, "key", "value");
+        var withoutTerminal = await RunAsync("topic", "delete", topic);
+        Assert.Equal(
+            (ExitCodes.Usage, $"milena: This deletes '{topic}' with 1 record in 1 partition. Add --yes to do it without being asked.\n"),
+            (withoutTerminal.ExitCode, withoutTerminal.Errors));
+        var refused = await RunAsync(["topic", "delete", topic], typed: "no");
+        Assert.Equal((ExitCodes.Failure, ""), (refused.ExitCode, refused.Output));
+        Assert.EndsWith("Go on? [y/N] milena: Nothing was changed.\n", refused.Errors);
+        Assert.Equal(ExitCodes.Success, (await RunAsync(["topic", "empty", topic], typed: "y")).ExitCode);
+        Assert.Equal(1, (await Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Earliest))[0].Offset);
+        Assert.Equal(ExitCodes.Success, (await RunAsync(["topic", "delete", topic], typed: "yes")).ExitCode);
+    }
+
+    [Fact]
+    public async Task A_refusal_says_why_and_has_an_exit_code()
+    {
+        var topic = NewName("twice");
+        (await RunAsync("topic", "create", topic)).Succeeded();
+        var again = await RunAsync("topic", "create", topic);
+        Assert.Equal(
+            (ExitCodes.Failure, $"milena: Cannot create the topic '{topic}': Topic '{topic}' already exists.\n"), (again.ExitCode, again.Errors));
+        (await RunAsync("topic", "create", topic, "--if-not-exists")).Succeeded();
+        var missing = await RunAsync("topic", "describe", $"{topic}-no");
+        Assert.Equal(
+            (ExitCodes.Failure, $"milena: Cannot describe the topic '{topic}-no': there is none. 'milena topic list' shows what there is.\n"),
+            (missing.ExitCode, missing.Errors));
+    }
+
+    [Theory]
+    [InlineData("topic", "config", "describe", "topic", "none")]
+    [InlineData("group", "group", "describe", "none")]
+    [InlineData("transaction", "transaction", "describe", "none")]
+    public async Task What_is_not_there_is_told_with_where_to_look(string kind, params string[] command)
+    {
+        var run = await RunAsync(command);
+        Assert.Equal(ExitCodes.Failure, run.ExitCode);
+        Assert.EndsWith($" 'none': there is none. 'milena {kind} list' shows what there is.\n", run.Errors, StringComparison.Ordinal);
+    }
+}

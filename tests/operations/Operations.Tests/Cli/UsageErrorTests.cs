@@ -1,0 +1,70 @@
+using System.Net;
+using System.Net.Sockets;
+using Milena.Cli;
+
+namespace Milena.Operations.Tests.Cli;
+
+/// <summary>What a user reads who has typed something wrong. No broker is needed for that.</summary>
+public sealed class UsageErrorTests
+{
+    [Theory]
+    [InlineData("Unknown command 'topics'. Try: milena --help", "topics")]
+    [InlineData("A command is missing behind 'topic'. Try: milena topic --help", "topic")]
+    [InlineData("'topic drop' is no command. Try: milena topic --help", "topic", "drop")]
+    [InlineData("TOPIC is missing. Try: milena topic create --help", "topic", "create")]
+    [InlineData("'b' is not expected. Try: milena topic list --help", "topic", "list", "a", "b")]
+    [InlineData("Unknown option '--all'. Try: milena topic list --help", "topic", "list", "--all")]
+    [InlineData("--partitions cannot be 'many'. Try: milena topic create --help", "topic", "create", "a", "--partitions", "many")]
+    [InlineData("The option --partitions needs a value. Try: milena topic create --help", "topic", "create", "a", "--partitions")]
+    [InlineData("--output is table or json, not 'xml'. Try: milena topic list --help", "topic", "list", "--output", "xml")]
+    [InlineData("KEY=VALUE is expected, such as retention.ms=86400000, not 'retention.ms'.", "topic", "create", "a", "--set", "retention.ms")]
+    [InlineData("The file none.properties cannot be read: ", "topic", "list", "--config", "none.properties")]
+    [InlineData("'http:' is no address of a broker, such as localhost:9092.", "topic", "list", "--server", "http:")]
+    public async Task A_mistake_is_told_in_a_line_with_what_to_do(string message, params string[] arguments)
+    {
+        var run = await Run.OfAsync(arguments);
+        Assert.Equal((ExitCodes.Usage, ""), (run.ExitCode, run.Output));
+        Assert.StartsWith($"milena: {message}", run.Errors);
+        Assert.Equal(run.Errors.Length - 1, run.Errors.IndexOf('\n'));
+    }
+
+    [Fact]
+    public async Task A_cluster_that_cannot_be_reached_is_told_at_once()
+    {
+        // Bound and not listening: connections are refused, and no other process gets the port.
+        using var unused = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        unused.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var server = $"{unused.LocalEndPoint}";
+        var run = await Run.OfAsync(["topic", "list", "--server", server]);
+        Assert.Equal(ExitCodes.Unreachable, run.ExitCode);
+        Assert.StartsWith($"milena: No broker answers at {server}: ", run.Errors);
+        Assert.EndsWith("Start a node with 'milena start', or name a broker with --server HOST:PORT.\n", run.Errors);
+    }
+
+    /// <remarks>As a suspended node: its machine takes the connection, and nothing answers.</remarks>
+    [Fact]
+    public async Task A_broker_that_says_nothing_is_not_waited_for_long()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        var (server, settings) = ($"127.0.0.1:{((IPEndPoint)silent.LocalEndpoint).Port}", Path.GetTempFileName());
+        try
+        {
+            await File.WriteAllTextAsync(settings, "request.timeout.ms=500");
+            var run = await Run.OfAsync(["topic", "list", "--server", server, "--config", settings]);
+            Assert.Equal(ExitCodes.Unreachable, run.ExitCode);
+            Assert.StartsWith($"milena: No broker answers at {server}: nothing has come within 0.5 s. ", run.Errors);
+        }
+        finally
+        {
+            File.Delete(settings);
+        }
+    }
+
+    [Fact]
+    public async Task Each_command_has_a_help()
+    {
+        Assert.StartsWith("usage: milena topic COMMAND", (await Run.OfAsync(["topic", "--help"])).Succeeded());
+        Assert.StartsWith("usage: milena topic create TOPIC... [options]", (await Run.OfAsync(["topic", "create", "--help"])).Succeeded());
+    }
+}

@@ -1,0 +1,56 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+/// <summary>Two addresses on loopback at which connectors fail.</summary>
+internal sealed class BrokenServers : IDisposable
+{
+    private const int LengthOfTlsRequest = 8;
+
+    private readonly Socket _away = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    private readonly TcpListener _refusing = new(IPAddress.Loopback, 0);
+
+    public BrokenServers()
+    {
+        _away.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        _refusing.Start();
+        _ = AcceptAsync();
+    }
+
+    /// <summary>Bound and not listening: connections are refused, and no other process gets the port.</summary>
+    public EndPoint Away => _away.LocalEndPoint!;
+
+    /// <summary>Answers every login as PostgreSQL answers a wrong password.</summary>
+    public EndPoint Refusing => _refusing.LocalEndpoint;
+
+    public void Dispose()
+    {
+        _away.Dispose();
+        _refusing.Dispose();
+    }
+
+    private static async Task RefuseAsync(TcpClient client)
+    {
+        using var connection = client;
+        var (stream, request) = (client.GetStream(), new byte[4096]);
+        while (await stream.ReadAsync(request) == LengthOfTlsRequest)
+        {
+            await stream.WriteAsync("N"u8.ToArray());
+        }
+
+        byte[] error = [(byte)'E', 0, 0, 0, 0, .. "SFATAL\0VFATAL\0C28P01\0Mpassword authentication failed\0\0"u8];
+        BinaryPrimitives.WriteInt32BigEndian(error.AsSpan(1), error.Length - 1);
+        await stream.WriteAsync(error);
+    }
+
+    private async Task AcceptAsync()
+    {
+        // Ends with an exception when the listener is disposed.
+        while (true)
+        {
+            _ = RefuseAsync(await _refusing.AcceptTcpClientAsync());
+        }
+    }
+}

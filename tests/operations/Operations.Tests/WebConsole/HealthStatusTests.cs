@@ -1,0 +1,244 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Microsoft.Playwright;
+using Milena.Client;
+using Milena.Model;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+/// <summary>Breaks each kind of thing around a real node, and reads what all places say of it.</summary>
+[Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
+public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    private readonly NodeProcess _node = new();
+    private readonly TestCertificates _certificates = new();
+    private readonly BrokenServers _servers = new();
+    private readonly HttpClient _http = new();
+    private readonly HttpListener _receiver = new();
+    private readonly ConcurrentDictionary<string, string> _firing = [];
+    private readonly string _connect = Free(), _sql = Free(), _console = Free(), _metrics = Free(), _webhook = Free();
+
+    [SkippableFact]
+    public async Task Commands_pages_probes_metrics_and_the_webhook_say_the_same_of_each_thing_that_breaks()
+    {
+        var hearing = HearAsync();
+        Start();
+        var page = await browser.OpenAsync($"http://{_metrics}/health/live");
+        await using var client = MilenaClient.Connect(_node.Address);
+        await client.SendAsync<string, string>("orders", "a", """{"v": 60.0}""");
+        await client.SendAsync<string, string>("orders", "a", """{"v": 50.0}""");
+        await using (var producer = client.CreateProducer(new ProducerOptions()))
+        {
+            await producer.SendAsync("old", "a"u8.ToArray(), "news"u8.ToArray(), timestamp: DateTimeOffset.UtcNow.AddHours(-1));
+        }
+
+        foreach (var group in new[] { "billing", "connect-password" })
+        {
+            (await client.Admin.AlterGroupOffsetsAsync(group, new Dictionary<TopicPartition, long> { [new("old", 0)] = 0 })).ThrowIfFailed();
+        }
+
+        string[] sink = ["topics=orders", "key.converter=StringConverter", "value.converter.schemas.enable=false"];
+        await CreateAsync(
+            "store",
+            [
+                .. sink, "connector.class=S3SinkConnector", "s3.bucket.name=orders", $"store.url=http://{_servers.Away}", "flush.size=1",
+                "aws.access.key.id=key", "aws.secret.access.key=secret", "format.class=io.confluent.connect.s3.format.json.JsonFormat",
+            ]);
+        await CreateAsync("database", ["connector.class=JdbcSourceConnector", $"connection.url=jdbc:postgresql://{_servers.Away}/shop?user=u"]);
+        await CreateAsync(
+            "password",
+            [
+                .. sink, "connector.class=JdbcSinkConnector", $"connection.url=jdbc:postgresql://{_servers.Refusing}/shop", "connection.user=shop",
+                "connection.password=wrong", "auto.create=true",
+            ]);
+        await CreateAsync(
+            "schema",
+            [
+                .. sink, "connector.class=FileStreamSinkConnector", $"file={Path.Combine(_certificates.Folder, "out")}",
+                "value.converter=io.confluent.connect.avro.AvroConverter",
+            ]);
+        await RunAsync(
+            "sql", $"http://{_sql}", "-e",
+            "SET 'auto.offset.reset'='earliest'; CREATE STREAM s (k STRING KEY, v DECIMAL(3, 1)) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON'); "
+                + "CREATE TABLE sums AS SELECT k, SUM(v) AS s FROM s GROUP BY k; "
+                + "CREATE STREAM gone (v INT) WITH (KAFKA_TOPIC='gone', VALUE_FORMAT='JSON', PARTITIONS=1); "
+                + "CREATE STREAM copy AS SELECT * FROM gone;");
+        await client.Admin.DeleteTopicAsync("gone");
+
+        var (certificate, late) = ("warning: The certificate of the listener SSL of broker 1 expires", "warning: The group billing has no members");
+        await AllSayAsync(
+            page,
+            "serious: The connector store is retrying since",
+            "serious: The connector database is retrying since",
+            "serious: The connector password has failed: .*password authentication failed",
+            "serious: The connector schema has failed",
+            "serious: The query CTAS_SUMS_. has failed",
+            "serious: The query CSAS_COPY_. has failed",
+            certificate,
+            late);
+        Assert.DoesNotContain("connect-password", await RunAsync("doctor", "--server", _node.Address));
+
+        // What is put right passes everywhere. A full disk comes last, because it refuses the records of connectors too.
+        await RunAsync("connect", "delete", "store", "database", "password", "--yes", "--worker", $"http://{_connect}");
+        await RunAsync("connect", "apply", "schema", "--set", "value.converter=StringConverter", "--worker", $"http://{_connect}");
+        await RunAsync("sql", $"http://{_sql}", "-e", "PAUSE ALL;");
+        await Wait.UntilAsync(
+            async () => (await _http.GetStringAsync($"http://{_metrics}/metrics")).Contains("status=\"paused\"} 1", StringComparison.Ordinal),
+            Patience,
+            () => "the metrics call the query paused");
+        await AllSayAsync(page, certificate, late, "warning: The group connect-password has no members");
+        (await client.Admin.DeleteGroupsAsync(["billing", "connect-password"])).ThrowIfFailed();
+        await client.Admin.AlterConfigAsync(ConfigResource.Broker(1), DiskReserve.Setting, $"{1L << 60}");
+        await AllSayAsync(page, "serious: Broker 1 refuses records", certificate);
+
+        await page.Context.CloseAsync();
+        _receiver.Stop();
+        await hearing;
+    }
+
+    public void Dispose()
+    {
+        _node.Dispose();
+        _servers.Dispose();
+        _receiver.Close();
+        _http.Dispose();
+        _certificates.Dispose();
+    }
+
+    private static string Free() => $"127.0.0.1:{FreePorts.One()}";
+
+    /// <summary>The findings in order. Those of the machine's real disk are left out, and so are figures that change between two looks.</summary>
+    private static List<string> Steady(IEnumerable<string> findings) =>
+    [
+        .. findings.Where(one => !one.Contains(": The volume of ", StringComparison.Ordinal))
+            .Select(one => FreeSpace().Replace(one, "some MiB free"))
+            .Order(StringComparer.Ordinal),
+    ];
+
+    private static async Task<string> RunAsync(params string[] arguments)
+    {
+        using var process = Process.Start(
+            new ProcessStartInfo(NodeProcess.Program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        var (output, errors) = (process.StandardOutput.ReadToEndAsync(), await process.StandardError.ReadToEndAsync());
+        await process.WaitForExitAsync();
+        Assert.True(process.ExitCode == 0 || (process.ExitCode == 1 && errors.Length == 0), $"{string.Join(' ', arguments)}: {errors}");
+        return await output;
+    }
+
+    private static string[] Lines(string text) => text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+
+    [GeneratedRegex(@"\d+ MiB free")]
+    private static partial Regex FreeSpace();
+
+    [GeneratedRegex(
+        """alert\{id="(?<id>[^"]*)",danger="(?<danger>\w+)"\}(?=.*\{id="\k<id>",problem="(?<problem>[^\n]*)",remedy="(?<remedy>[^\n]*)"\})""",
+        RegexOptions.Singleline)]
+    private static partial Regex AlertMetric();
+
+    private void Start() => _node.Start(
+        "--connect-listen", _connect, "--sql-listen", _sql, "--console-listen", _console, "--metrics-listen", _metrics,
+        "--set", $"listeners=PLAINTEXT://{_node.Address},SSL://{Free()}",
+        "--set", "ssl.keystore.type=PEM",
+        "--set", $"ssl.keystore.location={_certificates.IssueFile("node.pem", "CN=node", DateTimeOffset.UtcNow.AddYears(-1).AddDays(5))}",
+        "--set", $"milena.alerts.webhook.url=http://{_webhook}/", "--set", "milena.alerts.interval-ms=500", "--set", "milena.alerts.hold-ms=0",
+        "--set", "group.initial.rebalance.delay.ms=0");
+
+    private async Task CreateAsync(string name, string[] settings)
+    {
+        var config = settings.Select(one => one.Split('=', 2)).GroupBy(one => one[0]).ToDictionary(one => one.Key, one => one.Last()[1]);
+        using var answer = await _http.PutAsJsonAsync($"http://{_connect}/connectors/{name}/config", config);
+        Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync());
+    }
+
+    /// <summary>Waits until the verdict has these findings and no others, and every place shows it word for word.</summary>
+    private async Task AllSayAsync(IPage page, params string[] patterns)
+    {
+        var seen = "";
+        await Wait.UntilAsync(
+            async () =>
+            {
+                var ready = JsonNode.Parse(await _http.GetStringAsync($"http://{_metrics}/health/ready"))!["warnings"]?.AsArray() ?? [];
+                var verdict = Steady(ready.Select(one => (string)one!));
+                seen = $"/health/ready:\n{string.Join('\n', verdict)}";
+                if (verdict.Count != patterns.Length || !patterns.All(pattern => verdict.Exists(one => Regex.IsMatch(one, $"^{pattern}"))))
+                {
+                    return false;
+                }
+
+                bool Agrees(string place, IEnumerable<string> findings, IEnumerable<string> expected)
+                {
+                    seen += $"\n{place}:\n{string.Join('\n', Steady(findings))}";
+                    return Steady(findings).SequenceEqual(expected);
+                }
+
+                if (!Agrees("webhook", _firing.Values, verdict) || !Agrees("metrics", await MetricsAsync(), verdict))
+                {
+                    return false;
+                }
+
+                var status = Lines(await RunAsync("connect", "status", "--worker", $"http://{_connect}"));
+                // The doctor adds what it thinks of the machine and of the setup.
+                var doctor = Lines(await RunAsync("doctor", "--server", _node.Address))
+                    .Where(line => !Regex.IsMatch(line, @"^(notice: |\w+: (A process may|The machine has))"));
+                var (alerts, overview) = (await PageAsync(page, "alerts"), await PageAsync(page, ""));
+                return Agrees("connect status", status.Where(line => line.Contains(": ")), verdict.Where(one => one.Contains("The connector")))
+                    && Agrees("doctor", doctor, verdict)
+                    && Agrees("alerts", alerts, verdict)
+                    && Agrees("overview", overview, verdict.Intersect(Steady(overview)))
+                    && overview[0] == alerts[0];
+            },
+            Patience,
+            () => $"all places say {string.Join("; ", patterns)}\n{seen}");
+    }
+
+    private async Task<List<string>> MetricsAsync() =>
+    [
+        .. AlertMetric().Matches(await _http.GetStringAsync($"http://{_metrics}/metrics"))
+            .Select(one => Regex.Unescape($"{one.Groups["danger"]}: {one.Groups["problem"]} {one.Groups["remedy"]}")),
+    ];
+
+    private async Task<string[]> PageAsync(IPage page, string path)
+    {
+        await page.GotoAsync($"http://{_console}/{path}");
+        await page.Locator(".finding").First.WaitForAsync();
+        return await page.Locator(".finding").EvaluateAllAsync<string[]>(
+            "cards => cards.map(card => ['small span', 'a', 'p'].map(part => card.querySelector(part).textContent))"
+                + ".map(([danger, problem, remedy]) => `${danger}: ${problem} ${remedy}`)");
+    }
+
+    private async Task HearAsync()
+    {
+        _receiver.Prefixes.Add($"http://{_webhook}/");
+        _receiver.Start();
+        try
+        {
+            while (true)
+            {
+                var request = await _receiver.NextRequestAsync();
+                var alert = (await JsonNode.ParseAsync(request.Request.InputStream))!;
+                if ((string?)alert["status"] == "firing")
+                {
+                    _firing[(string)alert["id"]!] = $"{alert["danger"]}: {alert["problem"]} {alert["remedy"]}";
+                }
+                else
+                {
+                    _firing.TryRemove((string)alert["id"]!, out _);
+                }
+
+                request.Response.Close();
+            }
+        }
+        catch (Exception e) when (e is HttpListenerException or ObjectDisposedException || (e is InvalidOperationException && !_receiver.IsListening))
+        {
+            // The test is over.
+        }
+    }
+}

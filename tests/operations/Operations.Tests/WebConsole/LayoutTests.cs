@@ -1,0 +1,83 @@
+using System.Net;
+using System.Text.RegularExpressions;
+using Microsoft.Playwright;
+using Milena.Client;
+using Milena.Support;
+using Milena.WebConsole;
+using static Microsoft.Playwright.Assertions;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+[Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
+public sealed class LayoutTests(ConsoleFixture console)
+{
+    [SkippableFact]
+    public async Task Every_entry_of_the_menu_leads_to_its_page()
+    {
+        var page = await console.OpenAsync("");
+        foreach (var name in new[] { "Topics", "Groups", "Schemas", "Connectors", "SQL", "Flow", "Brokers", "Overview" })
+        {
+            await page.GetByRole(AriaRole.Navigation).GetByRole(AriaRole.Link, new() { Name = name, Exact = true }).ClickAsync();
+            await Expect(page.GetByRole(AriaRole.Heading, new() { Name = name, Level = 1 })).ToBeVisibleAsync();
+        }
+    }
+
+    /// <remarks>What is typed is searched for after a moment. The user may have followed a link by then.</remarks>
+    [SkippableFact]
+    public async Task A_late_search_does_not_lead_back_to_its_list()
+    {
+        var page = await console.OpenAsync("group");
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Groups", Level = 1 })).ToBeVisibleAsync();
+        await page.EvaluateAsync("milena.search(new URL('/topics', location).href, new URL('/topics?q=late', location).href)");
+        await page.EvaluateAsync("milena.search(location.href, new URL('/groups?q=typed', location).href)");
+        await Expect(page).ToHaveURLAsync(new Regex("/groups\\?q=typed$"));
+        await Expect(page.GetByLabel("Search by name")).ToHaveValueAsync("typed");
+    }
+
+    [SkippableFact]
+    public async Task A_page_that_has_lost_its_node_says_so_and_comes_back()
+    {
+        var listen = new IPEndPoint(IPAddress.Loopback, FreePorts.One());
+        var ways = new ClusterWays(console.Client, null, null, null);
+        IPage page;
+        await using (var server = await ConsoleServer.BindAsync(listen))
+        {
+            server.Open(ways);
+            page = await console.OpenAsync(new Uri(server.Address, "topics").AbsoluteUri);
+            await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Topics", Level = 1 })).ToBeVisibleAsync();
+            await Expect(page.GetByRole(AriaRole.Alert)).ToBeHiddenAsync();
+        }
+
+        await Expect(page.GetByRole(AriaRole.Alert))
+            .ToHaveTextAsync("The node does not answer. This page shows what it last knew, and goes on by itself when the node is back.");
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Topics", Level = 1 })).ToBeVisibleAsync();
+
+        await using var again = await ConsoleServer.BindAsync(listen);
+        again.Open(ways);
+        await Expect(page.GetByRole(AriaRole.Alert)).ToBeHiddenAsync();
+        await page.GetByRole(AriaRole.Navigation).GetByRole(AriaRole.Link, new() { Name = "Groups", Exact = true }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Groups", Level = 1 })).ToBeVisibleAsync();
+    }
+
+    [SkippableFact]
+    public async Task Times_stand_in_the_zone_of_the_browser_until_UTC_is_chosen()
+    {
+        await console.Client.Admin.CreateTopicAsync("zones", configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+        await console.Client.SendAsync("zones", "summer", "1", timestamp: new DateTimeOffset(2024, 7, 1, 12, 0, 0, TimeSpan.Zero));
+        await console.Client.SendAsync("zones", "winter", "2", timestamp: new DateTimeOffset(2025, 1, 1, 12, 0, 0, TimeSpan.Zero));
+        var page = await console.OpenAsync("topics/zones", zone: "Europe/Berlin");
+        await Expect(page.GetByText("2024-07-01 14:00:00.000+02:00")).ToBeVisibleAsync();
+        await Expect(page.GetByText("2025-01-01 13:00:00.000+01:00")).ToBeVisibleAsync();
+
+        await page.GetByRole(AriaRole.Button, new() { Name = "Show times in UTC" }).ClickAsync();
+        await Expect(page.GetByText("2024-07-01 12:00:00.000Z")).ToBeVisibleAsync();
+    }
+
+    [SkippableFact]
+    public async Task An_address_that_leads_nowhere_says_so()
+    {
+        var page = await console.OpenAsync("no/such/page");
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "There is no such page" })).ToBeVisibleAsync();
+    }
+}

@@ -1,0 +1,103 @@
+using System.Net.Http.Headers;
+using System.Net.Http.Json;
+using System.Text;
+using Microsoft.Playwright;
+using Milena.Client;
+using Milena.Client.Sql;
+using Milena.Operations.Connectors;
+using Milena.Operations.Records.Masking;
+using Milena.Operations.Services;
+using Milena.Support;
+using Milena.WebConsole;
+using Milena.WebConsole.Hosting;
+using static Microsoft.Playwright.Assertions;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+[Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
+public sealed class MaskedFieldTests(ConsoleFixture console)
+{
+    [SkippableFact]
+    public async Task A_user_sees_no_masked_value_unless_it_is_excepted()
+    {
+        var (address, registry) = (new Uri($"http://127.0.0.1:{FreePorts.One()}"), new Uri($"http://127.0.0.1:{FreePorts.One()}"));
+        using var node = new NodeProcess().Start(
+            "--console-listen", address.Authority,
+            "--registry-listen", registry.Authority,
+            "--set", "milena.http.authentication=basic",
+            "--set", "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_mia=\"pw\" user_ada=\"pw\";",
+            "--set", "milena.console.mask.tags=PII",
+            "--set", "milena.console.mask.fields=peo*:key",
+            "--set", "milena.console.mask.except=User:ada");
+        await ConsoleFixture.WaitForConsoleAsync(node, address);
+        using var http = new HttpClient();
+        http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String("ada:pw"u8));
+        var tagged = new
+        {
+            schema = """{"type":"record","name":"Person","fields":[{"name":"email","type":"string"},{"name":"town","type":"string"}]}""",
+            metadata = new { tags = new Dictionary<string, string[]> { ["Person.email"] = ["PII"] } },
+        };
+        (await http.PostAsJsonAsync(new Uri(registry, "subjects/people-value/versions"), tagged)).EnsureSuccessStatusCode();
+        await using var client = MilenaClient.Connect(node.Address);
+        byte[] person = [0, 0, 0, 0, 1, 12, .. "secret"u8, 8, .. "Bern"u8];
+        await client.SendAsync("people", "secret", person);
+        await client.SendAsync("people", "secret", person);
+
+        var page = await OpenAsync("mia", "topics/people?keys=hex&values=text");
+        await Expect(page.GetByText("""{"email":"•••","town":"Bern"}""")).ToHaveCountAsync(2);
+        var download = await page.RunAndWaitForDownloadAsync(async () =>
+        {
+            await page.GetByRole(AriaRole.Button, new() { Name = "Download" }).ClickAsync();
+            await page.GetByText("JSON lines").ClickAsync();
+        });
+        var file = await File.ReadAllTextAsync(await download.PathAsync(), Encoding.UTF8);
+        Assert.Contains("""
+            "key":"•••","value":{"email":"•••","town":"Bern"}
+            """, file, StringComparison.Ordinal);
+        await page.GetByRole(AriaRole.Tab, new() { Name = "Statistics" }).ClickAsync();
+        await Expect(page.GetByText("Avro: Person")).ToBeVisibleAsync();
+        Assert.DoesNotContain("secret", await page.ContentAsync(), StringComparison.Ordinal);
+
+        page = await OpenAsync("ada", "topics/people");
+        await Expect(page.GetByText("""{"email":"secret","town":"Bern"}""")).ToHaveCountAsync(2);
+
+        async Task<IPage> OpenAsync(string user, string path)
+        {
+            var opened = await console.OpenAsync($"http://{user}:pw@{address.Authority}/assets/milena.svg");
+            await opened.GotoAsync(new Uri(address, path).AbsoluteUri);
+            return opened;
+        }
+    }
+
+    [Fact]
+    public async Task SQL_that_reads_records_and_previews_are_refused()
+    {
+        await using var session = new UserClusterSession(
+            new ClusterWays(console.Client, console.Registry, console.Connect, console.Sql) { Masks = new MaskRules(["PII"], []) },
+            ownsClient: false);
+        var sql = session.OpenSql()!;
+        await sql.ExecuteAsync("show streams;");
+        foreach (var statement in new[] { "PRINT people;", "SHOW TOPICS; /* SHOW */ CREATE STREAM copy AS SELECT * FROM people;" })
+        {
+            await RefusedAsync<SqlClientException>(() => sql.ExecuteAsync(statement));
+        }
+
+        await RefusedAsync<SqlClientException>(() => sql.OpenQueryAsync("SELECT * FROM people;"));
+        await RefusedAsync<ServiceException>(
+            () => new ConnectorAdministration(session.Http, console.Connect).PreviewAsync("any", new Dictionary<string, string?>()));
+    }
+
+    [Fact]
+    public void No_page_reads_records_without_the_masks()
+    {
+        var folder = Checkout.PathOf("src", "operations", "WebConsole", "Components");
+        Assert.DoesNotContain(
+            Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories),
+            file => File.ReadAllText(file) is var text && "new TopicReader(|new RecordDecoder(|.CreateConsumer".Split('|').Any(text.Contains));
+    }
+
+    private static async Task RefusedAsync<T>(Func<Task> request)
+        where T : Exception =>
+        Assert.Contains("masks fields for you", (await Assert.ThrowsAnyAsync<T>(request)).Message, StringComparison.Ordinal);
+}

@@ -1,0 +1,92 @@
+using System.Net;
+using System.Text.RegularExpressions;
+using Microsoft.Playwright;
+using Milena.Client;
+using Milena.Support;
+using Milena.WebConsole;
+using Milena.Wire;
+using static Microsoft.Playwright.Assertions;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+[Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
+public sealed class MirrorPageTests(ConsoleFixture console)
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    [SkippableFact]
+    public async Task Pages_metrics_and_probes_follow_it_through_a_pause_a_switch_and_a_writer_that_is_left()
+    {
+        var page = await console.OpenAsync("mirrors");
+        await Expect(page.GetByText("This cluster has no mirror.")).ToBeVisibleAsync();
+
+        // The shared node is the source, so that other tests see no mirror and none of its alerts.
+        await console.Client.Admin.CreateTopicAsync("mirrored", 1);
+        await console.Client.SendAsync("mirrored", "key", "from the source");
+        var (address, health) = (new Uri($"http://127.0.0.1:{FreePorts.One()}"), new Uri($"http://127.0.0.1:{FreePorts.One()}"));
+        using var node = new NodeProcess().Start("--console-listen", address.Authority, "--metrics-listen", health.Authority);
+        await using var client = MilenaClient.Connect(node.Address);
+        await client.Admin.StartMirrorAsync(
+            "old", new Dictionary<string, string> { ["bootstrap.servers"] = console.Address, ["topics"] = "mirrored", ["switch.quiet.ms"] = "100" });
+        await ConsoleFixture.WaitForConsoleAsync(node, address);
+        using var http = new HttpClient { BaseAddress = health };
+        await UntilAsync(http, "metrics", "milena_mirror_lag_records{mirror=\"old\",topic=\"mirrored\"} 0\n");
+
+        await page.GotoAsync(new Uri(address, "flow").AbsoluteUri);
+        await Expect(page.GetByRole(AriaRole.Link, new() { NameRegex = new($"^old ?Mirror of {console.Address}") })).ToBeVisibleAsync();
+        await page.GetByRole(AriaRole.Link, new() { NameRegex = new("^mirrored ?Topic") }).ClickAsync();
+        await Expect(page.GetByText("Read-only: its records come from the source")).ToBeVisibleAsync();
+        await Expect(page.GetByText("from the source", new() { Exact = true })).ToBeVisibleAsync();
+        await Expect(Button(page, "Empty")).ToBeDisabledAsync();
+        await page.GetByRole(AriaRole.Link, new() { Name = $"Mirror old of {console.Address}" }).ClickAsync();
+        var row = page.GetByRole(AriaRole.Row, new() { Name = "mirrored" }).First;
+        await Expect(row).ToContainTextAsync(new Regex(@"In step\s*0\s*< 1 s"));
+        await ShowsWithoutButtonsAsync(node);
+
+        var dialog = page.GetByRole(AriaRole.Dialog);
+        foreach (var (action, state) in new[] { ("Pause", "Paused"), ("Resume", "In step") })
+        {
+            await row.GetByRole(AriaRole.Button, new() { Name = action }).ClickAsync();
+            await dialog.GetByRole(AriaRole.Button, new() { Name = action }).ClickAsync();
+            await Expect(row).ToContainTextAsync(state);
+        }
+
+        await Button(page, "Switch").ClickAsync();
+        await dialog.GetByLabel("Type mirrored to confirm").FillAsync("mirrored");
+        await dialog.GetByRole(AriaRole.Button, new() { Name = "Switch" }).ClickAsync();
+        await Expect(row).ToContainTextAsync("Switched");
+        await client.SendAsync("mirrored", "key", "written here");
+
+        await console.Client.SendAsync("mirrored", "key", "left behind");
+        await UntilAsync(http, "metrics", "milena_alert{id=\"IncompleteMirrors old back notes\",danger=\"serious\"} 1\n");
+        // Any status but 200 would throw: the node stays ready.
+        await UntilAsync(http, "health/ready", "The mirror old warns of mirrored");
+        await page.GotoAsync(address.AbsoluteUri);
+        await Expect(page.GetByRole(AriaRole.Link, new() { Name = "The mirror old warns of mirrored" }))
+            .ToHaveAttributeAsync("href", "mirrors?name=old");
+        await page.Context.CloseAsync();
+    }
+
+    private static ILocator Button(IPage page, string name) => page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
+
+    private static Task UntilAsync(HttpClient http, string path, string text)
+    {
+        var answer = "";
+        return Wait.UntilAsync(
+            async () => (answer = await http.GetStringAsync(new Uri(path, UriKind.Relative))).Contains(text, StringComparison.Ordinal),
+            Patience,
+            () => $"{text} in {answer}");
+    }
+
+    private async Task ShowsWithoutButtonsAsync(NodeProcess node)
+    {
+        await using var client = MilenaClient.Connect(new ReadOnlyCarrier(new TcpCarrier()), node.Address);
+        await using var server = await ConsoleServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
+        server.Open(new ClusterWays(client, null, null, null) { IsReadOnly = true });
+        var page = await console.OpenAsync(new Uri(server.Address, "mirrors").AbsoluteUri);
+        await Expect(page.GetByRole(AriaRole.Link, new() { Name = "mirrored" })).ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Button)).ToHaveCountAsync(0);
+        await page.Context.CloseAsync();
+    }
+}

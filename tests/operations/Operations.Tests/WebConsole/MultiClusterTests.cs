@@ -1,0 +1,70 @@
+using System.Text.RegularExpressions;
+using Microsoft.Playwright;
+using Milena.Client;
+using Milena.Support;
+using static Microsoft.Playwright.Assertions;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+[Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
+public sealed class MultiClusterTests(ConsoleFixture console)
+{
+    [SkippableFact]
+    public async Task A_cluster_without_logins_is_open_to_operators_alone()
+    {
+        var closed = await console.ClosedAsync();
+        await console.Client.SendAsync("elsewhere", "key", """{"card":"4711"}""");
+        await closed.AllowAsync("tina");
+        var page = await closed.OpenAsync(console, "tina", "clusters/open/topics");
+        await Expect(page.GetByText("The cluster open asks for no login")).ToBeVisibleAsync();
+
+        page = await closed.OpenAsync(console, ClosedNode.Operator, "brokers");
+        await page.GetByRole(AriaRole.Button, new() { Name = "This cluster" }).ClickAsync();
+        await page.GetByText("open", new() { Exact = true }).ClickAsync();
+        await Expect(page).ToHaveURLAsync(new Regex("/clusters/open/$"));
+        await page.GetByRole(AriaRole.Navigation).GetByRole(AriaRole.Link, new() { Name = "Topics", Exact = true }).ClickAsync();
+        await page.GetByLabel("Search by name").FillAsync("elsewhere");
+        await Expect(page).ToHaveURLAsync(new Regex("/clusters/open/topics\\?q=elsewhere$"));
+        await page.GetByRole(AriaRole.Link, new() { Name = "elsewhere" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "card" })).ToContainTextAsync(new Regex("card\\W+•••"));
+        await Expect(page.GetByText("Read-only", new() { Exact = true })).ToBeVisibleAsync();
+    }
+
+    [SkippableFact]
+    public async Task A_user_has_the_rights_of_its_login_at_the_other_cluster()
+    {
+        var closed = await console.ClosedAsync();
+        await closed.Client.Admin.CreateTopicAsync("rita-orders");
+        await closed.AllowAsync("rita", AclOperation.Alter);
+        var page = await closed.OpenAsync(console, ClosedNode.Operator, "clusters/closed/topics/rita-orders");
+        await LogInAsync("guessed");
+        await Expect(page.GetByText("wrong user name or password")).ToBeVisibleAsync();
+        await LogInAsync(ClosedNode.Password);
+        await Expect(page.GetByText("This needs the right Read on the topic rita-orders")).ToBeVisibleAsync();
+
+        // The login lasts in its tab, and in no other window of the same user.
+        await page.ReloadAsync();
+        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Add partitions" })).ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Delete" })).ToHaveCountAsync(0);
+        var other = await closed.OpenAsync(console, ClosedNode.Operator, "clusters/closed/topics");
+        await Expect(other.GetByRole(AriaRole.Heading, new() { Name = "Log in to closed" })).ToBeVisibleAsync();
+
+        async Task LogInAsync(string password)
+        {
+            await page.GetByLabel("User", new() { Exact = true }).FillAsync("rita");
+            await page.GetByLabel("Password").FillAsync(password);
+            await page.GetByRole(AriaRole.Button, new() { Name = "Log in" }).ClickAsync();
+        }
+    }
+
+    [Fact]
+    public void A_file_with_a_login_for_all_users_is_refused()
+    {
+        using var node = new NodeProcess();
+        var file = Path.Combine(node.Data, "shared.properties");
+        File.WriteAllText(file, $"bootstrap.servers={console.Address}\nsasl.password=secret");
+        var (_, error) = NodeProcess.RunToFailure("start", "--data", node.Data, "--set", $"milena.console.clusters={file}");
+        Assert.Contains("All users of the console would share the login in sasl.password", error, StringComparison.Ordinal);
+    }
+}

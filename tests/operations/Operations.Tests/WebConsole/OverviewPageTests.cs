@@ -1,0 +1,34 @@
+using Microsoft.Playwright;
+using static Microsoft.Playwright.Assertions;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+[Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
+public sealed class OverviewPageTests(ConsoleFixture console)
+{
+    [SkippableFact]
+    public async Task Leads_to_the_brokers_and_their_disks()
+    {
+        var page = await console.OpenAsync("");
+        await page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Link, new() { Name = "Brokers" }).ClickAsync();
+        await page.GetByRole(AriaRole.Row).Filter(new() { HasText = "127.0.0.1" }).GetByRole(AriaRole.Link).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Broker 1", Level = 1 })).ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Columnheader, new() { Name = "Free" })).ToBeVisibleAsync();
+    }
+
+    /// <remarks>What a browser paints before any script has run. A node that has just started needs longer for its first look.</remarks>
+    [Fact]
+    public async Task Comes_with_the_first_answer()
+    {
+        using var http = new HttpClient();
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        string page;
+        do
+        {
+            page = await http.GetStringAsync(console.Console, patience.Token);
+        }
+        while (!page.Contains("of 1 in the cluster", StringComparison.Ordinal));
+        Assert.Contains("Groups that are furthest behind", page, StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,75 @@
+using Microsoft.Playwright;
+using Milena.Client;
+using Milena.Client.Sql;
+using Milena.Operations.Connectors;
+using Milena.Operations.Services;
+using Milena.Support;
+using Milena.WebConsole;
+using Milena.WebConsole.Hosting;
+using Milena.Wire;
+using static Microsoft.Playwright.Assertions;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+[Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
+public sealed class ReadOnlyConsoleTests(ConsoleFixture console)
+{
+    private const string Refusal = "This console is read-only.";
+
+    [SkippableFact]
+    public async Task Shows_records_and_offers_no_change()
+    {
+        var address = new Uri($"http://127.0.0.1:{FreePorts.One()}");
+        var connect = new Uri($"http://127.0.0.1:{FreePorts.One()}");
+        using var node = new NodeProcess().Start(
+            "--console-listen", address.Authority, "--connect-listen", connect.Authority, "--set", "milena.console.read-only=true");
+        await using var client = MilenaClient.Connect(node.Address);
+        await client.SendAsync("orders", "key", "a value to look at");
+        await ConsoleFixture.WaitForConsoleAsync(node, address);
+
+        var page = await console.OpenAsync(new Uri(address, "topics/orders").AbsoluteUri);
+        await Expect(page.GetByText("a value to look at")).ToBeVisibleAsync();
+        await Expect(page.GetByText("Read-only", new() { Exact = true })).ToBeVisibleAsync();
+        await Expect(page.Locator(".page-actions button")).ToHaveCountAsync(0);
+
+        // This console may not have settings checked, so it does not learn which of them are secrets.
+        using var http = new HttpClient();
+        await new ConnectorAdministration(http, connect).CreateAsync(new Dictionary<string, string?>
+        {
+            ["name"] = "shown",
+            ["connector.class"] = "FileStreamSource",
+            ["topic"] = "nothing",
+            ["file"] = Path.Combine(Path.GetTempPath(), "milena-never-written.txt"),
+            ["key.converter"] = "org.apache.kafka.connect.storage.StringConverter",
+        });
+        await page.GotoAsync(new Uri(address, "connector?name=shown").AbsoluteUri);
+        await Expect(page.GetByRole(AriaRole.Row, new() { Name = "key.converter" })).ToContainTextAsync("StringConverter");
+    }
+
+    [Fact]
+    public async Task Sends_no_change_whatever_a_page_asks_for()
+    {
+        await console.Client.Admin.CreateTopicAsync("read-only");
+        var client = MilenaClient.Connect(new ReadOnlyCarrier(new TcpCarrier()), console.Address);
+        await using var session = new UserClusterSession(
+            new ClusterWays(client, console.Registry, console.Connect, console.Sql) { IsReadOnly = true }, ownsClient: true);
+        var sql = session.OpenSql()!;
+
+        await RefusedAsync<ClientException>(() => client.Admin.DeleteTopicAsync("read-only"));
+        await RefusedAsync<ClientException>(() => client.SendAsync("read-only", "key", "value").AsTask());
+        await RefusedAsync<ServiceException>(() => new ConnectorAdministration(session.Http, console.Connect).DeleteAsync("any", default));
+        await RefusedAsync<SqlClientException>(
+            () => sql.ExecuteAsync("SHOW TOPICS; /* SHOW */ CREATE STREAM ro (a INT) WITH (KAFKA_TOPIC='read-only', VALUE_FORMAT='JSON');"));
+        using var body = new StringContent("""{"schema":"\"int\""}""", null, "application/json");
+        using var registered = await session.Http.PostAsync(new Uri(console.Registry, "subjects/read-only-value/versions"), body);
+        Assert.Contains(Refusal, await registered.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+
+        await sql.ExecuteAsync("-- a question\nshow streams;");
+        Assert.Equal("read-only", (await client.Admin.DescribeTopicAsync("read-only")).Name);
+    }
+
+    private static async Task RefusedAsync<T>(Func<Task> change)
+        where T : Exception =>
+        Assert.Contains(Refusal, (await Assert.ThrowsAnyAsync<T>(change)).Message, StringComparison.Ordinal);
+}

@@ -1,0 +1,64 @@
+using System.Text.RegularExpressions;
+using Microsoft.Playwright;
+using static Microsoft.Playwright.Assertions;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+[Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
+public sealed class SchemaPageTests(ConsoleFixture console)
+{
+    private const string First = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}""";
+    private const string Broken = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string"}]}""";
+    private const string Good = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string","default":""}]}""";
+
+    [SkippableFact]
+    public async Task An_incompatible_line_is_marked_with_the_reason_and_the_next_try_registered()
+    {
+        var page = await console.OpenAsync("schemas");
+        await page.GetByRole(AriaRole.Link, new() { Name = "New schema" }).ClickAsync();
+        await page.GetByRole(AriaRole.Textbox, new() { Name = "Subject", Exact = true }).FillAsync("changing-value");
+        await page.GetByLabel("Schema", new() { Exact = true }).FillAsync(First);
+        await page.GetByRole(AriaRole.Button, new() { Name = "Register" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "changing-value" })).ToBeVisibleAsync();
+
+        await page.GetByRole(AriaRole.Link, new() { Name = "New version" }).ClickAsync();
+        await page.GetByLabel("Schema", new() { Exact = true }).FillAsync(Broken);
+        await page.GetByRole(AriaRole.Button, new() { Name = "Check" }).ClickAsync();
+        await Expect(page.GetByText("The schema cannot be registered.")).ToBeVisibleAsync();
+        // The reason stands below the line that it is about.
+        await Expect(page.Locator("xpath=//tr[following-sibling::tr[1][contains(., 'has no default')]]"))
+            .ToContainTextAsync("\"name\": \"mail\"");
+
+        await page.GetByLabel("Schema", new() { Exact = true }).FillAsync(Good);
+        await page.GetByRole(AriaRole.Button, new() { Name = "Register" }).ClickAsync();
+        await Expect(page.GetByText("Version 2 is compatible with version 1, as BACKWARD asks for.")).ToBeVisibleAsync();
+    }
+
+    [SkippableFact]
+    public async Task A_context_is_made_by_its_first_schema_and_set_to_read_only()
+    {
+        var page = await console.OpenAsync("schema/edit");
+        await page.GetByRole(AriaRole.Textbox, new() { Name = "Subject", Exact = true }).FillAsync("frozen-value");
+        await page.GetByRole(AriaRole.Textbox, new() { Name = "Context", Exact = true }).FillAsync("frozen");
+        await page.GetByLabel("Schema", new() { Exact = true }).FillAsync(First);
+        await page.GetByRole(AriaRole.Button, new() { Name = "Register" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = ":.frozen:frozen-value" })).ToBeVisibleAsync();
+
+        await page.GotoAsync(new Uri(console.Console, "schemas").AbsoluteUri);
+        await ChooseAsync("Context", ".frozen");
+        await ChooseAsync("Mode of this context", "READONLY");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Set mode" }).ClickAsync();
+        await Expect(page.Locator("tbody tr")).ToHaveTextAsync([new Regex(":.frozen:frozen-value.*READONLY, inherited", RegexOptions.Singleline)]);
+
+        await page.GetByRole(AriaRole.Link, new() { Name = ":.frozen:frozen-value" }).ClickAsync();
+        await ChooseAsync("Mode of this subject", "READWRITE");
+        await Expect(page.GetByText("The mode is now READWRITE.")).ToBeVisibleAsync();
+
+        async Task ChooseAsync(string label, string value)
+        {
+            await page.Locator(".mud-input-control.mud-select", new() { Has = page.GetByText(label, new() { Exact = true }) }).ClickAsync();
+            await page.Locator(".mud-popover-open").GetByText(value, new() { Exact = true }).ClickAsync();
+        }
+    }
+}

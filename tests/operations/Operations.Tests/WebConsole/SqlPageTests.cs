@@ -1,0 +1,59 @@
+using Microsoft.Playwright;
+using Milena.Client.Sql;
+using static Microsoft.Playwright.Assertions;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+[Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
+public sealed class SqlPageTests(ConsoleFixture console)
+{
+    [SkippableFact]
+    public async Task A_query_is_typed_mended_watched_and_ended()
+    {
+        using var sql = new SqlClient(console.Sql.AbsoluteUri);
+        await sql.ExecuteAsync("CREATE STREAM asked (id INT KEY, colour STRING) WITH (KAFKA_TOPIC='asked', VALUE_FORMAT='JSON', PARTITIONS=1); CREATE STREAM asked_red AS SELECT * FROM asked WHERE colour = 'RED';");
+        await sql.InsertAsync("asked", new { Id = 1, Colour = "<b>RED</b>" });
+
+        var page = await console.OpenAsync("sql");
+        var editor = page.GetByRole(AriaRole.Combobox, new() { Name = "SQL statements" });
+        // What the page knows of streams comes a moment after it.
+        await Expect(page.GetByText("CSAS_ASKED_RED", new() { Exact = false }).First).ToBeVisibleAsync();
+        await editor.PressSequentiallyAsync("SELECT colr FROM ask");
+        await editor.PressAsync("Control+Space");
+        await page.GetByRole(AriaRole.Option, new() { Name = "ASKED stream", Exact = true }).ClickAsync();
+        await Expect(editor).ToHaveValueAsync("SELECT colr FROM ASKED ");
+
+        await editor.PressAsync("Control+Enter");
+        await Expect(page.GetByText("Did you mean COLOUR?")).ToBeVisibleAsync();
+        await Expect(page.Locator(".sql-mistake")).ToHaveTextAsync("colr");
+
+        await editor.FillAsync("SELECT * FROM asked EMIT CHANGES;");
+        await page.GetByLabel("New queries read from the beginning").CheckAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Run", Exact = true }).ClickAsync();
+        // Markup in a record stays text.
+        await Expect(page.GetByRole(AriaRole.Cell, new() { Name = "<b>RED</b>" })).ToBeVisibleAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Stop" }).ClickAsync();
+        await Expect(page.GetByText("1 row in")).ToBeVisibleAsync();
+
+        // The list is drawn anew all the time, and a click may go to a button that is just replaced.
+        var dialog = page.GetByRole(AriaRole.Dialog);
+        for (var tries = 0; tries < 20 && !await dialog.IsVisibleAsync(); tries++)
+        {
+            try
+            {
+                await page.GetByRole(AriaRole.Button, new() { NameRegex = new("^Terminate CSAS_ASKED_RED") }).ClickAsync(new() { Timeout = 5000 });
+            }
+            catch (TimeoutException)
+            {
+                // The dialog of the click before has come late, and lies above the button.
+            }
+
+            await Task.WhenAny(dialog.WaitForAsync(), Task.Delay(TimeSpan.FromSeconds(5)));
+        }
+
+        await dialog.GetByRole(AriaRole.Button, new() { Name = "Terminate" }).ClickAsync();
+        await Expect(page.GetByText("has ended.")).ToBeVisibleAsync();
+        Assert.DoesNotContain(await sql.ListQueriesAsync(), query => query.Id.StartsWith("CSAS_ASKED_RED", StringComparison.Ordinal));
+    }
+}

@@ -1,0 +1,72 @@
+using Microsoft.Playwright;
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Topics;
+using Milena.Protocol;
+using Milena.Wire;
+using static Microsoft.Playwright.Assertions;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+[Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
+public sealed class TopicPageTests(ConsoleFixture console)
+{
+    [SkippableFact]
+    public async Task A_topic_is_created_changed_and_deleted()
+    {
+        var page = await console.OpenAsync("topics");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Create topic" }).ClickAsync();
+        await page.GetByLabel("Name", new() { Exact = true }).FillAsync("journey-topic");
+        await page.GetByLabel("Partitions", new() { Exact = true }).FillAsync("2");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Create", Exact = true }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "journey-topic", Level = 1 })).ToBeVisibleAsync();
+        await console.Client.SendAsync("journey-topic", "key", "value");
+
+        // What the broker refuses is told at the field; what it takes stands there afterwards.
+        await page.GetByRole(AriaRole.Tab, new() { Name = "Configuration" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Change retention.ms" }).ClickAsync();
+        await page.GetByLabel("retention.ms", new() { Exact = true }).FillAsync("soon");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
+        await Expect(page.GetByText("Invalid value soon")).ToBeVisibleAsync();
+        await page.GetByLabel("retention.ms", new() { Exact = true }).FillAsync("7200000");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "retention.ms" }).Filter(new() { HasText = "this topic" }))
+            .ToContainTextAsync("7200000");
+
+        await page.GetByRole(AriaRole.Button, new() { Name = "Delete", Exact = true }).ClickAsync();
+        var question = page.GetByRole(AriaRole.Dialog);
+        await Expect(question).ToContainTextAsync("records: 1");
+        await question.GetByLabel("Type journey-topic to confirm").FillAsync("journey-topic");
+        await question.GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Topics", Level = 1 })).ToBeVisibleAsync();
+        await page.GetByLabel("Search by name").FillAsync("journey-topic");
+        await Expect(page.GetByText("No topic has “journey-topic” in its name or note.")).ToBeVisibleAsync();
+    }
+
+    [SkippableFact]
+    public async Task A_note_is_found_in_the_list_and_is_hidden_from_plain_clients()
+    {
+        var (admin, topic) = (console.Client.Admin, ConfigResource.Topic("noted"));
+        await admin.CreateTopicAsync(topic.Name);
+        var page = await console.OpenAsync("topics/noted");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Add a note" }).ClickAsync();
+        await page.GetByLabel("Note", new() { Exact = true }).FillAsync(new string('x', 2001));
+        await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
+        await Expect(page.GetByText("A note may have 2000 characters")).ToBeVisibleAsync();
+        await page.GetByLabel("Note", new() { Exact = true }).FillAsync("Ask <b>treasury</b>");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Change the note" })).ToBeVisibleAsync();
+
+        // A client that replaces all settings neither sees the note nor removes it.
+        Assert.DoesNotContain(TopicNotes.Setting, (await admin.DescribeConfigsAsync(topic)).Keys);
+        var broker = new Uri($"tcp://{console.Address}");
+        await using var plain = await new TcpCarrier().ConnectAsync(broker.Host, broker.Port, null, TimeSpan.FromMinutes(1), default);
+        var replace = new AlterConfigsRequest { Resources = [new() { ResourceType = (sbyte)topic.Type, ResourceName = topic.Name }] };
+        using var replaced = await plain.AskAsync<AlterConfigsResponse>(ApiKey.AlterConfigs, replace, TimeSpan.FromMinutes(1), default);
+        Assert.Equal(ErrorCode.None, Assert.Single(replaced.Message.Responses).ErrorCode);
+
+        page = await console.OpenAsync("topics?q=treasury");
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "noted" })).ToContainTextAsync("Ask <b>treasury</b>");
+    }
+}
