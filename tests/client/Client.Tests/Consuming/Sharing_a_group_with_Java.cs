@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Milena.Differential.Tests;
+using Milena.Compatibility.Tests.Differential;
 using Milena.Support;
 
 namespace Milena.Client.Tests;
