@@ -65,7 +65,7 @@ internal static class TieredReads
         await Task.WhenAll(Enumerable.Range(0, Records).Select(_ => broker.Client.SendAsync(Topic, "", value).AsTask()));
         broker.Clock.Advance(TimeSpan.FromHours(2));
         using var client = new WireClient("127.0.0.1", int.Parse(broker.BootstrapServers.Split(':')[^1], CultureInfo.InvariantCulture));
-        Wait.Until(() => LocalStart(client) == Records, TimeSpan.FromMinutes(5), () => "all records to leave the node's disk");
+        Wait.Until(() => LocalStart(client) == Records, () => "all records to leave the node's disk");
         var objects = (await store.ListAsync("", CancellationToken.None)).Where(one => one.Name.EndsWith(".log", StringComparison.Ordinal)).ToList();
         var (buffer, megabytes) = (new byte[objects.Max(one => one.Size)], objects.Sum(one => one.Size) / 1e6);
         Console.WriteLine($"{"store MB/s",12}{"fetch MB/s",12}{"ratio",8}");

@@ -30,10 +30,8 @@ public sealed class CompiledProgramTests : IDisposable
 
     private const string StringConverter = "org.apache.kafka.connect.storage.StringConverter";
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
-
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-compiled-").FullName;
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout };
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Wait.Timeout };
 
     [SkippableTheory]
     [InlineData(false)]
@@ -105,7 +103,7 @@ public sealed class CompiledProgramTests : IDisposable
                 ["value.converter.schemas.enable"] = "false",
             });
             var expected = $$"""[LIVE] {"TALLY":"{{2 * last}} rows, sum {{last * (last + 1)}}"}""";
-            Wait.Until(() => LastLine() == expected, Timeout, () => $"the sink writes {expected}; its last line is {LastLine()}\n{node.Output}");
+            Wait.Until(() => LastLine() == expected, () => $"the sink writes {expected}; its last line is {LastLine()}\n{node.Output}");
         }
 
         string? LastLine() => File.Exists(file) ? File.ReadLines(file).LastOrDefault() : null;

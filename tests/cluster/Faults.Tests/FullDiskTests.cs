@@ -14,8 +14,6 @@ public sealed class FullDiskTests
     private const int ValueBytes = 100_000;
     private const int MaxBatches = 1000;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     [SkippableFact]
     public void A_full_disk_costs_the_partitions_on_it_and_nothing_that_was_acknowledged()
     {
@@ -61,7 +59,6 @@ public sealed class FullDiskTests
         // What it prints arrives when the system brings it, which may be after its answers.
         Wait.Until(
             () => node.Output.Contains("the log directory failed and is offline", StringComparison.Ordinal),
-            Patience,
             () => "the node says that a directory is offline");
         node.Kill();
         disk.Free();
@@ -117,7 +114,7 @@ public sealed class FullDiskTests
                     acknowledged++;
                 }
 
-                Wait.Until(() => ProduceAnywhere(cluster, partition, leader), Patience, () => "another node takes records of the partition");
+                Wait.Until(() => ProduceAnywhere(cluster, partition, leader), () => "another node takes records of the partition");
                 using var successor = new WireClient("127.0.0.1", cluster.Node(cluster.Describe(Topic)[partition].LeaderId).Port);
                 Assert.InRange(EndOffset(successor, partition), acknowledged + 1, MaxBatches);
             }

@@ -1,4 +1,5 @@
 using Milena.Faults.Load;
+using Milena.Support;
 
 namespace Milena.Faults.Tests;
 
@@ -6,14 +7,13 @@ namespace Milena.Faults.Tests;
 public sealed class HangingClientTests
 {
     private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     [Fact]
     public void One_that_has_all_ends()
     {
         using var consumer = new Scripted(at: 8);
         consumer.Start();
-        Assert.Null(consumer.Finish([7], Patience, Patience));
+        Assert.Null(consumer.Finish([7], Wait.Timeout, Wait.Timeout));
         Assert.False(consumer.Hangs);
     }
 
@@ -23,7 +23,7 @@ public sealed class HangingClientTests
         using var letGo = new ManualResetEventSlim();
         using var consumer = new Scripted(at: 8, letGo);
         consumer.Start();
-        Assert.Null(consumer.Finish([7], Patience, Soon));
+        Assert.Null(consumer.Finish([7], Wait.Timeout, Soon));
         Assert.True(consumer.Hangs);
         letGo.Set();
     }
@@ -45,7 +45,7 @@ public sealed class HangingClientTests
     {
         using var consumer = new Scripted(at: 5);
         consumer.Start();
-        var told = Assert.Throws<TimeoutException>(() => consumer.Finish([7], Soon, Patience));
+        var told = Assert.Throws<TimeoutException>(() => consumer.Finish([7], Soon, Wait.Timeout));
         Assert.Contains("at 5", told.Message);
     }
 

@@ -59,7 +59,7 @@ public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
         {
             script.AssertSucceeded();
             Assert.Equal(cluster.Ids.Count, replaced.Count);
-            await user.WaitAsync(UpgradeLoad.Patience);
+            await user.InTime();
             load.WaitForMore();
             load.StopAndCheck();
         }

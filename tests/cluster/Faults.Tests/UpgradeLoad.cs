@@ -16,8 +16,6 @@ internal sealed class UpgradeLoad : IDisposable
     private const string Group = "billing";
     private const int RecordsInAHurry = 1000;
 
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     private readonly string _bootstrap;
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<TopicPartitionOffset, long> _acknowledged = [];
@@ -43,7 +41,6 @@ internal sealed class UpgradeLoad : IDisposable
         Wait.Until(
             () => _writer.IsCompleted || _reader.IsCompleted
                 || (_acknowledged.Count >= acknowledged + RecordsInAHurry && Interlocked.Read(ref _committed) >= committed + RecordsInAHurry),
-            Patience,
             () => $"more records than {acknowledged} acknowledged and {committed} read; now {_acknowledged.Count} and {_committed}");
         // Neither ends by itself, unless it has failed.
         Assert.Null(_writer.Exception ?? _reader.Exception);
@@ -64,14 +61,14 @@ internal sealed class UpgradeLoad : IDisposable
         Assert.Equal(Partitions, committed.Count);
         Assert.Equal(
             committed.OrderBy(one => one.Partition.Value),
-            consumer.Committed(committed.Select(one => one.TopicPartition), Patience).OrderBy(one => one.Partition.Value));
+            consumer.Committed(committed.Select(one => one.TopicPartition), Wait.Timeout).OrderBy(one => one.Partition.Value));
 
         consumer.Assign(Enumerable.Range(0, Partitions).Select(partition => new TopicPartitionOffset(Topic, partition, Offset.Beginning)));
         var found = new Dictionary<TopicPartitionOffset, long>();
         for (var ends = 0; ends < Partitions;)
         {
-            var result = consumer.Consume(Patience)
-                ?? throw new TimeoutException($"The topic cannot be read to its end: {found.Count} records in {Patience}.");
+            var result = consumer.Consume(Wait.Timeout)
+                ?? throw new TimeoutException($"The topic cannot be read to its end: {found.Count} records in {Wait.Timeout}.");
             if (result.IsPartitionEOF)
             {
                 ends++;
@@ -90,7 +87,7 @@ internal sealed class UpgradeLoad : IDisposable
     {
         _stop.Cancel();
         // Without their exceptions, which would hide that of the test.
-        Task.WaitAny([Task.WhenAll(_writer, _reader)], Patience);
+        Task.WaitAny([Task.WhenAll(_writer, _reader)], Wait.Timeout);
         _stop.Dispose();
     }
 
@@ -108,7 +105,7 @@ internal sealed class UpgradeLoad : IDisposable
             }
         }
 
-        producer.Flush(Patience);
+        producer.Flush(Wait.Timeout);
 
         void Keep(DeliveryReport<Null, long> report)
         {
@@ -145,7 +142,7 @@ internal sealed class UpgradeLoad : IDisposable
             }
         }
 
-        Wait.Until(() => TryCommit(consumer, kept), Patience, () => "the last offsets are committed");
+        Wait.Until(() => TryCommit(consumer, kept), () => "the last offsets are committed");
         consumer.Close();
         return [.. kept.Values];
     }

@@ -11,8 +11,6 @@ namespace Milena.Connectors.Tests;
 /// <summary>Runs a source of changes against a database as a worker does, and keeps its offset over restarts.</summary>
 internal abstract class Capture(TestDatabase database) : ISourceTaskContext, IConnectorContext, IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private SourceTask? _task;
 
     public TestDatabase Database => database;
@@ -84,7 +82,7 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
         Exception? last = null;
         while (records.Count < count)
         {
-            Assert.True(began.Elapsed < Patience, $"{records.Count} of {count} records came. {last}");
+            Assert.True(began.Elapsed < Wait.Timeout, $"{records.Count} of {count} records came. {last}");
             try
             {
                 records.AddRange(await PollAsync(arrive));
@@ -107,7 +105,7 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
         var began = Stopwatch.StartNew();
         while (Query(query) is var now && now != answer)
         {
-            Assert.True(began.Elapsed < Patience, $"{query} gives {now}, and not {answer}.");
+            Assert.True(began.Elapsed < Wait.Timeout, $"{query} gives {now}, and not {answer}.");
             Assert.Empty(await PollAsync(arrive: true));
         }
     }
@@ -137,7 +135,6 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
             Assert.Empty(await PollAsync(arrive: true));
             return Offset is not null && isWanted(Offset);
         },
-        Patience,
         () => $"an offset other than {string.Join(", ", Offset ?? new Dictionary<string, object?>())}");
 
     /// <summary>Polls until the task asks for another try. No record may come meanwhile.</summary>
@@ -147,7 +144,7 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
         var began = Stopwatch.StartNew();
         while (true)
         {
-            Assert.True(began.Elapsed < Patience, "The task has not asked for another try.");
+            Assert.True(began.Elapsed < Wait.Timeout, "The task has not asked for another try.");
             try
             {
                 Assert.Empty(await PollAsync(arrive: true));

@@ -13,8 +13,6 @@ public sealed class AddressTests : IDisposable
     private static readonly string[] OwnMachine =
         ["--user", "--map-root-user", "--uts", "--net", "sh", "-c", "hostname kafka1.example.com && ip link set lo up && exec \"$@\"", "sh"];
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("milena-address-");
     private Process? _node;
 
@@ -49,8 +47,8 @@ public sealed class AddressTests : IDisposable
         Skip.If(!OperatingSystem.IsLinux() || await RunAsync("unshare", [.. OwnMachine, "true"]) != 0, "Namespaces are not permitted here.");
         string[] node = [NodeProcess.Program, "start", "--data", _data.FullName, "--set", $"listeners=PLAINTEXT://:{Port}"];
         _node = Process.Start(NodeProcess.WithoutHttp(new ProcessStartInfo("unshare", [.. OwnMachine, .. node]) { RedirectStandardOutput = true }))!;
-        using var patience = new CancellationTokenSource(Patience);
-        while (await _node.StandardOutput.ReadLineAsync(patience.Token) is { } line)
+        var timeout = Wait.Token();
+        while (await _node.StandardOutput.ReadLineAsync(timeout) is { } line)
         {
             if (line.Contains("kcat -b", StringComparison.Ordinal))
             {

@@ -8,7 +8,6 @@ namespace Milena.Repository.Tests;
 /// <summary>Runs build.ps1 in the PowerShell of <c>.config/dotnet-tools.json</c>, which it restores.</summary>
 internal static class BuildScript
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
     private static readonly Lazy<string> Restored = new(Restore);
 
     public static string File => Checkout.PathOf("build.ps1");
@@ -37,12 +36,12 @@ internal static class BuildScript
         var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         try
         {
-            await Task.WhenAll(process.WaitForExitAsync(), output, error).WaitAsync(Timeout);
+            await Task.WhenAll(process.WaitForExitAsync(), output, error).InTime();
         }
         catch (TimeoutException)
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {Timeout}.");
+            throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {Wait.Timeout}.");
         }
 
         return new Result((await output).Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries), await error, process.ExitCode);

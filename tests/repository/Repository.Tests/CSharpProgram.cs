@@ -1,14 +1,13 @@
 using System.Reflection;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
+using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
 /// <summary>Compiles and runs a program of top-level statements, as a new console project would with the packages of this test.</summary>
 internal static class CSharpProgram
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(4);
-
     public const string ImplicitUsings = """
         global using System;
         global using System.Collections.Generic;
@@ -28,11 +27,11 @@ internal static class CSharpProgram
         Console.SetOut(TextWriter.Synchronized(output));
         try
         {
-            await Task.Run(() => entryPoint.Invoke(null, [Array.Empty<string>()])).WaitAsync(Timeout);
+            await Task.Run(() => entryPoint.Invoke(null, [Array.Empty<string>()])).InTime();
         }
         catch (TimeoutException)
         {
-            throw new TimeoutException($"The program did not end within {Timeout}; it printed '{output}'.");
+            throw new TimeoutException($"The program did not end within {Wait.Timeout}; it printed '{output}'.");
         }
         finally
         {

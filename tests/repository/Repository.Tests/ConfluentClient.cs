@@ -1,13 +1,12 @@
 using System.Runtime.InteropServices;
 using Confluent.Kafka;
+using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
 /// <summary>The outside client that is always there, since it comes as a package: tells whether a node serves clients.</summary>
 internal static class ConfluentClient
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
-
     // Left to itself, the package takes a librdkafka of the system's, which may be years older, where the first of its own builds wants a
     // libsasl2 that is missing. (Conformance.Client does the same.)
     static ConfluentClient()
@@ -26,7 +25,7 @@ internal static class ConfluentClient
 
     public static async Task ProduceAsync(string address, string topic, string key, string value)
     {
-        var config = new ProducerConfig { BootstrapServers = address, MessageTimeoutMs = (int)Timeout.TotalMilliseconds };
+        var config = new ProducerConfig { BootstrapServers = address, MessageTimeoutMs = (int)Wait.Timeout.TotalMilliseconds };
         using var producer = new ProducerBuilder<string, string>(config).Build();
         await producer.ProduceAsync(topic, new Message<string, string> { Key = key, Value = value });
     }
@@ -36,7 +35,7 @@ internal static class ConfluentClient
     {
         using var consumer = new ConsumerBuilder<string, string>(new ConsumerConfig { BootstrapServers = address, GroupId = "unused" }).Build();
         consumer.Assign(new TopicPartitionOffset(topic, 0, Offset.Beginning));
-        var result = consumer.Consume(Timeout) ?? throw new TimeoutException($"No record of {topic} came from {address} within {Timeout}.");
+        var result = consumer.Consume(Wait.Timeout) ?? throw new TimeoutException($"No record of {topic} came from {address} within {Wait.Timeout}.");
         return (result.Message.Key, result.Message.Value);
     }
 

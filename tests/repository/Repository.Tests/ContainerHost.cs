@@ -26,8 +26,6 @@ internal sealed class ContainerHost : IDisposable
 {
     public const string Address = "10.99.0.1";
 
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
-
     private readonly List<RunningProgram> _programs = [];
     private readonly Dictionary<string, (string Address, string Network)> _known = [];
     private readonly ContainerImage _image;
@@ -109,7 +107,7 @@ internal sealed class ContainerHost : IDisposable
     public void Await(string script)
     {
         var said = "";
-        Wait.Until(Succeeds, Patience, () => $"{script}: {said}\n{Logs}");
+        Wait.Until(Succeeds, () => $"{script}: {said}\n{Logs}");
 
         bool Succeeds()
         {

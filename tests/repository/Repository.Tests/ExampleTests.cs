@@ -40,10 +40,7 @@ public sealed partial class ExampleTests
         Assert.All(
             ["process.roles", "controller.quorum.voters", "controller.listener.names", "num.io.threads", "zookeeper.connect"],
             name =>
-                Wait.Until(
-                    () => Regex.IsMatch(node.Output, $"Warning .*{Regex.Escape(name)}"),
-                    TimeSpan.FromMinutes(2),
-                    () => $"a warning of {name}: {node.Output}"));
+                Wait.Until(() => Regex.IsMatch(node.Output, $"Warning .*{Regex.Escape(name)}"), () => $"a warning of {name}: {node.Output}"));
     }
 
     [Fact]

@@ -8,8 +8,6 @@ namespace Milena.Repository.Tests;
 [Trait("Set", "Full")]
 public sealed class ImageTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-image-");
 
     public void Dispose() => _folder.Delete(recursive: true);
@@ -133,7 +131,7 @@ public sealed class ImageTests : IDisposable
         {
             Variables = { ["CLUSTER_ID"] = $"id{id}", ["KAFKA_NODE_ID"] = id, ["KAFKA_CONTROLLER_QUORUM_VOTERS"] = "1@node1:9093,2@node2:9093" },
         }));
-        Wait.Until(() => host.Logs.Contains("with milena.cluster-id=id2", StringComparison.Ordinal), Patience, () => host.Logs);
+        Wait.Until(() => host.Logs.Contains("with milena.cluster-id=id2", StringComparison.Ordinal), () => host.Logs);
         Assert.All(nodes, node => Assert.DoesNotContain("Kafka Server started", node.Output, StringComparison.Ordinal));
     }
 
@@ -155,11 +153,11 @@ public sealed class ImageTests : IDisposable
 
     private static async Task SaysAsync(Process process, string text)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        var timeout = Wait.Token();
         string? line;
         do
         {
-            line = await process.StandardOutput.ReadLineAsync(patience.Token);
+            line = await process.StandardOutput.ReadLineAsync(timeout);
             Assert.True(line is not null, $"It ended without '{text}'.");
         }
         while (!line.Contains(text, StringComparison.Ordinal));
@@ -169,7 +167,7 @@ public sealed class ImageTests : IDisposable
     private static async Task StopAsync(Process process)
     {
         using var kill = Process.Start("kill", ["-TERM", $"{process.Id}"]);
-        await process.WaitForExitAsync().WaitAsync(Patience);
+        await process.WaitForExitAsync().InTime();
         Assert.Equal(0, process.ExitCode);
     }
 }

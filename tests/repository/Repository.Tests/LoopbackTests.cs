@@ -12,7 +12,6 @@ public sealed class LoopbackTests : IDisposable
 
     private static readonly int[] HttpPorts = [8081, 8082, 8083, 8088, 9021, Metrics];
     private static readonly int[] Ports = [9092, 4054, 5432, .. HttpPorts];
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("milena-loopback-");
     private Process? _node;
@@ -40,7 +39,7 @@ public sealed class LoopbackTests : IDisposable
 
         string[] hosts = hasIPv6 ? ["127.0.0.1", "[::1]"] : ["127.0.0.1"];
         var expected = hosts.SelectMany(_ => Ports, (host, port) => $"{host}:{port}").Append($"127.0.0.1:{Akka}").ToHashSet();
-        Wait.Until(() => expected.SetEquals(Listening()), Timeout, () => $"all ports are bound; these are: {string.Join(' ', Listening())}");
+        Wait.Until(() => expected.SetEquals(Listening()), () => $"all ports are bound; these are: {string.Join(' ', Listening())}");
         foreach (var host in hosts)
         {
             // The first bytes of the responses to an HTTP request, to ApiVersions, and to PostgreSQL's request for TLS.
@@ -60,7 +59,8 @@ public sealed class LoopbackTests : IDisposable
 
     private string RunBesideNode(string script) => Run(
         "nsenter",
-        ["--target", $"{_node!.Id}", "--user", "--net", "--preserve-credentials", "timeout", $"{Timeout.TotalSeconds}", "bash", "-c", script]).Output;
+        ["--target", $"{_node!.Id}", "--user", "--net", "--preserve-credentials", "timeout", $"{Wait.Timeout.TotalSeconds}", "bash", "-c", script])
+        .Output;
 
     private IEnumerable<string> Listening() => RunBesideNode("ss --listening --tcp --numeric --no-header")
         .Split('\n', StringSplitOptions.RemoveEmptyEntries)

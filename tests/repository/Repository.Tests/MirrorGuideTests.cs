@@ -9,7 +9,6 @@ namespace Milena.Repository.Tests;
 [Trait("Set", "Full")]
 public sealed class MirrorGuideTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
     private static readonly Page Guide = Page.Guide("migrate");
 
     /// <summary>The scripts of a Kafka distribution, and the classes that they start.</summary>
@@ -63,7 +62,7 @@ public sealed class MirrorGuideTests
         Step(second, "start first");
         Until(second, "first", @"(?s)verdict\W+in step.*payments");
         kafka.Stop();
-        Wait.Until(() => Run(second, "milena doctor || true").Contains("The mirror first", StringComparison.Ordinal), Patience, () => "an alert");
+        Wait.Until(() => Run(second, "milena doctor || true").Contains("The mirror first", StringComparison.Ordinal), () => "an alert");
         Assert.Matches(@"orders\s+0\s+151\s", Step(second, "--now"));
         Assert.Equal(Lines(51, 100) + "the first order here\nat the second site\n", Run(second, """
             echo 'at the second site' | kafka-console-producer.sh --bootstrap-server milena:9092 --topic orders
@@ -81,7 +80,7 @@ public sealed class MirrorGuideTests
         void Until(ReaderOfGuide reader, string mirror, string pattern)
         {
             var status = "";
-            Wait.Until(() => Regex.IsMatch(status = Run(reader, $"milena mirror status {mirror} || true"), pattern), Patience, () => status);
+            Wait.Until(() => Regex.IsMatch(status = Run(reader, $"milena mirror status {mirror} || true"), pattern), () => status);
         }
 
         string Run(ReaderOfGuide reader, string commands) => reader.Run(

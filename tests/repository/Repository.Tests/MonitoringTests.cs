@@ -11,8 +11,6 @@ namespace Milena.Repository.Tests;
 [Trait("Set", "Full")]
 public sealed partial class MonitoringTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-monitoring-");
     private readonly HttpClient _http = new();
     private Process? _prometheus;
@@ -39,7 +37,6 @@ public sealed partial class MonitoringTests : IDisposable
                 page = await _http.GetStringAsync(new Uri($"http://127.0.0.1:{metrics}/metrics"));
                 return told.All(line => page.Contains(line, StringComparison.Ordinal));
             },
-            Patience,
             () => page);
         var names = Begun().Matches(page).Select(match => match.Groups["name"].Value).ToList();
         Assert.Equal(names.Distinct(), names);
@@ -57,7 +54,6 @@ public sealed partial class MonitoringTests : IDisposable
         Wait.Until(
             () => AskAsync(port, "kafka_topic_partition_current_offset{topic=\"orders\"}").GetAwaiter().GetResult().GetProperty("data")
                 .GetProperty("result").GetArrayLength() == 1,
-            Patience,
             () => "the metrics are collected");
     }
 
@@ -110,7 +106,7 @@ public sealed partial class MonitoringTests : IDisposable
                 $"--web.listen-address=127.0.0.1:{port}",
                 "--log.level=error",
             ]));
-        Wait.Until(() => IsReady(port), Patience, () => "Prometheus runs");
+        Wait.Until(() => IsReady(port), () => "Prometheus runs");
         return port;
     }
 

@@ -11,7 +11,6 @@ namespace Milena.Repository.Tests;
 [Trait("Set", "Full")]
 public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<ObjectServer>
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
     private static readonly Page Operate = Page.Guide("operate");
 
     [SkippableFact]
@@ -32,9 +31,9 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         Create(example.With("\"name\": \"lake\"", "\"name\": \"bare\"").With($",\n  \"key.converter\": \"{Converter}\"", ""));
 
         const string Written = "topics/orders/partition=0/orders+0+0000000000.json";
-        await Wait.UntilAsync(async () => (await bucket.KeysAsync()).Contains(Written), Patience, () => StatusOf("lake"));
+        await Wait.UntilAsync(async () => (await bucket.KeysAsync()).Contains(Written), () => StatusOf("lake"));
         Assert.Equal(Enumerable.Range(1, 1000).Select(id => $$"""{"id":{{id}}}"""), await bucket.LinesAsync(Written));
-        Wait.Until(() => StatusOf("bare").Contains($"set key.converter={Converter}", StringComparison.Ordinal), Patience, () => StatusOf("bare"));
+        Wait.Until(() => StatusOf("bare").Contains($"set key.converter={Converter}", StringComparison.Ordinal), () => StatusOf("bare"));
 
         void Create(CodeBlock json) => reader.Run($"curl -fsS -H 'Content-Type: application/json' 127.0.0.1:8083/connectors -d '{json.Text}'");
 

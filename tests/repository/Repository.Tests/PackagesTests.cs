@@ -13,8 +13,6 @@ namespace Milena.Repository.Tests;
 /// </summary>
 public sealed partial class PackagesTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(8);
-
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-packages-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -90,8 +88,7 @@ public sealed partial class PackagesTests : IDisposable
         await RunAsync("dotnet", "tool", "install", "milena", "--tool-path", "tools");
         using var node = new NodeProcess
         {
-            Executable = Path.Combine(_folder, "tools", OperatingSystem.IsWindows() ? "milena.exe" : "milena"),
-            Patience = Patience
+            Executable = Path.Combine(_folder, "tools", OperatingSystem.IsWindows() ? "milena.exe" : "milena")
         };
         var registry = $"127.0.0.1:{FreePorts.One()}";
         node.Start("--registry-listen", registry);
@@ -155,16 +152,16 @@ public sealed partial class PackagesTests : IDisposable
 
         start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
         using var process = Process.Start(start)!;
-        using var patience = new CancellationTokenSource(Patience);
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(patience.Token), process.StandardError.ReadToEndAsync(patience.Token));
+        var timeout = Wait.Token();
+        var (output, error) = (process.StandardOutput.ReadToEndAsync(timeout), process.StandardError.ReadToEndAsync(timeout));
         try
         {
-            await process.WaitForExitAsync(patience.Token);
+            await process.WaitForExitAsync(timeout);
         }
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {Patience}.");
+            throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {Wait.Timeout}.");
         }
 
         return (process.ExitCode, await output, await error);

@@ -8,8 +8,6 @@ namespace Milena.Repository.Tests;
 /// <summary>A process with all that it prints. Disposing kills it and its children.</summary>
 internal sealed class RunningProgram : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
-
     private readonly ConcurrentQueue<string?> _lines = new();
     private readonly Process _process;
 
@@ -36,20 +34,18 @@ internal sealed class RunningProgram : IDisposable
 
     public void AwaitOutput(string text)
     {
-        if (!Wait.TryUntil(() => _process.HasExited || Output.Contains(text, StringComparison.Ordinal), Patience) || !_process.HasExited)
+        Wait.Until(() => _process.HasExited || Output.Contains(text, StringComparison.Ordinal), () => $"It has not printed '{text}', but: {Output}");
+        if (_process.HasExited)
         {
-            Assert.True(Output.Contains(text, StringComparison.Ordinal), $"It has not printed '{text}', but: {Output}");
-            return;
+            var code = WaitForExit();
+            Assert.True(Output.Contains(text, StringComparison.Ordinal), $"It ended with {code} and without '{text}': {Output}");
         }
-
-        var code = WaitForExit();
-        Assert.True(Output.Contains(text, StringComparison.Ordinal), $"It ended with {code} and without '{text}': {Output}");
     }
 
     /// <returns>Its exit code.</returns>
     public int WaitForExit()
     {
-        Assert.True(_process.WaitForExit(Patience), $"It goes on running: {Output}");
+        Assert.True(_process.WaitForExit(Wait.Timeout), $"It goes on running: {Output}");
         // Without a time limit the wait includes the rest of its output.
         _process.WaitForExit();
         return _process.ExitCode;

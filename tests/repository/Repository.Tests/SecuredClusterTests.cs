@@ -12,8 +12,6 @@ namespace Milena.Repository.Tests;
 [Trait("Set", "Full")]
 public sealed class SecuredClusterTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
-
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-secured-").FullName;
     private readonly List<Process> _nodes = [];
 
@@ -41,7 +39,7 @@ public sealed class SecuredClusterTests : IDisposable
         await Wait.UntilAsync(
             async () => (await MilenaAsync("topic", "list", "--server", server, "--command-config", "client.properties"))
                 .Contains("orders", StringComparison.Ordinal),
-            Patience, () => "orders is listed");
+            () => "orders is listed");
 
         var password = (await File.ReadAllLinesAsync(Path.Combine(_folder, "librdkafka.properties")))
             .Single(line => line.StartsWith("sasl.password=", StringComparison.Ordinal)).Split('=')[1];
@@ -61,7 +59,6 @@ public sealed class SecuredClusterTests : IDisposable
         var status = HttpStatusCode.OK;
         await Wait.UntilAsync(
             async () => (status = await SubjectsAsync(http, password, ports + 3)) < HttpStatusCode.InternalServerError,
-            Patience,
             () => $"the registry knows its cluster: {status}");
         Assert.Equal(HttpStatusCode.OK, status);
 
@@ -122,8 +119,8 @@ public sealed class SecuredClusterTests : IDisposable
         }
 
         var log = node.StandardError.ReadToEndAsync();
-        using var patience = new CancellationTokenSource(Patience);
-        var greeting = await node.StandardOutput.ReadLineAsync(patience.Token);
+        var timeout = Wait.Token();
+        var greeting = await node.StandardOutput.ReadLineAsync(timeout);
         Assert.True(greeting is not null, greeting is null ? await log : "");
     }
 
@@ -138,7 +135,6 @@ public sealed class SecuredClusterTests : IDisposable
                 last = $"{output}{errors}";
                 return Regex.IsMatch(output, pattern);
             },
-            Patience,
             () => $"milena {string.Join(' ', arguments)}: {last}");
     }
 
@@ -158,10 +154,10 @@ public sealed class SecuredClusterTests : IDisposable
                 RedirectStandardOutput = true,
                 RedirectStandardError = true
             })!;
-        using var patience = new CancellationTokenSource(Patience);
-        var errors = process.StandardError.ReadToEndAsync(patience.Token);
-        var output = await process.StandardOutput.ReadToEndAsync(patience.Token);
-        await process.WaitForExitAsync(patience.Token);
+        var timeout = Wait.Token();
+        var errors = process.StandardError.ReadToEndAsync(timeout);
+        var output = await process.StandardOutput.ReadToEndAsync(timeout);
+        await process.WaitForExitAsync(timeout);
         return (process.ExitCode, output, await errors);
     }
 }

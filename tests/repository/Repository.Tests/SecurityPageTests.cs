@@ -8,8 +8,6 @@ namespace Milena.Repository.Tests;
 /// <summary>Does what deploy/security.md tells its reader to do, in a folder of the test's own.</summary>
 public sealed partial class SecurityPageTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
-
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-security-page-");
     private readonly int _port = FreePorts.One();
 
@@ -27,13 +25,13 @@ public sealed partial class SecurityPageTests : IDisposable
         var log = node.StandardError.ReadToEndAsync();
         try
         {
-            using var patience = new CancellationTokenSource(Patience);
-            var greeting = await node.StandardOutput.ReadLineAsync(patience.Token);
+            var timeout = Wait.Token();
+            var greeting = await node.StandardOutput.ReadLineAsync(timeout);
             Assert.True(greeting?.StartsWith("Milena ", StringComparison.Ordinal), $"the node prints '{greeting}'");
             using var client = Run(blocks[1]);
-            var errors = client.StandardError.ReadToEndAsync(patience.Token);
-            var output = await client.StandardOutput.ReadToEndAsync(patience.Token);
-            await client.WaitForExitAsync(patience.Token);
+            var errors = client.StandardError.ReadToEndAsync(timeout);
+            var output = await client.StandardOutput.ReadToEndAsync(timeout);
+            await client.WaitForExitAsync(timeout);
             Assert.True(client.ExitCode == 0, $"{output}{await errors}");
             Assert.Contains("orders", output, StringComparison.Ordinal);
         }

@@ -7,7 +7,6 @@ namespace Milena.Repository.Tests;
 /// <summary>The shop of <c>tests/samples</c>, which the guide of first steps builds.</summary>
 internal static class ShopSample
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
     private static readonly string Folder = Checkout.PathOf("tests", "samples", "Shop");
 
     /// <summary>The texts of its sources, by their paths with slashes.</summary>
@@ -54,18 +53,22 @@ internal static class ShopSample
     private static async Task<string?> SendRequestsAsync(string address, Process shop)
     {
         var requests = Page.Guide("start").TheBlock("bash", "localhost:5000").With("localhost:5000", address).Lines.ToList();
-        var began = Stopwatch.StartNew();
         // The last request asks for the health, and so also tells when the shop has started.
         foreach (var (command, expected) in requests.Prepend(requests[^1]))
         {
-            while (Clients.Run("bash", null, ["-c", $"{command} || true"]) is var answer && !answer.Contains(expected, StringComparison.Ordinal))
+            try
             {
-                if (shop.HasExited || began.Elapsed > Patience)
+                var response = await Wait.UntilAsync(
+                    () => Task.FromResult(Clients.Run("bash", null, ["-c", $"{command} || true"])),
+                    text => text.Contains(expected, StringComparison.Ordinal) || shop.HasExited);
+                if (!response.Contains(expected, StringComparison.Ordinal))
                 {
-                    return $"{command} answers '{answer}'.";
+                    return $"{command} prints '{response}'.";
                 }
-
-                await Task.Delay(100);
+            }
+            catch (TimeoutException e)
+            {
+                return $"{command}: {e.Message}";
             }
         }
 

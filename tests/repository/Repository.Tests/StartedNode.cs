@@ -8,8 +8,6 @@ namespace Milena.Repository.Tests;
 /// </summary>
 internal sealed class StartedNode : IDisposable
 {
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
-
     // Only its free port and its folder are used.
     private readonly NodeProcess _place = new();
     private readonly Process _process;
@@ -57,10 +55,10 @@ internal sealed class StartedNode : IDisposable
     private async Task GreetingAsync()
     {
         var errors = _process.StandardError.ReadToEndAsync();
-        using var patience = new CancellationTokenSource(StartTimeout);
+        var timeout = Wait.Token();
         try
         {
-            while (await _process.StandardOutput.ReadLineAsync(patience.Token) is { } line)
+            while (await _process.StandardOutput.ReadLineAsync(timeout) is { } line)
             {
                 Printed += line + "\n";
                 if (line.StartsWith("  try ", StringComparison.Ordinal))
@@ -71,7 +69,7 @@ internal sealed class StartedNode : IDisposable
         }
         catch (OperationCanceledException)
         {
-            throw new TimeoutException($"{_process.StartInfo.FileName} printed no greeting within {StartTimeout}, but: {Printed}");
+            throw new TimeoutException($"{_process.StartInfo.FileName} printed no greeting within {Wait.Timeout}, but: {Printed}");
         }
 
         throw new InvalidOperationException($"{_process.StartInfo.FileName} ended before its greeting: {Printed}{await errors}");

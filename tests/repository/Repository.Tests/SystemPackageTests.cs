@@ -12,8 +12,6 @@ namespace Milena.Repository.Tests;
 [Trait("Set", "Full")]
 public sealed class SystemPackageTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
-
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-system-").FullName;
 
     /// <summary>The node that the script for upgrades has started last.</summary>
@@ -22,7 +20,7 @@ public sealed class SystemPackageTests : IDisposable
     public void Dispose()
     {
         _upgraded?.Kill();
-        _upgraded?.WaitForExit(Patience);
+        _upgraded?.WaitForExit(Wait.Timeout);
         _upgraded?.Dispose();
         Directory.Delete(_folder, recursive: true);
     }
@@ -42,7 +40,7 @@ public sealed class SystemPackageTests : IDisposable
         var (program, installed) = (Path.Combine(root, "usr/bin/milena"), Path.Combine(root, "opt/milena"));
         await AssertHelpsAsync(program, Path.Combine(root, "usr/share"));
 
-        using var node = new NodeProcess { Executable = program, Patience = Patience };
+        using var node = new NodeProcess { Executable = program };
         var configuration = Path.Combine(root, "etc/milena/node.conf");
         var changed = $"milena.metrics-listen = \"127.0.0.1:{FreePorts.One()}\"\n";
         await File.AppendAllTextAsync(configuration, changed);
@@ -78,7 +76,7 @@ public sealed class SystemPackageTests : IDisposable
         var archive = await PackAsync("tar");
         var first = Directory.CreateDirectory(Path.Combine(_folder, "milena-1")).FullName;
         await RunAsync("tar", "-xzf", archive, "-C", first, "--strip-components", "1");
-        using var node = new NodeProcess { Executable = Path.Combine(first, "milena"), Patience = Patience };
+        using var node = new NodeProcess { Executable = Path.Combine(first, "milena") };
         node.Start("--metrics-listen", $"127.0.0.1:{FreePorts.One()}");
         var block = Page.Guide("upgrade").TheBlock("bash", "tar -xzf").With("/opt/", $"{_folder}/").With("milena-*.tar.gz", archive);
         await UpgradeAsync(block.Text, runsFrom: Path.Combine(_folder, "milena-2"));
@@ -98,7 +96,7 @@ public sealed class SystemPackageTests : IDisposable
         var (program, configuration) = (Path.Combine(root, "usr/bin/milena"), Path.Combine(root, "etc/milena/node.conf"));
         await AssertHelpsAsync(program, Path.Combine(root, "usr/share"), "site-functions");
 
-        using var node = new NodeProcess(Path.Combine(root, "var/lib/milena")) { Executable = program, Patience = Patience };
+        using var node = new NodeProcess(Path.Combine(root, "var/lib/milena")) { Executable = program };
         await File.AppendAllTextAsync(configuration, "# changed\n");
         node.Start("--config", configuration);
         await ConfluentClient.ProduceAsync(node.Address, "kept", "k", "v");
@@ -161,7 +159,7 @@ public sealed class SystemPackageTests : IDisposable
 
         async Task AssertWrittenAsync(string topic, string text)
         {
-            await Wait.UntilAsync(() => Task.FromResult(Directory.Exists($"{node.Data}/{topic}-0")), Patience, () => node.Output);
+            await Wait.UntilAsync(() => Task.FromResult(Directory.Exists($"{node.Data}/{topic}-0")), () => node.Output);
             Assert.Contains(text, ConfluentClient.ReadFirst(node.Address, topic).Value, StringComparison.Ordinal);
         }
     }
@@ -226,7 +224,7 @@ public sealed class SystemPackageTests : IDisposable
         var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         try
         {
-            await process.WaitForExitAsync().WaitAsync(Patience);
+            await process.WaitForExitAsync().InTime();
         }
         catch (TimeoutException)
         {
@@ -235,7 +233,7 @@ public sealed class SystemPackageTests : IDisposable
         }
 
         // A process that it left behind may hold them open.
-        await Task.WhenAll(output, error).WaitAsync(Patience);
+        await Task.WhenAll(output, error).InTime();
         Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)}: {await output}{await error}");
         return await output;
     }

@@ -12,8 +12,6 @@ public sealed class ThreeNodesTests : IDisposable
 {
     private const int Ports = 41;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
-
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-three-");
 
     [SkippableFact]
@@ -35,7 +33,7 @@ public sealed class ThreeNodesTests : IDisposable
         {
             using var kill = Process.Start("kill", ["-TERM", $"{script.Id}"]);
             await kill.WaitForExitAsync();
-            await script.WaitForExitAsync().WaitAsync(Patience);
+            await script.WaitForExitAsync().InTime();
         }
 
         Assert.All([port, port + 1, port + 2], one => Assert.Throws<SocketException>(() => new WireClient("127.0.0.1", one)));
@@ -50,8 +48,8 @@ public sealed class ThreeNodesTests : IDisposable
         using var listener = new TcpListener(IPAddress.Loopback, port + 12);
         listener.Start();
         using var script = Start(port, readsErrors: true);
-        var errors = await script.StandardError.ReadToEndAsync().WaitAsync(Patience);
-        await script.WaitForExitAsync().WaitAsync(Patience);
+        var errors = await script.StandardError.ReadToEndAsync().InTime();
+        await script.WaitForExitAsync().InTime();
         Assert.Matches($"(?m)^milena: .*127.0.0.1:{port + 12}.*Stop what listens there", errors);
         Assert.Equal(2, script.ExitCode);
     }
@@ -80,39 +78,28 @@ public sealed class ThreeNodesTests : IDisposable
                 told = await response.Content.ReadAsStringAsync();
                 return told == expected;
             },
-            Patience,
             () => $"{expected}, not {told}");
     }
 
     /// <summary>Asks until all three are there: a topic with three copies needs them.</summary>
     private static async Task<CreateTopicsResponse.CreatableTopicResult> CreateAsync(int port, Process script)
     {
-        var began = Stopwatch.StartNew();
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-        while (await timer.WaitForNextTickAsync())
+        var request = new CreateTopicsRequest { TimeoutMs = 60_000, Topics = [new() { Name = "copied", NumPartitions = 3, ReplicationFactor = -1 }] };
+        return (await Wait.UntilAsync(() => Task.FromResult(TryCreate()), topic => topic is { ErrorCode: Model.ErrorCode.None }))!;
+
+        CreateTopicsResponse.CreatableTopicResult? TryCreate()
         {
+            Assert.False(script.HasExited, "The script has ended: a node refuses its settings.");
             try
             {
                 using var client = new WireClient("127.0.0.1", port);
-                var request = new CreateTopicsRequest
-                {
-                    TimeoutMs = 60_000,
-                    Topics = [new() { Name = "copied", NumPartitions = 3, ReplicationFactor = -1 }]
-                };
-                if (client.Ask(ApiKey.CreateTopics, 7, request) is CreateTopicsResponse { Topics: [{ ErrorCode: Model.ErrorCode.None } created] })
-                {
-                    return created;
-                }
+                return (client.Ask(ApiKey.CreateTopics, 7, request) as CreateTopicsResponse)?.Topics[0];
             }
             catch (SocketException)
             {
                 // Not listening yet.
+                return null;
             }
-
-            Assert.False(script.HasExited, "The script has ended: a node refuses its settings.");
-            Assert.True(began.Elapsed < Patience, "The three nodes did not come up.");
         }
-
-        throw new InvalidOperationException("The timer ended.");
     }
 }

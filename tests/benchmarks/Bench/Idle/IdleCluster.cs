@@ -19,8 +19,6 @@ internal sealed class IdleCluster(IEnumerable<KeyValuePair<string, string>> sett
     private const int StartedAtOnce = 3;
     private const string MetadataTopic = "__cluster_metadata";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
-
     private readonly string[] _settings = [.. settings.SelectMany(setting => new[] { "--set", $"{setting.Key}={setting.Value}" })];
     private readonly List<IdleNode> _nodes = [];
     private string _join = "";
@@ -47,9 +45,8 @@ internal sealed class IdleCluster(IEnumerable<KeyValuePair<string, string>> sett
             await Task.WhenAll(some.Select(node => Task.Run(() => node.Start(_join, _settings))));
         }
 
-        Wait.Until(() => Registered() == count, Patience, () => $"{count} nodes are registered; there are {Registered()}");
-        Wait.Until(
-            () => count < Voters || Parts().Values.Count(part => part != QuorumPart.Observer) == Voters, Patience, () => $"{Voters} nodes vote");
+        Wait.Until(() => Registered() == count, () => $"{count} nodes are registered; there are {Registered()}");
+        Wait.Until(() => count < Voters || Parts().Values.Count(part => part != QuorumPart.Observer) == Voters, () => $"{Voters} nodes vote");
     }
 
     /// <summary>What each node, by its id, does for the metadata quorum.</summary>

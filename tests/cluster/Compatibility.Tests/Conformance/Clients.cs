@@ -1,12 +1,11 @@
 using System.Diagnostics;
+using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
 /// <summary>Outside clients, as a user runs them. One that is missing skips its test on a laptop and fails it in CI.</summary>
 internal static class Clients
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(6);
-
     public static void Need(string program, string hint)
     {
         var found = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
@@ -37,8 +36,8 @@ internal static class Clients
         return Run("/usr/bin/python3", null, ["-c", script, .. arguments]);
     }
 
-    /// <param name="patience">Six minutes unless told otherwise.</param>
-    public static string Run(string program, byte[]? input, string[] arguments, TimeSpan? patience = null)
+    /// <param name="timeout">For a download or a release build, which may need more than <see cref="Wait.Timeout"/>.</param>
+    public static string Run(string program, byte[]? input, string[] arguments, TimeSpan? timeout = null)
     {
         var start = new ProcessStartInfo(program, arguments)
         {
@@ -55,10 +54,10 @@ internal static class Clients
         }
 
         process.StandardInput.Close();
-        if (!process.WaitForExit(patience ?? Timeout))
+        if (!process.WaitForExit(timeout ?? Wait.Timeout))
         {
             process.Kill();
-            throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {patience ?? Timeout}.");
+            throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {timeout ?? Wait.Timeout}.");
         }
 
         Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}: {errors.Result}");

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;
@@ -10,8 +9,6 @@ namespace Milena.Compatibility.Tests.Conformance;
 public sealed class CordoningTests : IDisposable
 {
     private const string Setting = "cordoned.log.dirs";
-
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-cordoning-");
 
@@ -150,12 +147,5 @@ public sealed class CordoningTests : IDisposable
         client.AwaitLeaders(topic);
     }
 
-    private static void Await(Func<bool> holds, string what)
-    {
-        var waited = Stopwatch.StartNew();
-        while (!holds())
-        {
-            Assert.True(waited.Elapsed < Patience, $"Waited {Patience} for {what}.");
-        }
-    }
+    private static void Await(Func<bool> holds, string what) => Wait.Until(holds, expected: what);
 }

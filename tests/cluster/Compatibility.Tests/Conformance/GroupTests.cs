@@ -8,9 +8,6 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
 {
     private const int Partitions = 6;
 
-    // Longer than the session of a member that is taken for gone, and the rebalance behind it.
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
-
     /// <summary>By day Kafka's own client, one of those on librdkafka, and ours: each takes three processes and a kill.</summary>
     public static TheoryData<string> Clients =>
         [.. ClientPrograms.All.Where(client => TestProfile.IsNightly || client is "java" or "confluent-dotnet" or "milena-client")];
@@ -156,7 +153,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
             {
                 for (var waited = Stopwatch.StartNew(); !member.Reads;)
                 {
-                    Assert.True(waited.Elapsed < Patience, $"{client} gets no records");
+                    Assert.True(waited.Elapsed < Wait.Timeout, $"{client} gets no records");
                     await WriteAsync(60);
                 }
 
@@ -189,7 +186,6 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
 
         public async Task WaitForAsync(int count)
         {
-            var waited = Stopwatch.StartNew();
             while (true)
             {
                 Task changed;
@@ -203,9 +199,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
                     changed = _changed.Task;
                 }
 
-                var left = Patience - waited.Elapsed;
-                Assert.True(left > TimeSpan.Zero, $"only {Count} of {count} records were seen");
-                await Task.WhenAny(changed, Task.Delay(left));
+                await changed.InTime($"more than {Count} of {count} records are seen");
             }
         }
     }
@@ -228,8 +222,8 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
         public async Task LeaveAsync()
         {
             _process.StandardInput.Close();
-            await _process.WaitForExitAsync().WaitAsync(Patience);
-            await _reading.WaitAsync(Patience);
+            await _process.WaitForExitAsync().InTime();
+            await _reading.InTime();
             Assert.Equal(0, _process.ExitCode);
         }
 

@@ -6,8 +6,6 @@ namespace Milena.Compatibility.Tests.Conformance;
 /// <summary>Kafka's own command-line tools, out of the folder of jars that KAFKA_LIBS names.</summary>
 internal static class KafkaTools
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
-
     /// <summary>The folder; the test is skipped where there is none, or no Java.</summary>
     public static string Libraries()
     {
@@ -32,7 +30,7 @@ internal static class KafkaTools
         using var process = Process.Start(start)!;
         var output = process.StandardOutput.ReadToEndAsync();
         var errors = process.StandardError.ReadToEndAsync();
-        Assert.True(process.WaitForExit(Patience), $"{tool} {string.Join(' ', arguments)} goes on: {output.Result}{errors.Result}");
+        Assert.True(process.WaitForExit(Wait.Timeout), $"{tool} {string.Join(' ', arguments)} goes on: {output.Result}{errors.Result}");
         return process.ExitCode;
     }
 

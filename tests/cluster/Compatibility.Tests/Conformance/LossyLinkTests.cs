@@ -17,7 +17,7 @@ public sealed class LossyLinkTests : IDisposable
     private const int Partitions = 4;
 
     /// <summary>Less than the clients' rebalance timeout of five minutes, after which even a member that is stuck would start again.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(4);
+    private static readonly TimeSpan MaxRebalanceTime = TimeSpan.FromMinutes(4);
 
     private readonly NodeProcess _node = new();
     private readonly DirectoryInfo _state = Directory.CreateTempSubdirectory("milena-lossy-");
@@ -163,15 +163,16 @@ public sealed class LossyLinkTests : IDisposable
     {
         using var wire = new WireClient("127.0.0.1", _node.Port);
         var rounds = new List<string[]>();
-        await Wait.UntilAsync(
-            async () =>
-            {
-                rounds.Add([.. Enumerable.Range(0, Partitions).Select(partition => $"{partition} {Produce(wire, partition)}")]);
-                await Task.Delay(300);
-                return rounds.Exists(IsShared);
-            },
-            Timeout,
-            () => $"the members {string.Join(", ", members)} of the {protocol} group share all partitions; the last round was read as: "
+        using var roundInterval = new PeriodicTimer(TimeSpan.FromMilliseconds(300));
+        for (var waited = Stopwatch.StartNew(); !rounds.Exists(IsShared) && waited.Elapsed < MaxRebalanceTime;)
+        {
+            rounds.Add([.. Enumerable.Range(0, Partitions).Select(partition => $"{partition} {Produce(wire, partition)}")]);
+            await roundInterval.WaitForNextTickAsync();
+        }
+
+        Assert.True(
+            rounds.Exists(IsShared),
+            $"The members {string.Join(", ", members)} of the {protocol} group do not share all partitions. The last round was read as: "
                 + string.Join(", ", _printed.Keys.Where(printed => rounds[^1].Contains(printed.Line))));
 
         bool IsShared(string[] round)
@@ -189,7 +190,7 @@ public sealed class LossyLinkTests : IDisposable
         var request = new ProduceRequest
         {
             Acks = -1,
-            TimeoutMs = (int)Timeout.TotalMilliseconds,
+            TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
             TopicData = [new() { Name = Topic, PartitionData = [new() { Index = partition, Records = new Protocol.Records(batch.Build()) }] }],
         };
         var response = ((ProduceResponse)wire.Ask(ApiKey.Produce, 12, request)!).Responses[0].PartitionResponses[0];

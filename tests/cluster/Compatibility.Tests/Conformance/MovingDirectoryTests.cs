@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;
@@ -14,8 +13,6 @@ public sealed class MovingDirectoryTests : IDisposable
     private const int Batch = 50;
     private const string LogDirs = "org.apache.kafka.tools.LogDirsCommand";
     private const string Reassign = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand";
-
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-moving-");
 
@@ -125,14 +122,7 @@ public sealed class MovingDirectoryTests : IDisposable
         ],
     })!).Topics[0].Partitions.Select(partition => partition.Offset);
 
-    private static void AwaitIn(WireClient client, string path)
-    {
-        var waited = Stopwatch.StartNew();
-        while (!AreIn(client, path))
-        {
-            Assert.True(waited.Elapsed < Patience, $"Waited {Patience} for all partitions to be in {path}.");
-        }
-    }
+    private static void AwaitIn(WireClient client, string path) => Wait.Until(() => AreIn(client, path), () => path);
 
     private static bool AreIn(WireClient client, string path)
     {

@@ -165,7 +165,7 @@ public sealed partial class QuorumToolTests : IDisposable
     private int RunForExitCode(string libraries, string tool, params string[] arguments) =>
         KafkaTools.RunForExitCode(libraries, tool, Servers, arguments);
 
-    private static void Await(string what, Func<bool> isSo) => Wait.Until(isSo, KafkaTools.Patience, () => what);
+    private static void Await(string what, Func<bool> isSo) => Wait.Until(isSo, () => what);
 
     /// <summary>The voters as a node knows them: a tool takes seconds to say it, and is asked when it is so.</summary>
     private IEnumerable<int> Voters() => Ask<DescribeQuorumResponse>(

@@ -128,11 +128,9 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
         Exception? refusal = null;
         Wait.Until(
             () => (refusal = Assert.ThrowsAny<Exception>(() => Clients.Kcat(null, [.. Login("wrong"), "-L", "-m", "5"]))).Message.Contains("wrong user name or password", StringComparison.Ordinal),
-            KafkaTools.Patience,
             () => $"the client's reason: {refusal?.Message}");
         Wait.Until(
             () => node.Output.Contains("unknown user 'alice'", StringComparison.Ordinal),
-            KafkaTools.Patience,
             () => $"the failed login in the log: {node.Output}");
     }
 
@@ -159,7 +157,7 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
             new ProcessStartInfo(NodeProcess.Program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         var errors = process.StandardError.ReadToEndAsync();
         var output = process.StandardOutput.ReadToEnd();
-        Assert.True(process.WaitForExit(KafkaTools.Patience), $"milena {string.Join(' ', arguments)} goes on");
+        Assert.True(process.WaitForExit(Wait.Timeout), $"milena {string.Join(' ', arguments)} goes on");
         Assert.True(process.ExitCode == exitCode, $"milena {string.Join(' ', arguments)} ended with {process.ExitCode}: {output}{errors.Result}");
         return output + errors.Result;
     }

@@ -75,7 +75,7 @@ public sealed class ShareGroupTests : IDisposable
         var read = new List<(int, int)>();
         while (read.Count < count)
         {
-            var line = await consumer.StandardOutput.ReadLineAsync().WaitAsync(KafkaTools.Patience);
+            var line = await consumer.StandardOutput.ReadLineAsync().InTime();
             Assert.True(line is not null, $"The consumer has ended after {read.Count} of {count} records.");
             var fields = line.Split('\t');
             read.Add(

@@ -82,7 +82,6 @@ public sealed class StreamsGroupTests : IDisposable
                     "seen, wide; This user lacks the Create permission for the internal topics seen.; Creation failed: wide",
                     StringComparison.Ordinal);
             },
-            KafkaTools.Patience,
             () => $"only the topic 'open' is created; the status is {status}");
         var metadata = (MetadataResponse)wire.Ask(ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = "open" }] })!;
         Assert.Equal(3, metadata.Topics[0].Partitions.Count);
@@ -91,7 +90,7 @@ public sealed class StreamsGroupTests : IDisposable
         var others = Only(topic, "open", describe);
         others.Principal = "User:other";
         wire.Ask(ApiKey.CreateAcls, 3, new CreateAclsRequest { Creations = [others] });
-        Wait.Until(() => Describe().ErrorCode == ErrorCode.TopicAuthorizationFailed, KafkaTools.Patience, () => "the group is hidden");
+        Wait.Until(() => Describe().ErrorCode == ErrorCode.TopicAuthorizationFailed, () => "the group is hidden");
         Assert.Null(Describe().Topology);
         Assert.Equal(
             ErrorCode.TopicAuthorizationFailed, ((StreamsGroupHeartbeatResponse)wire.Ask(ApiKey.StreamsGroupHeartbeat, 0, join)!).ErrorCode);
@@ -130,7 +129,7 @@ public sealed class StreamsGroupTests : IDisposable
         _node.Kill();
         _node.Start(Settings);
         using var again = new WireClient("127.0.0.1", _node.Port);
-        Wait.Until(() => Offset() == 7, KafkaTools.Patience, () => "the offset is loaded");
+        Wait.Until(() => Offset() == 7, () => "the offset is loaded");
         Assert.NotNull(Describe().Topology);
         SetLevel(again, 1);
         Join(again, ErrorCode.None);
@@ -144,7 +143,6 @@ public sealed class StreamsGroupTests : IDisposable
             StreamsGroupHeartbeatResponse? answer = null;
             Wait.Until(
                 () => (answer = (StreamsGroupHeartbeatResponse)wire.Ask(ApiKey.StreamsGroupHeartbeat, 0, join)!).ErrorCode == wanted,
-                KafkaTools.Patience,
                 () => $"the heartbeat gets {wanted}, not {answer?.ErrorCode}");
             return answer!.MemberEpoch;
         }
@@ -190,7 +188,7 @@ public sealed class StreamsGroupTests : IDisposable
         Assert.Equal(survivor, Describe().Members[0].MemberId);
 
         second.StandardInput.Close();
-        Wait.Until(() => Describe().GroupState == "Empty", KafkaTools.Patience, () => "the last instance leaves");
+        Wait.Until(() => Describe().GroupState == "Empty", () => "the last instance leaves");
         Assert.Contains(Group, KafkaTools.Run(libraries, Tool, _node.Address, "--list"));
         KafkaTools.Run(libraries, Tool, _node.Address, "--delete", "--group", Group, "--delete-all-internal-topics");
         Assert.Equal(ErrorCode.GroupIdNotFound, Describe().ErrorCode);
@@ -214,7 +212,6 @@ public sealed class StreamsGroupTests : IDisposable
 
     private void AwaitStable(int members) => Wait.Until(
         () => Describe() is { GroupState: "Stable" } group && group.Members.Count == members,
-        KafkaTools.Patience,
         () => $"the group is stable with {members} members; it is {Describe().GroupState} with {Describe().Members.Count}");
 
     /// <summary>Writes each word equally often, over all partitions.</summary>
@@ -237,7 +234,6 @@ public sealed class StreamsGroupTests : IDisposable
             };
             Wait.Until(
                 () => ((ProduceResponse)wire.Ask(ApiKey.Produce, 12, request)!).Responses[0].PartitionResponses[0].ErrorCode == ErrorCode.None,
-                KafkaTools.Patience,
                 () => "the node takes records");
         }
     }

@@ -118,14 +118,8 @@ public sealed class ThrottledMoveTests : IDisposable
         return path;
     }
 
-    private void AwaitVerified(string libraries, string plan, string what)
-    {
-        var waited = Stopwatch.StartNew();
-        while (!Regex.IsMatch(Run(libraries, Reassign, "--reassignment-json-file", plan, "--verify"), what))
-        {
-            Assert.True(waited.Elapsed < KafkaTools.Patience, $"Waited {KafkaTools.Patience} for {what}.");
-        }
-    }
+    private void AwaitVerified(string libraries, string plan, string what) =>
+        Wait.Until(() => Regex.IsMatch(Run(libraries, Reassign, "--reassignment-json-file", plan, "--verify"), what), expected: what);
 
     private string? SettingOf(int broker, string name) => Setting(broker, BrokerType, broker.ToString(CultureInfo.InvariantCulture), name);
 
@@ -165,7 +159,7 @@ public sealed class ThrottledMoveTests : IDisposable
     /// <summary>Watches the bytes of a move from before it begins, beside the time that has passed since.</summary>
     private sealed class Move : IDisposable
     {
-        private readonly CancellationTokenSource _end = new(KafkaTools.Patience);
+        private readonly CancellationTokenSource _end = new(Wait.Timeout);
         private readonly Task _watching;
 
         public Move(Func<long?> bytes) => _watching = Task.Run(() => WatchAsync(bytes));

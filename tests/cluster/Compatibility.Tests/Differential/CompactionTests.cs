@@ -141,7 +141,7 @@ public sealed class CompactionTests : IDiskErrorSink
         var active = Directory.GetFiles(Path.Combine(data, $"{Topic}-0"), "*.log")
             .Max(file => long.Parse(Path.GetFileNameWithoutExtension(file), CultureInfo.InvariantCulture));
         return File.Exists(checkpoint) && File.ReadLines(checkpoint).Contains(string.Create(CultureInfo.InvariantCulture, $"{Topic} 0 {active}"));
-    }, Session.Patience, () => $"the partition in {data} is compacted");
+    }, () => $"the partition in {data} is compacted");
 
     private Log Open(string folder) => Log.Open(
         folder, new LogSettings { CleanupPolicy = CleanupPolicies.Compact },

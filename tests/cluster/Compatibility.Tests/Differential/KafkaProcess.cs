@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net.Sockets;
+using Milena.Protocol;
 using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential;
@@ -8,8 +9,6 @@ namespace Milena.Compatibility.Tests.Differential;
 public sealed class KafkaProcess : IDisposable
 {
     public const string ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ";
-
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(4);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("kafka-").FullName;
     private Process _process;
@@ -38,7 +37,7 @@ public sealed class KafkaProcess : IDisposable
         }
 
         _process = Java("kafka.Kafka", Properties);
-        WaitUntilItAnswers();
+        Wait.Until(Responds);
     }
 
     public static string? Libraries => Environment.GetEnvironmentVariable("KAFKA_LIBS") is { Length: > 0 } path ? path : null;
@@ -57,7 +56,7 @@ public sealed class KafkaProcess : IDisposable
         _process.WaitForExit();
         _process.Dispose();
         _process = Java("kafka.Kafka", Properties);
-        WaitUntilItAnswers();
+        Wait.Until(Responds);
     }
 
     /// <summary>As SIGTERM; waits for the end.</summary>
@@ -65,7 +64,7 @@ public sealed class KafkaProcess : IDisposable
     {
         using var kill = Process.Start("kill", ["-TERM", _process.Id.ToString(System.Globalization.CultureInfo.InvariantCulture)]);
         kill.WaitForExit();
-        if (!_process.WaitForExit(StartTimeout))
+        if (!_process.WaitForExit(Wait.Timeout))
         {
             throw new TimeoutException("Kafka did not stop on SIGTERM.");
         }
@@ -80,7 +79,7 @@ public sealed class KafkaProcess : IDisposable
                 "java", [.. QuickJava.Options, "-Xmx512M", "-cp", $"{Libraries}/*", mainClass, .. arguments])
             { RedirectStandardOutput = true })!;
         var output = process.StandardOutput.ReadToEnd();
-        return process.WaitForExit(StartTimeout) && process.ExitCode == 0
+        return process.WaitForExit(Wait.Timeout) && process.ExitCode == 0
             ? output
             : throw new InvalidOperationException($"{mainClass} failed: {output}");
     }
@@ -115,23 +114,16 @@ public sealed class KafkaProcess : IDisposable
         return process;
     }
 
-    private void WaitUntilItAnswers()
+    private bool Responds()
     {
-        var waited = Stopwatch.StartNew();
-        while (true)
+        try
         {
-            try
-            {
-                using var client = new WireClient("127.0.0.1", Port, StartTimeout);
-                if (client.Ask(Protocol.ApiKey.Metadata, 12, new Protocol.MetadataRequest { Topics = [] }) is Protocol.MetadataResponse { Brokers.Count: > 0 })
-                {
-                    return;
-                }
-            }
-            catch (Exception e) when (e is SocketException or IOException && waited.Elapsed < StartTimeout && !_process.HasExited)
-            {
-                _process.WaitForExit(TimeSpan.FromMilliseconds(100));
-            }
+            using var client = new WireClient("127.0.0.1", Port, Wait.Timeout);
+            return client.Ask(ApiKey.Metadata, 12, new MetadataRequest { Topics = [] }) is MetadataResponse { Brokers.Count: > 0 };
+        }
+        catch (Exception e) when (e is SocketException or IOException && !_process.HasExited)
+        {
+            return false;
         }
     }
 }

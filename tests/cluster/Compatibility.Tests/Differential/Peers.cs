@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;
@@ -64,12 +63,9 @@ public class Peers : IDisposable
         {
             var (toKafka, toMilena) = (request(kafka), request(milena));
             var (expected, actual) = (Rendering.Of(kafka.Ask(key, version, toKafka)), Rendering.Of(milena.Ask(key, version, toMilena)));
-            for (var waited = Stopwatch.StartNew(); waited.Elapsed < Session.Patience && (IsEarly(expected, actual) || IsEarly(actual, expected));)
-            {
-                expected = IsEarly(expected, actual) ? Rendering.Of(kafka.Ask(key, version, toKafka)) : expected;
-                actual = IsEarly(actual, expected) ? Rendering.Of(milena.Ask(key, version, toMilena)) : actual;
-            }
-
+            Wait.Until(
+                AreBothReady,
+                () => $"{name}, {key} version {version}\nKafka: {string.Join("; ", expected)}\nMilena: {string.Join("; ", actual)}");
             actual = Deviations.Undo(key, expected, actual);
             var difference = expected.Except(actual).Select(line => $"  Kafka:  {line}")
                 .Concat(actual.Except(expected).Select(line => $"  Milena: {line}")).ToList();
@@ -80,6 +76,13 @@ public class Peers : IDisposable
             }
 
             index++;
+
+            bool AreBothReady()
+            {
+                expected = IsEarly(expected, actual) ? Rendering.Of(kafka.Ask(key, version, toKafka)) : expected;
+                actual = IsEarly(actual, expected) ? Rendering.Of(milena.Ask(key, version, toMilena)) : actual;
+                return !IsEarly(expected, actual) && !IsEarly(actual, expected);
+            }
         }
 
         Assert.True(differences.Count == 0, string.Join('\n', differences));
@@ -100,8 +103,6 @@ public class Peers : IDisposable
 /// <summary>One side of a comparison: a connection, and what earlier answers said that later requests repeat.</summary>
 public sealed class Session(string host, int port) : IDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     private readonly string _host = host;
     private readonly int _port = port;
     private WireClient _client = new(host, port);
@@ -152,14 +153,7 @@ public sealed class Session(string host, int port) : IDisposable
     }
 
     /// <summary>Asks again and again, since the protocol has no other way, until it is so.</summary>
-    public static void Await(string what, Func<bool> isSo)
-    {
-        var waited = Stopwatch.StartNew();
-        while (!isSo())
-        {
-            Assert.True(waited.Elapsed < Patience, $"there is no {what} after {Patience.TotalSeconds} s");
-        }
-    }
+    public static void Await(string what, Func<bool> isSo) => Wait.Until(isSo, expected: what);
 
     /// <summary>A leader that the metadata names may still be about to take over.</summary>
     private bool IsServed(string topic, int partition)

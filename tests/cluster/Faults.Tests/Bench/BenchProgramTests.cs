@@ -21,7 +21,6 @@ public sealed class RunningNode : IDisposable
 public sealed class BenchProgramTests(RunningNode running) : IClassFixture<RunningNode>
 {
     private const int HeaderLines = 2;
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     private readonly NodeProcess _node = running.Node;
 
@@ -126,16 +125,11 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         using var process = Start("produce", "--bootstrap", _node.Address, "--rate", "100", "--seconds", "600");
         var error = process.StandardError.ReadToEndAsync();
         // The topic's folder says that the run is under way.
-        using var deadline = new CancellationTokenSource(Timeout);
-        while (TopicFolders().Count == 0)
-        {
-            Assert.False(process.HasExited || deadline.IsCancellationRequested, $"bench made no topic within {Timeout}.");
-            await Task.Yield();
-        }
-
+        await Wait.UntilAsync(() => process.HasExited || TopicFolders().Count > 0);
+        Assert.False(process.HasExited, "bench has ended without a topic.");
         // Not SIGINT: a shell's background jobs, and all that they start, never hear of it.
         using var end = Process.Start("kill", ["-TERM", process.Id.ToString(CultureInfo.InvariantCulture)]);
-        Assert.True(process.WaitForExit(Timeout), $"bench did not stop within {Timeout}.");
+        Assert.True(process.WaitForExit(Wait.Timeout), $"bench did not stop within {Wait.Timeout}.");
         Assert.Equal(BenchException.Failed, process.ExitCode);
         Assert.Equal("bench: Stopped; its topics are deleted.", AssertOneLine(await error));
         AwaitNoTopics();
@@ -203,10 +197,10 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         using var process = Start(arguments);
         var output = process.StandardOutput.ReadToEndAsync();
         var error = process.StandardError.ReadToEndAsync();
-        if (!process.WaitForExit(Timeout))
+        if (!process.WaitForExit(Wait.Timeout))
         {
             process.Kill();
-            throw new TimeoutException($"bench {string.Join(' ', arguments)} did not end within {Timeout}.");
+            throw new TimeoutException($"bench {string.Join(' ', arguments)} did not end within {Wait.Timeout}.");
         }
 
         return (process.ExitCode, output.Result, error.Result);
@@ -229,7 +223,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
 
     /// <summary>The node answers a deletion before the folder is away, also for the test before.</summary>
     private void AwaitNoTopics() =>
-        Wait.Until(() => TopicFolders().Count == 0, Timeout, () => $"no topics of bench, but there are {string.Join(", ", TopicFolders())}");
+        Wait.Until(() => TopicFolders().Count == 0, () => $"no topics of bench, but there are {string.Join(", ", TopicFolders())}");
 
     private List<string> TopicFolders() =>
         [.. Directory.GetDirectories(_node.Data, "bench-*").Where(folder => !folder.EndsWith("-delete", StringComparison.Ordinal)).Order()];

@@ -9,7 +9,6 @@ namespace Milena.Faults.Tests.Bench;
 [Trait("Set", "Full")]
 public sealed class IdleNodeTests
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
     private static readonly Dictionary<int, Channel> Ports = new() { [11234] = Channel.Kafka, [11235] = Channel.Akka };
 
     [Fact]
@@ -74,10 +73,10 @@ public sealed class IdleNodeTests
         using var process = Process.Start(info)!;
         var output = process.StandardOutput.ReadToEndAsync();
         var error = process.StandardError.ReadToEndAsync();
-        if (!process.WaitForExit(Timeout))
+        if (!process.WaitForExit(Wait.Timeout))
         {
             process.Kill(entireProcessTree: true);
-            Assert.Fail($"bench idle did not end within {Timeout}.");
+            Assert.Fail($"bench idle did not end within {Wait.Timeout}.");
         }
 
         Assert.True(process.ExitCode == 0, error.Result);

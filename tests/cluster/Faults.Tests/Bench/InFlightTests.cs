@@ -1,12 +1,11 @@
 using Milena.Bench;
+using Milena.Support;
 
 namespace Milena.Faults.Tests.Bench;
 
 [Trait("Set", "Full")]
 public sealed class InFlightTests
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
-
     [Fact]
     public void A_full_bound_lets_nobody_in()
     {
@@ -42,7 +41,7 @@ public sealed class InFlightTests
         {
             for (var i = 0; i < records; i++)
             {
-                Assert.True(await entered.WaitAsync(Timeout), $"The sender stopped after {i} records.");
+                Assert.True(await entered.WaitAsync(Wait.Timeout), $"The sender stopped after {i} records.");
                 highest = Math.Max(highest, inFlight.Count);
                 inFlight.Leave();
             }
@@ -51,10 +50,10 @@ public sealed class InFlightTests
         {
             for (var i = 0; i < records; i++)
             {
-                Assert.True(inFlight.TryEnter(Timeout), $"No room for record {i} within {Timeout}.");
+                Assert.True(inFlight.TryEnter(Wait.Timeout), $"No room for record {i} within {Wait.Timeout}.");
                 entered.Release();
             }
-            Assert.True(inFlight.WaitUntilEmpty(Timeout), $"Records were still in flight after {Timeout}.");
+            Assert.True(inFlight.WaitUntilEmpty(Wait.Timeout), $"Records were still in flight after {Wait.Timeout}.");
         });
         await acknowledging;
         Assert.Equal(0, inFlight.Count);

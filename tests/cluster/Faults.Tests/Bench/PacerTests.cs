@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Bench;
 using Milena.Cli.Bench;
 
@@ -5,12 +6,12 @@ namespace Milena.Faults.Tests.Bench;
 
 public sealed class PacerTests
 {
-    private readonly Ticker _clock = new();
+    private readonly FakeTimeProvider _clock = new(DateTimeOffset.MinValue);
 
     [Fact]
     public void Records_are_due_at_even_distances()
     {
-        var pacer = new Pacer(_clock, rate: 1000, _clock.Sleep);
+        var pacer = new Pacer(_clock, rate: 1000, _clock.Advance);
         Assert.Equal([0, 1, 2, 3], Enumerable.Range(0, 4).Select(_ => Milliseconds(pacer.Next())));
         Assert.Equal(3, Milliseconds(_clock.GetTimestamp()));
     }
@@ -18,12 +19,12 @@ public sealed class PacerTests
     [Fact]
     public void A_stall_does_not_move_when_the_records_after_it_were_due()
     {
-        var pacer = new Pacer(_clock, rate: 1000, _clock.Sleep);
+        var pacer = new Pacer(_clock, rate: 1000, _clock.Advance);
         var waited = new LatencyHistogram(_clock);
         for (var i = 0; i < 200; i++)
         {
             var due = pacer.Next();
-            if (i == 50) _clock.Sleep(TimeSpan.FromMilliseconds(100));
+            if (i == 50) _clock.Advance(TimeSpan.FromMilliseconds(100));
             waited.Record(due, _clock.GetTimestamp());
         }
 
@@ -37,7 +38,7 @@ public sealed class PacerTests
     [Fact]
     public void A_sleep_that_comes_back_early_is_taken_up_again()
     {
-        var pacer = new Pacer(_clock, rate: 10, time => _clock.Sleep(time / 2 + TimeSpan.FromTicks(1)));
+        var pacer = new Pacer(_clock, rate: 10, time => _clock.Advance(time / 2 + TimeSpan.FromTicks(1)));
         pacer.Next();
         var due = pacer.Next();
         Assert.True(_clock.GetTimestamp() >= due);
@@ -48,21 +49,9 @@ public sealed class PacerTests
     public void Without_a_rate_a_record_is_due_when_it_is_asked_for()
     {
         var pacer = new Pacer(_clock, rate: null, _ => throw new InvalidOperationException("There is nothing to wait for."));
-        _clock.Sleep(TimeSpan.FromMilliseconds(5));
+        _clock.Advance(TimeSpan.FromMilliseconds(5));
         Assert.Equal(5, Milliseconds(pacer.Next()));
     }
 
     private static long Milliseconds(long timestamp) => timestamp / TimeSpan.TicksPerMillisecond;
-
-    /// <summary>A timestamp that only sleeping moves.</summary>
-    private sealed class Ticker : TimeProvider
-    {
-        private long _ticks;
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => _ticks;
-
-        public void Sleep(TimeSpan time) => _ticks += time.Ticks;
-    }
 }

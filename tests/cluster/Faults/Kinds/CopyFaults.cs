@@ -1,6 +1,5 @@
 using Milena.Faults.Checking;
 using Milena.Faults.Copying;
-using Milena.Support;
 
 namespace Milena.Faults.Kinds;
 
@@ -44,7 +43,7 @@ internal static class CopyFaults
     private static void WaitForMore(Scene scene, int count)
     {
         var goal = scene.Copying.Count + count;
-        if (!Wait.TryUntil(() => scene.Copying.Count >= goal, Patience))
+        if (!Deadline.TryUntil(() => scene.Copying.Count >= goal, Patience))
         {
             scene.Accuse(ViolationKind.Unavailable, -1, $"the application copies nothing within {Patience.TotalSeconds} s");
         }

@@ -1,5 +1,4 @@
 using Milena.Faults.Nodes;
-using Milena.Support;
 
 namespace Milena.Faults.Kinds;
 
@@ -38,7 +37,7 @@ internal static class DiskFaults
         var (disk, node) = (scene.Cluster.Disks![id - 1], scene.Cluster.Node(id));
         scene.Say($"node {id}");
         disk.Fill(LeftKilobytes);
-        Wait.Until(
+        Deadline.Until(
             () => node.Output.Contains("the log directory failed and is offline", StringComparison.Ordinal),
             Patience,
             () => $"node {id} notices that its disk is full");
@@ -70,7 +69,7 @@ internal static class DiskFaults
         var id = scene.AnyOf(scene.Replicas()[partition]);
         scene.Say($"node {id}, partition {partition}'s tail {what}");
         scene.Cluster.Node(id).Kill();
-        Wait.Until(
+        Deadline.Until(
             () => scene.Cluster.Describe(scene.Topic).TrueForAll(one => !one.IsrNodes.Contains(id)),
             Patience,
             () => $"no ISR has node {id}, which was killed");

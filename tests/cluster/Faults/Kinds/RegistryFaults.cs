@@ -1,6 +1,5 @@
 using Milena.Faults.Checking;
 using Milena.Faults.Registries;
-using Milena.Support;
 
 namespace Milena.Faults.Kinds;
 
@@ -46,7 +45,7 @@ internal static class RegistryFaults
     private static void WaitForMore(Scene scene, int count)
     {
         var goal = scene.Registries.Registered + count;
-        if (!Wait.TryUntil(() => scene.Registries.Registered >= goal, Patience))
+        if (!Deadline.TryUntil(() => scene.Registries.Registered >= goal, Patience))
         {
             scene.Accuse(ViolationKind.Unavailable, -1, $"no schema registry takes a schema within {Patience.TotalSeconds} s");
         }

@@ -1,5 +1,4 @@
 using Milena.Faults.Checking;
-using Milena.Support;
 
 namespace Milena.Faults.Kinds;
 
@@ -115,7 +114,7 @@ internal static class RemadeFaults
         }
 
         Parallel.ForEach(scene.Others(late), scene.Cluster.Start);
-        if (!Wait.TryUntil(() => scene.Leaders().All(leader => leader.Id > 0), LeaderPatience))
+        if (!Deadline.TryUntil(() => scene.Leaders().All(leader => leader.Id > 0), LeaderPatience))
         {
             foreach (var (partition, _) in scene.Leaders().Index().Where(leader => leader.Item.Id <= 0))
             {

@@ -5,7 +5,6 @@ using Milena.Faults.Load;
 using Milena.Faults.Nodes;
 using Milena.Faults.Registries;
 using Milena.Faults.Remade;
-using Milena.Support;
 
 namespace Milena.Faults.Kinds;
 
@@ -64,7 +63,7 @@ public sealed class Scene(
     public int LeaderOf(int partition)
     {
         var leader = NoLeader;
-        Wait.Until(
+        Deadline.Until(
             () => (leader = Cluster.Describe(Topic)[partition].LeaderId) != NoLeader, LeaderPatience, () => $"partition {partition} has a leader");
         return leader;
     }

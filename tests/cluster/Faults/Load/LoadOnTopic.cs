@@ -1,7 +1,6 @@
 using Confluent.Kafka;
 using Milena.Faults.Checking;
 using Milena.Faults.Nodes;
-using Milena.Support;
 
 namespace Milena.Faults.Load;
 
@@ -72,7 +71,7 @@ internal sealed class LoadOnTopic : IDisposable
     public void WaitForMore()
     {
         var goals = _settings.Histories.Select(history => history.AcknowledgedCount + FirstAcknowledgements).ToList();
-        Wait.Until(
+        Deadline.Until(
             () => _settings.Histories.Zip(goals).All(pair => pair.First.AcknowledgedCount >= pair.Second),
             Patience,
             () => $"{FirstAcknowledgements} more records of each partition are acknowledged; missing: "

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Milena.Faults.Checking;
 using Milena.Faults.Nodes;
-using Milena.Support;
 
 namespace Milena.Faults.Registries;
 
@@ -42,7 +41,7 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
             return;
         }
 
-        Wait.Until(AllowAll, StartPatience, () => "a schema registry takes changes");
+        Deadline.Until(AllowAll, StartPatience, () => "a schema registry takes changes");
         _clients.AddRange(Enumerable.Range(1, Clients).Select(number => new RegistryClient(
             cluster, _http, number, seed + number, () => Interlocked.Increment(ref _lastNumber) / 2, Acknowledge, _ledger.Delete,
             what => accuse(ViolationKind.SchemaLost, what))));
@@ -60,7 +59,7 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
         foreach (var id in cluster.Ids)
         {
             List<(ViolationKind Kind, string What)> wrong = [];
-            Wait.TryUntil(() => (wrong = Look(id)).Count == 0, CheckPatience);
+            Deadline.TryUntil(() => (wrong = Look(id)).Count == 0, CheckPatience);
             foreach (var kind in wrong.GroupBy(one => one.Kind))
             {
                 accuse(kind.Key, $"the registry of node {id}: {kind.First().What}; {kind.Count()} such in all");

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using Milena.Faults.Checking;
 using Milena.Faults.Nodes;
-using Milena.Support;
 
 namespace Milena.Faults.Remade;
 
@@ -51,7 +50,7 @@ public sealed class RemadeTopics
     public void CheckReadable()
     {
         var missing = All;
-        if (!Wait.TryUntil(() => (missing = missing.FindAll(topic => !topic.IsReadable())).Count == 0, ReadPatience))
+        if (!Deadline.TryUntil(() => (missing = missing.FindAll(topic => !topic.IsReadable())).Count == 0, ReadPatience))
         {
             _accuse(ViolationKind.Unavailable, $"not all that was acknowledged can be read within {ReadPatience.TotalSeconds} s of {string.Join(", ", missing.Select(topic => topic.Name))}");
         }

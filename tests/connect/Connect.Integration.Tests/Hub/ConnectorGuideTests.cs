@@ -13,8 +13,6 @@ namespace Milena.Connect.Integration.Tests.Hub;
 [Trait("Set", "Full")]
 public sealed partial class ConnectorGuideTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
-
     private readonly string _root = Directory.CreateTempSubdirectory("milena-way-").FullName;
     private string _folder = "";
 
@@ -33,7 +31,7 @@ public sealed partial class ConnectorGuideTests : IDisposable
         var printed = new Dictionary<string, string>();
         var options = new[] { "--connect-listen", $"127.0.0.1:{FreePorts.One()}" };
         using var http = new HttpClient { BaseAddress = new Uri($"http://{options[1]}") };
-        using var node = new NodeProcess(Path.Combine(_root, "Shop.Greetings", "data")) { Patience = Patience };
+        using var node = new NodeProcess(Path.Combine(_root, "Shop.Greetings", "data"));
         foreach (var (language, text) in blocks)
         {
             if (language != "bash")
@@ -110,12 +108,12 @@ public sealed partial class ConnectorGuideTests : IDisposable
 
     private static async Task<string?> ReadFirstAsync(string address, string topic)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        var timeout = Wait.Token();
         await using var client = MilenaClient.Connect(address);
         await using var consumer = client.CreateConsumer<string, string>([topic], group: null);
         while (true)
         {
-            if (await consumer.NextBatchAsync(patience.Token) is [var first, ..])
+            if (await consumer.NextBatchAsync(timeout) is [var first, ..])
             {
                 return first.Value;
             }
@@ -145,16 +143,16 @@ public sealed partial class ConnectorGuideTests : IDisposable
 
         start.Environment["PATH"] = $"{Path.GetDirectoryName(NodeProcess.Program)}:{start.Environment["PATH"]}";
         using var process = Process.Start(start)!;
-        using var patience = new CancellationTokenSource(Patience);
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(patience.Token), process.StandardError.ReadToEndAsync(patience.Token));
+        var timeout = Wait.Token();
+        var (output, error) = (process.StandardOutput.ReadToEndAsync(timeout), process.StandardError.ReadToEndAsync(timeout));
         try
         {
-            await process.WaitForExitAsync(patience.Token);
+            await process.WaitForExitAsync(timeout);
         }
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"'{line}' did not end within {Patience}.");
+            throw new TimeoutException($"'{line}' did not end within {Wait.Timeout}.");
         }
 
         Assert.True(process.ExitCode == 0, $"{line}: {await output}{await error}");

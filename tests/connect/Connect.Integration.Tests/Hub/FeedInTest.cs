@@ -1,7 +1,7 @@
-using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Microsoft.AspNetCore.Http;
 using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Hub;
@@ -9,14 +9,15 @@ namespace Milena.Connect.Integration.Tests.Hub;
 /// <summary>
 /// A NuGet feed over HTTP with the packages of a folder: the parts of its protocol, version 3, that a client needs to search and to download.
 /// </summary>
-internal sealed class FeedInTest : IDisposable
+internal sealed class FeedInTest : IAsyncDisposable
 {
-    private readonly HttpListener _http = new();
     private readonly List<(string Id, string Version, string File)> _packages;
-    private readonly string _root;
+    private readonly string? _login;
+    private MockHttpServer _server = null!;
 
-    public FeedInTest(string folder)
+    private FeedInTest(string folder, string? login)
     {
+        _login = login;
         _packages =
         [
             .. Directory.GetFiles(folder, "*.nupkg").Select(file => (Path.GetFileNameWithoutExtension(file), file)).Select(
@@ -25,50 +26,38 @@ internal sealed class FeedInTest : IDisposable
                     one.Item1[(one.Item1.IndexOf(".1", StringComparison.Ordinal) + 1)..],
                     one.file))
         ];
-        _root = $"http://127.0.0.1:{FreePorts.One()}/";
-        _http.Prefixes.Add(_root);
-        _http.Start();
-        _ = ServeAsync();
     }
 
-    public string Address => $"{_root}index.json";
+    public string Address => $"{Root}index.json";
 
     /// <summary>Whether the packages that are sent differ from those whose hashes are published.</summary>
     public bool IsTampering { get; set; }
 
-    /// <summary>The user and password that clients must send, with a colon between them; null for none.</summary>
-    public string? Login { get; init; }
+    private string Root => _server.Address.AbsoluteUri;
 
-    public void Dispose() => _http.Close();
-
-    private async Task ServeAsync()
+    /// <param name="login">The user and password that clients must send, with a colon between them; null for none.</param>
+    public static async Task<FeedInTest> StartAsync(string folder, string? login = null)
     {
-        while (_http.IsListening)
+        var feed = new FeedInTest(folder, login);
+        feed._server = await MockHttpServer.StartAsync(feed.RespondAsync);
+        return feed;
+    }
+
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
+
+    private async Task RespondAsync(HttpContext context)
+    {
+        if (_login is not null && context.Request.Headers.Authorization != $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(_login))}")
         {
-            HttpListenerContext context;
-            try
-            {
-                context = await _http.GetContextAsync();
-            }
-            catch (Exception e) when (e is HttpListenerException or ObjectDisposedException || (e is InvalidOperationException && !_http.IsListening))
-            {
-                return;
-            }
-
-            if (Login is not null && context.Request.Headers["Authorization"] != $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(Login))}")
-            {
-                context.Response.StatusCode = 401;
-                context.Response.AddHeader("WWW-Authenticate", "Basic realm=\"feed\"");
-                context.Response.Close();
-                continue;
-            }
-
-            var answer = Answer(context.Request.Url!.AbsolutePath.Trim('/').Split('/'));
-            context.Response.StatusCode = answer is null ? 404 : 200;
-            context.Response.ContentType = "application/json";
-            await context.Response.OutputStream.WriteAsync(answer ?? []);
-            context.Response.Close();
+            context.Response.StatusCode = 401;
+            context.Response.Headers.WWWAuthenticate = "Basic realm=\"feed\"";
+            return;
         }
+
+        var body = Answer(context.Request.Path.Value!.Trim('/').Split('/'));
+        context.Response.StatusCode = body is null ? 404 : 200;
+        context.Response.ContentType = "application/json";
+        await context.Response.Body.WriteAsync(body ?? []);
     }
 
     private byte[]? Answer(string[] path) => path switch
@@ -81,7 +70,7 @@ internal sealed class FeedInTest : IDisposable
                 ("query", "SearchQueryService/3.0.0-beta"),
                 ("packages/", "PackageBaseAddress/3.0.0"),
                 ("registration/", "RegistrationsBaseUrl/3.6.0")
-            }.Select(one => new Dictionary<string, string> { ["@id"] = _root + one.Item1, ["@type"] = one.Item2 }),
+            }.Select(one => new Dictionary<string, string> { ["@id"] = Root + one.Item1, ["@type"] = one.Item2 }),
         }),
         ["query"] => Json(
             new
@@ -115,9 +104,9 @@ internal sealed class FeedInTest : IDisposable
                         {
                             catalogEntry = new Dictionary<string, string>
                             {
-                                ["@id"] = $"{_root}catalog/{id}/{one.Version}", ["id"] = one.Id, ["version"] = one.Version
+                                ["@id"] = $"{Root}catalog/{id}/{one.Version}", ["id"] = one.Id, ["version"] = one.Version
                             },
-                            packageContent = $"{_root}packages/{id}/{one.Version}/{id}.{one.Version}.nupkg"
+                            packageContent = $"{Root}packages/{id}/{one.Version}/{id}.{one.Version}.nupkg"
                         })
                 }
             },

@@ -124,7 +124,7 @@ public sealed class PluginInstallationTests : IDisposable
     {
         PackWords("1.0.0");
         PackSay("1.0.0", "1.0");
-        using var feed = new FeedInTest(Packages);
+        await using var feed = await FeedInTest.StartAsync(Packages);
         using var hub = new PluginHub([feed.Address], []);
         var (packages, problems) = await hub.FindAsync();
         Assert.True(problems.Count == 0, string.Join(Environment.NewLine, problems));
@@ -147,7 +147,7 @@ public sealed class PluginInstallationTests : IDisposable
         Skip.IfNot(TestProfile.IsNightly, "It needs a further server: set PROFILE=nightly.");
         PackWords("1.0.0");
         PackSay("1.0.0", "1.0");
-        using var feed = new FeedInTest(Packages) { Login = "ada:won@der" };
+        await using var feed = await FeedInTest.StartAsync(Packages, login: "ada:won@der");
         var bundle = Path.Combine(_root, "bundle");
 
         using var wrong = PluginHub.Only([feed.Address.Replace("//", "//ada:mistake@", StringComparison.Ordinal)]);
@@ -164,7 +164,7 @@ public sealed class PluginInstallationTests : IDisposable
     {
         PackSay("1.0.0", "1.0");
         string gone;
-        using (var feed = new FeedInTest(Packages))
+        await using (var feed = await FeedInTest.StartAsync(Packages))
         {
             gone = feed.Address;
         }

@@ -115,22 +115,22 @@ public sealed class PreviewTests : IDisposable
     /// <summary>Waits until no further record comes. On a slow machine that may be too early, and then it waits longer.</summary>
     private async Task<List<string>> ReadToEndAsync(Func<ConnectorPreview> open, Func<List<string>, bool> isWhole)
     {
-        for (var patience = TimeSpan.FromSeconds(2); ; patience *= 2)
+        for (var duration = TimeSpan.FromSeconds(2); ; duration *= 2)
         {
             _told.Clear();
             await using var preview = open();
-            var records = await ReadAsync(preview, 10, patience);
-            if (isWhole(records) || patience > TimeSpan.FromMinutes(1))
+            var records = await ReadAsync(preview, 10, duration);
+            if (isWhole(records) || duration > Wait.Timeout)
             {
                 return records;
             }
         }
     }
 
-    private static async Task<List<string>> ReadAsync(ConnectorPreview preview, int count, TimeSpan? patience = null)
+    private static async Task<List<string>> ReadAsync(ConnectorPreview preview, int count, TimeSpan? duration = null)
     {
         var records = new List<string>();
-        await foreach (var record in preview.ReadAsync(count, patience ?? TimeSpan.FromMinutes(2), default))
+        await foreach (var record in preview.ReadAsync(count, duration ?? Wait.Timeout, default))
         {
             records.Add(record.ToString());
         }

@@ -16,9 +16,6 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 /// <summary>A broker with a worker, driven over HTTP as users do.</summary>
 public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(50);
-
     private readonly HttpClient _http = new();
     private readonly List<ConnectServer> _workers = [];
     private readonly ActorSystem _system = ActorSystem.Create("connect", "akka.loglevel = WARNING");
@@ -83,13 +80,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     public async Task CrashBrokerAsync(string? logged = null)
     {
         await _broker.KillAsync();
-        using var patience = new CancellationTokenSource(Patience);
-        while (logged is not null && !HasLogged(logged))
-        {
-            Assert.False(patience.IsCancellationRequested, $"Nothing is logged with '{logged}'.\n{Logs}");
-            await Task.Delay(LookEvery);
-        }
-
+        await Wait.UntilAsync(() => logged is null || HasLogged(logged), () => $"Nothing is logged with '{logged}'.\n{Logs}");
         await _broker.RestartAsync();
     }
 
@@ -124,18 +115,11 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     /// <summary>Asks for a path until the answer is as expected.</summary>
     public async Task<JsonElement> WaitForAsync(string path, Func<JsonElement, bool> isExpected)
     {
-        using var patience = new CancellationTokenSource(Patience);
-        while (true)
-        {
-            var (status, body) = await SendAsync("GET", path);
-            if (status == HttpStatusCode.OK && isExpected(body))
-            {
-                return body;
-            }
-
-            Assert.False(patience.IsCancellationRequested, $"{path} does not come to what is expected. It says {status} {body}\n{Logs}");
-            await Task.Delay(LookEvery);
-        }
+        var (_, body) = await Wait.UntilAsync(
+            () => SendAsync("GET", path),
+            response => response.Status == HttpStatusCode.OK && isExpected(response.Body),
+            response => $"{path} says {response.Status} {response.Body}\n{Logs}");
+        return body;
     }
 
     /// <summary>Waits until the connector and all of its tasks are in a state.</summary>
@@ -150,14 +134,14 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     /// <summary>The first records of a topic, in the order of their partitions.</summary>
     public async Task<List<ConsumedRecord<string, string>>> ReadAsync(string topic, int count, bool readCommitted = false)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        var timeout = Wait.Token();
         await using var consumer = Client.CreateConsumer<string, string>([topic], group: null, new ConsumerOptions { ReadCommitted = readCommitted });
         var records = new List<ConsumedRecord<string, string>>();
         try
         {
             while (records.Count < count)
             {
-                records.AddRange(await consumer.NextBatchAsync(patience.Token));
+                records.AddRange(await consumer.NextBatchAsync(timeout));
             }
         }
         catch (OperationCanceledException)

@@ -6,9 +6,9 @@ using Milena.Testing;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
-public sealed class InternalTopicTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IDisposable
+public sealed class InternalTopicTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(1));
+    private readonly CancellationToken _timeout = Wait.Token();
     private readonly ConcurrentQueue<string?> _applied = [];
     private readonly string _name = $"state-{Guid.NewGuid():N}";
 
@@ -27,7 +27,7 @@ public sealed class InternalTopicTests(MilenaFixture milena) : IClassFixture<Mil
             await transaction.AbortAsync();
         }
 
-        await topic.CatchUpAsync(_patience.Token);
+        await topic.CatchUpAsync(_timeout);
 
         Assert.Empty(_applied);
     }
@@ -36,11 +36,11 @@ public sealed class InternalTopicTests(MilenaFixture milena) : IClassFixture<Mil
     public async Task A_write_to_a_topic_that_was_made_again_is_read_back_and_the_topic_is_compacted()
     {
         await using var topic = await OpenAsync();
-        await topic.WriteAsync([new("a", [1]), new("b", [2])], _patience.Token);
+        await topic.WriteAsync([new("a", [1]), new("b", [2])], _timeout);
         await Client.Admin.DeleteTopicAsync(_name);
         await Client.Admin.CreateTopicAsync(_name, partitions: 1);
 
-        await topic.WriteAsync([new("c", [3])], _patience.Token);
+        await topic.WriteAsync([new("c", [3])], _timeout);
 
         Assert.Equal(["a", "b", "c"], _applied);
         Assert.Equal("compact", (await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(_name)))["cleanup.policy"].Value);
@@ -50,22 +50,20 @@ public sealed class InternalTopicTests(MilenaFixture milena) : IClassFixture<Mil
     public async Task Partitions_that_are_added_are_read_and_no_record_comes_twice()
     {
         await using var topic = await OpenAsync();
-        await topic.WriteAsync([new("a", [1])], _patience.Token);
+        await topic.WriteAsync([new("a", [1])], _timeout);
         await using var other = milena.Broker.CreateClient();
         await other.Admin.CreatePartitionsAsync(_name, 2);
         await other.SendAsync(_name, "b", "2", partition: 1);
 
-        await topic.CatchUpAsync(_patience.Token);
+        await topic.CatchUpAsync(_timeout);
 
         Assert.Equal(["a", "b"], _applied);
     }
 
-    public void Dispose() => _patience.Dispose();
-
     private async Task<CompactedTopic> OpenAsync()
     {
         var topic = new CompactedTopic(Client, _name, 1, record => _applied.Enqueue(record.Key), null, new KeptLogs());
-        await topic.OpenAsync(_patience.Token);
+        await topic.OpenAsync(_timeout);
         return topic;
     }
 }

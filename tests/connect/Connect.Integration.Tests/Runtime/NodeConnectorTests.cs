@@ -6,8 +6,6 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 [Trait("Set", "Full")]
 public sealed class NodeConnectorTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-connect-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -19,7 +17,7 @@ public sealed class NodeConnectorTests : IDisposable
         var (from, to) = (Path.Combine(_folder, "from.txt"), Path.Combine(_folder, "to.txt"));
         await File.WriteAllLinesAsync(from, ["1", "2"]);
         string[] options = ["--connect-listen", $"127.0.0.1:{FreePorts.One()}", "--set", "group.initial.rebalance.delay.ms=0"];
-        using var node = new NodeProcess { Patience = Patience };
+        using var node = new NodeProcess();
         node.Start(options);
         using var http = new HttpClient { BaseAddress = new Uri($"http://{options[1]}") };
         const string Text = "org.apache.kafka.connect.storage.StringConverter";
@@ -79,26 +77,13 @@ public sealed class NodeConnectorTests : IDisposable
     }
 
     private static Task WaitForOffsetsAsync(HttpClient http, string connector) =>
-        UntilAsync(
+        Wait.UntilAsync(
             async () => await http.GetStringAsync(new Uri($"/connectors/{connector}/offsets", UriKind.Relative)),
             offsets => !offsets.Contains("[]", StringComparison.Ordinal),
-            $"offsets of {connector}");
+            offsets => $"{connector} has {offsets}");
 
     private static Task WaitForAsync(string file, string[] lines) =>
-        UntilAsync(
+        Wait.UntilAsync(
             async () => File.Exists(file) ? await File.ReadAllTextAsync(file) : "",
-            text => text == string.Concat(lines.Select(line => line + "\n")),
-            string.Join(", ", lines));
-
-    private static async Task UntilAsync(Func<Task<string>> look, Predicate<string> condition, string what)
-    {
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-        var began = TimeProvider.System.GetTimestamp();
-        string found;
-        while (!condition(found = await look()))
-        {
-            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}: {what}. There is: {found}");
-            await pace.WaitForNextTickAsync();
-        }
-    }
+            text => text == string.Concat(lines.Select(line => line + "\n")));
 }

@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Connect.Runtime;
+using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
@@ -20,7 +21,7 @@ public sealed class OffsetWithoutRecordTests
         Assert.False(sent.WhenWanted.IsCompleted);
 
         delivery.SetResult(default);
-        await sent.WhenWanted.WaitAsync(TimeSpan.FromMinutes(1));
+        await sent.WhenWanted.InTime();
 
         Assert.Equal("first", Assert.Single(sent.TakeArrived()).Value);
         var (offsets, alone) = sent.TakeOffsets();

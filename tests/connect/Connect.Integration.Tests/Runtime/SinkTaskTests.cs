@@ -5,6 +5,7 @@ using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Connect.Integration.Tests.Runtime.Plugins;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
@@ -303,13 +304,13 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
 
     private async Task<List<SinkRecord>> KeptAsync(string connector, int count)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        while (KeepingSink.RecordsOf(connector).Count < count)
+        try
         {
-            Assert.False(
-                patience.IsCancellationRequested,
-                $"{connector} has got {KeepingSink.RecordsOf(connector).Count} records, and {count} are expected.\n{connect.Logs}");
-            await Task.Delay(TimeSpan.FromMilliseconds(20));
+            await KeepingSink.WhenKeptAsync(connector, count).InTime();
+        }
+        catch (TimeoutException)
+        {
+            Assert.Fail($"{connector} has got {KeepingSink.RecordsOf(connector).Count} records, and {count} are expected.\n{connect.Logs}");
         }
 
         return [.. KeepingSink.RecordsOf(connector)];

@@ -234,7 +234,6 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
         await Wait.UntilAsync(
             async () => (last = NumberOf(await connect.DoAsync("GET", "/connectors/stops/offsets")))
                 == (sent = (await connect.Client.Admin.ListOffsetsAsync("stops", OffsetSpec.Latest)).Values.Sum(one => one.Offset)),
-            TimeSpan.FromMinutes(1),
             () => $"the offset, {last}, is the number of records, {sent}");
         Assert.Equal(0, last % CountingSource.AtOnce);
     }

@@ -9,7 +9,6 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 [Trait("Set", "Full")]
 public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
     private static readonly (string, string)[] Tolerant =
         [("errors.tolerance", "all"), ("transforms", "hungry"), ("transforms.hungry.type", "Hungry")];
 
@@ -37,12 +36,12 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
     [Fact]
     public async Task A_reader_of_a_workers_topic_applies_a_record_that_found_no_memory()
     {
-        using var patience = new CancellationTokenSource(Patience);
+        var timeout = Wait.Token();
         var (applied, tries) = (new List<string?>(), 0);
         await using var topic = new CompactedTopic(connect.Client, "state", 1, Apply, null, new KeptLogs());
-        await topic.OpenAsync(patience.Token);
+        await topic.OpenAsync(timeout);
 
-        await topic.WriteAsync([new("a", [1]), new("b", [2]), new("c", [3])], patience.Token);
+        await topic.WriteAsync([new("a", [1]), new("b", [2]), new("c", [3])], timeout);
 
         Assert.Equal(["a", "b", "c"], applied);
 
@@ -62,7 +61,7 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
 
         var worker = await connect.StartWorkerAsync(client);
 
-        using var http = new HttpClient { Timeout = Patience };
+        using var http = new HttpClient { Timeout = Wait.Timeout };
         Assert.Contains($"before-{failing}", await http.GetStringAsync(new Uri(worker.Address, "/connectors")), StringComparison.Ordinal);
         Assert.Contains($"and tries again: No {failing}", connect.Logs, StringComparison.Ordinal);
         await connect.StopWorkerAsync(worker);

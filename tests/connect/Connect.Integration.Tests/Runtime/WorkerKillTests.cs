@@ -12,7 +12,6 @@ public sealed class WorkerKillTests : IDisposable
     private const int Lines = 200;
 
     private static readonly int Kills = TestProfile.IsNightly ? 100 : 3;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-killed-").FullName;
     private readonly List<(NodeProcess Node, string[] Options, HttpClient Http)> _nodes = [];
@@ -100,7 +99,7 @@ public sealed class WorkerKillTests : IDisposable
                 .. settings.SelectMany(one => new[] { "--set", one })
             ];
             _nodes.Add(
-                (new NodeProcess { Patience = Patience }, options, new HttpClient { BaseAddress = new Uri($"http://{rest}"), Timeout = Patience }));
+                (new NodeProcess(), options, new HttpClient { BaseAddress = new Uri($"http://{rest}"), Timeout = Wait.Timeout }));
         }
 
         await Task.WhenAll(_nodes.Select(node => Task.Run(() => node.Node.Start(node.Options))));
@@ -117,18 +116,16 @@ public sealed class WorkerKillTests : IDisposable
     /// <summary>Waits until so many different lines are in the table.</summary>
     private async Task ReachAsync(int lines, int seed)
     {
-        var began = TimeProvider.System.GetTimestamp();
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
-        string found;
-        while ((found = File.Exists(Database) ? Query("SELECT COUNT(DISTINCT line) FROM lines").FirstOrDefault("no table") : "no database") != $"{lines}")
+        try
         {
-            if (TimeProvider.System.GetElapsedTime(began) > Patience)
-            {
-                Assert.Fail($"Seed {seed}: {lines} lines were written, and the table has {found}.\n{await StatusAsync()}");
-            }
-
-            await pace.WaitForNextTickAsync();
+            await Wait.UntilAsync(() => Count() == $"{lines}", () => $"Seed {seed}: {lines} lines were written, and the table has {Count()}.");
         }
+        catch (TimeoutException e)
+        {
+            Assert.Fail($"{e.Message}\n{await StatusAsync()}");
+        }
+
+        string Count() => File.Exists(Database) ? Query("SELECT COUNT(DISTINCT line) FROM lines").FirstOrDefault("no table") : "no database";
     }
 
     private async Task<string> StatusAsync()

@@ -7,7 +7,6 @@ namespace Milena.Connectors.Tests.ClickHouse;
 /// <summary>A server of these tests, in a folder of its own. It is started when it is first needed.</summary>
 public sealed class ClickHouseProcess : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
     private static readonly string? Program = new[] { "/usr/sbin/clickhouse-server", "/usr/bin/clickhouse-server" }.FirstOrDefault(File.Exists);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-clickhouse-").FullName;
@@ -28,15 +27,14 @@ public sealed class ClickHouseProcess : IDisposable
         Write("users.xml", "<yandex><profiles><default><allow_experimental_low_cardinality_type>1</allow_experimental_low_cardinality_type></default></profiles><quotas><default/></quotas><users><default><password></password><networks><ip>127.0.0.1</ip></networks><profile>default</profile><quota>default</quota></default></users></yandex>");
         Write("config.xml", $"<yandex><logger><level>warning</level><log>{_folder}/log</log></logger><http_port>{Port}</http_port><listen_host>127.0.0.1</listen_host><path>{_folder}/data/</path><tmp_path>{_folder}/tmp/</tmp_path><users_config>{_folder}/users.xml</users_config><default_profile>default</default_profile><default_database>default</default_database><mark_cache_size>5368709</mark_cache_size><timezone>Asia/Tokyo</timezone></yandex>");
         _process = Process.Start(new ProcessStartInfo(Program!, [$"--config-file={_folder}/config.xml"]) { WorkingDirectory = _folder })!;
-        Wait.Until(
-            Answers, Patience, () => $"ClickHouse answers: {(File.Exists($"{_folder}/log") ? File.ReadAllText($"{_folder}/log") : "it has no log")}");
+        Wait.Until(Answers, () => $"ClickHouse answers: {(File.Exists($"{_folder}/log") ? File.ReadAllText($"{_folder}/log") : "it has no log")}");
     }
 
     public void Stop()
     {
         using var process = _process!;
         process.Kill();
-        Assert.True(process.WaitForExit(Patience), "ClickHouse does not end.");
+        Assert.True(process.WaitForExit(Wait.Timeout), "ClickHouse does not end.");
         _process = null;
     }
 

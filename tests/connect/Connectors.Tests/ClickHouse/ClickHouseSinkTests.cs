@@ -1,11 +1,10 @@
 using System.Collections.Concurrent;
-using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
 using Milena.Connect.Api;
 using Milena.Connectors.ClickHouse;
+using Milena.Connectors.Tests.Http;
 using Milena.Connectors.Tests.Mqtt;
-using Milena.Support;
 
 namespace Milena.Connectors.Tests.ClickHouse;
 
@@ -170,39 +169,29 @@ public class ClickHouseSinkTests(ClickHouseProcess server) : IClassFixture<Click
     public async Task A_batch_that_is_tried_again_has_the_same_mark()
     {
         // Debian's server knows no marks, so another one stands here for those that do.
-        var port = FreePorts.One();
-        using var listener = new HttpListener();
-        listener.Prefixes.Add($"http://127.0.0.1:{port}/");
-        listener.Start();
         var inserts = new ConcurrentQueue<string>();
-        var serving = Task.Run(async () =>
+        await using var service = await TestService.StartAsync(request =>
         {
-            while (inserts.Count < 3)
+            if (request.Body.Contains("system.settings", StringComparison.Ordinal))
             {
-                var context = await listener.GetContextAsync();
-                var statement = await new StreamReader(context.Request.InputStream).ReadToEndAsync();
-                var answer = statement.Contains("system.settings", StringComparison.Ordinal)
-                    ? "{\"data\":[[\"insert_deduplication_token\"]]}"
-                    : statement.Contains("system.columns", StringComparison.Ordinal)
-                    ? "{\"data\":[[\"id\",\"Int64\"]]}"
-                    : "";
-                if (answer.Length == 0)
-                {
-                    inserts.Enqueue(context.Request.QueryString["insert_deduplication_token"]!);
-                    (context.Response.StatusCode, answer) = inserts.Count == 1 ? (500, "Code: 241. DB::Exception: Memory limit exceeded") : (200, "");
-                }
-
-                context.Response.Close(Encoding.UTF8.GetBytes(answer), willBlock: true);
+                return new TestAnswer("""{"data":[["insert_deduplication_token"]]}""");
             }
+
+            if (request.Body.Contains("system.columns", StringComparison.Ordinal))
+            {
+                return new TestAnswer("""{"data":[["id","Int64"]]}""");
+            }
+
+            inserts.Enqueue(request.Query("insert_deduplication_token")!);
+            return inserts.Count == 1 ? new TestAnswer("Code: 241. DB::Exception: Memory limit exceeded", 500) : new TestAnswer("");
         });
         await using var sink = await RunningSink.StartAsync(
-            new ClickHouseSinkConnector(), ("hostname", "127.0.0.1"), ("port", $"{port}"), ("ssl", "false"));
+            new ClickHouseSinkConnector(), ("hostname", "127.0.0.1"), ("port", $"{service.Address.Port}"), ("ssl", "false"));
         var record = Record("orders", ("id", 1L));
 
         await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(record));
         await sink.PutAsync(record);
         await sink.PutAsync(Record("orders", ("id", 1L)));
-        await serving;
 
         var marks = inserts.ToArray();
         Assert.Equal(64, marks[0].Length);

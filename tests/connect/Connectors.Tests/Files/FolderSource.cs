@@ -6,14 +6,13 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
 using Milena.Connectors.Files;
+using Milena.Support;
 
 namespace Milena.Connectors.Tests.Files;
 
 /// <summary>Runs a connector on a folder of its own as a worker does, and keeps its offsets over restarts.</summary>
 internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly Func<SourceConnector> _create;
     private readonly Dictionary<string, string?> _settings;
     private readonly List<SourceTask> _tasks = [];
@@ -107,7 +106,7 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
                 return records;
             }
 
-            Assert.True(began.Elapsed < Patience, $"{records.Count} of {count} records came. Told: {string.Join(" ", Told.Values)}");
+            Assert.True(began.Elapsed < Wait.Timeout, $"{records.Count} of {count} records came. Told: {string.Join(" ", Told.Values)}");
         }
     }
 

@@ -1,13 +1,11 @@
 using System.Collections.Concurrent;
 using System.IO.Compression;
-using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Extensions;
 using Microsoft.AspNetCore.Http.Features;
+using Milena.Support;
 
 namespace Milena.Connectors.Tests.Http;
 
@@ -41,28 +39,25 @@ internal sealed record TestAnswer(byte[] Body, int Status = 200, string? Type = 
 /// <summary>An HTTP service on a free port of this machine, which notes what it is asked.</summary>
 internal sealed class TestService : IAsyncDisposable
 {
-    private readonly WebApplication _application;
+    private readonly MockHttpServer _server;
 
-    private TestService(WebApplication application) => _application = application;
+    private TestService(MockHttpServer server, ConcurrentQueue<TestRequest> requests)
+    {
+        _server = server;
+        Requests = requests;
+    }
 
-    public Uri Address => new(_application.Urls.First());
+    public Uri Address => _server.Address;
 
-    public ConcurrentQueue<TestRequest> Requests { get; } = [];
+    public ConcurrentQueue<TestRequest> Requests { get; }
 
     /// <param name="certificate">For HTTPS.</param>
     public static async Task<TestService> StartAsync(Func<TestRequest, Task<TestAnswer>> answer, X509Certificate2? certificate = null)
     {
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(options => options.Listen(IPAddress.Loopback, 0, listener =>
-        {
-            if (certificate is not null)
-            {
-                listener.UseHttps(certificate);
-            }
-        }));
-        var application = builder.Build();
-        var service = new TestService(application);
-        application.Run(async context =>
+        var requests = new ConcurrentQueue<TestRequest>();
+        return new TestService(await MockHttpServer.StartAsync(RespondAsync, certificate), requests);
+
+        async Task RespondAsync(HttpContext context)
         {
             using var body = new MemoryStream();
             await using var content = context.Request.Headers.ContentEncoding == "gzip"
@@ -77,7 +72,7 @@ internal sealed class TestService : IAsyncDisposable
                 Bytes = body.ToArray(),
                 Target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget
             };
-            service.Requests.Enqueue(request);
+            requests.Enqueue(request);
             var result = await answer(request);
             if (result == TestAnswer.None)
             {
@@ -96,17 +91,11 @@ internal sealed class TestService : IAsyncDisposable
             {
                 await context.Response.Body.WriteAsync(result.Body);
             }
-        });
-        await application.StartAsync();
-        return service;
+        }
     }
 
     public static Task<TestService> StartAsync(Func<TestRequest, TestAnswer> answer, X509Certificate2? certificate = null) =>
         StartAsync(request => Task.FromResult(answer(request)), certificate);
 
-    public async ValueTask DisposeAsync()
-    {
-        await _application.StopAsync();
-        await _application.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 }

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
+using Milena.Support;
 
 namespace Milena.Connectors.Tests.Http;
 
@@ -11,8 +12,6 @@ namespace Milena.Connectors.Tests.Http;
 internal sealed class TestSource(SourceConnector connector, Dictionary<string, string?> settings)
     : IConnectorContext, ISourceTaskContext, IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private SourceTask? _task;
 
     public string ConnectorName => "shop";
@@ -74,7 +73,7 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
         var began = Stopwatch.StartNew();
         while (records.Count < count)
         {
-            Assert.True(began.Elapsed < Patience, $"{records.Count} of {count} records came. Told: {string.Join(" ", Told.Values)}");
+            Assert.True(began.Elapsed < Wait.Timeout, $"{records.Count} of {count} records came. Told: {string.Join(" ", Told.Values)}");
             records.AddRange(await PollAsync());
         }
 

@@ -4,12 +4,13 @@ using System.Security.Cryptography;
 using System.Text;
 using Milena.Connect.Api;
 using Milena.Connectors.Http;
+using Milena.Support;
 
 namespace Milena.Connectors.Tests.Http;
 
 public class WebhookTests
 {
-    private static readonly HttpClient Client = new() { Timeout = TimeSpan.FromMinutes(2) };
+    private static readonly HttpClient Client = new() { Timeout = Wait.Timeout };
 
     [Theory]
     [InlineData("application/json; charset=utf-8", """{"id": 7, "name": "Åse"}""")]
@@ -45,12 +46,7 @@ public class WebhookTests
     {
         await using var source = await StartAsync();
         var sending = SendAsync(source, "/orders", "1");
-        IReadOnlyList<SourceRecord> records;
-        do
-        {
-            records = await source.Task.PollAsync(default);
-        }
-        while (records.Count == 0);
+        var records = await Wait.UntilAsync(() => source.Task.PollAsync(default).AsTask(), polled => polled.Count > 0);
 
         Assert.Empty(await source.Task.PollAsync(default));
         Assert.False(sending.IsCompleted);
@@ -90,12 +86,7 @@ public class WebhookTests
     {
         await using var source = await StartAsync(("webhook.max.requests", "1"));
         var first = SendAsync(source, "/orders", "1");
-        IReadOnlyList<SourceRecord> records;
-        do
-        {
-            records = await source.Task.PollAsync(default);
-        }
-        while (records.Count == 0);
+        var records = await Wait.UntilAsync(() => source.Task.PollAsync(default).AsTask(), polled => polled.Count > 0);
 
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await SendAsync(source, "/orders", "2")).Status);
         await source.Task.ArrivedAsync(records, default);

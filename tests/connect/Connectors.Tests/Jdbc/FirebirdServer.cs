@@ -9,8 +9,6 @@ internal sealed class FirebirdServer : IDisposable
 {
     public const string Program = "/usr/sbin/firebird";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     private readonly string _root = Directory.CreateTempSubdirectory("milena-firebird-").FullName;
     private readonly int _port = FreePorts.One();
     private Process? _process;
@@ -42,7 +40,7 @@ internal sealed class FirebirdServer : IDisposable
     public void Start()
     {
         _process = Run(Program);
-        Wait.Until(() => MySqlServer.Answers(_port), Patience, () => "Firebird answers");
+        Wait.Until(() => MySqlServer.Answers(_port), () => "Firebird answers");
     }
 
     public void Kill()

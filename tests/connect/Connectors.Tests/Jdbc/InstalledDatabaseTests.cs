@@ -66,7 +66,7 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         database.RunTogether("DROP TABLE sales");
         await Support.Wait.UntilAsync(
             async () => await source.PollAsync() is [] && source.Told.Values.Any(told => told.StartsWith("Waits for", StringComparison.Ordinal)),
-            TimeSpan.FromMinutes(3), () => "the source waits for its table");
+            () => "the source waits for its table");
         database.Run(Create, "INSERT INTO sales VALUES (1, 'saw')");
 
         Assert.Equal(["saw"], Items(await source.ReadAsync(1)));
@@ -146,7 +146,7 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         {
             await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(Write(1, 2, "saw")));
             await Support.Wait.UntilAsync(
-                async () => await source.PollAsync() is [] && source.Told.ContainsKey("database"), TimeSpan.FromMinutes(3), () => "the source waits");
+                async () => await source.PollAsync() is [] && source.Told.ContainsKey("database"), () => "the source waits");
         }
         finally
         {

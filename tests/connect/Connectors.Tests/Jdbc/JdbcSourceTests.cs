@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Milena.Connect.Api;
+using Milena.Support;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
@@ -285,7 +286,7 @@ public class JdbcSourceTests(DatabaseServers servers)
         Assert.Contains("young", source.Told["database"], StringComparison.Ordinal);
 
         database.Run("CREATE TABLE young (id INTEGER PRIMARY KEY)", "INSERT INTO young VALUES (1)");
-        Assert.True(await source.NewTasks.WaitAsync(TimeSpan.FromMinutes(1)), "The new table is noticed.");
+        Assert.True(await source.NewTasks.WaitAsync(Wait.Timeout), "The new table is noticed.");
         await source.DivideAsync();
 
         Assert.Equal("young", Assert.Single(await source.ReadAsync(1)).Topic);
@@ -301,10 +302,11 @@ public class JdbcSourceTests(DatabaseServers servers)
         Assert.Equal([1], Amounts(await source.ReadAsync(1)));
 
         servers.StopPostgreSql();
-        while (!source.Told.ContainsKey("database"))
+        await Wait.UntilAsync(async () =>
         {
             Assert.Empty(await source.PollAsync());
-        }
+            return source.Told.ContainsKey("database");
+        });
 
         Assert.StartsWith("Waits for PostgreSQL at 127.0.0.1", source.Told["database"], StringComparison.Ordinal);
         servers.ResumePostgreSql();

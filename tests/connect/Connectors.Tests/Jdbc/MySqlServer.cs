@@ -9,7 +9,6 @@ internal sealed class MySqlServer : IDisposable
 {
     private const string MariaDb = "/usr/sbin/mariadbd";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
     private static readonly string? MySql = Environment.GetEnvironmentVariable("MYSQLD");
 
     private readonly string _kind;
@@ -51,7 +50,6 @@ internal sealed class MySqlServer : IDisposable
         _process = Process.Start(new ProcessStartInfo(_kind == "mysql" ? MySql! : MariaDb, _options))!;
         Wait.Until(
             () => Answers(Port),
-            Patience,
             () => $"{_kind} answers: {(File.Exists($"{_data}/log.err") ? File.ReadAllText($"{_data}/log.err") : "it has no log")}");
     }
 

@@ -79,7 +79,7 @@ public class RecreatedTableTests(DatabaseServers servers)
             "BEGIN", "DROP TABLE sales", Definition(database), "INSERT INTO sales (amount) VALUES (10), (20), (30)",
             $"DO $$ BEGIN WHILE NOT EXISTS (SELECT {Locks} AND NOT granted) LOOP PERFORM pg_sleep(0.01); END LOOP; END $$", "COMMIT"));
         var isLocked = $"SELECT 1 {Locks} AND relation = 'sales'::regclass AND mode = 'AccessExclusiveLock'";
-        Wait.Until(() => database.Query(isLocked).Count > 0, TimeSpan.FromMinutes(1), () => "the load has locked the table");
+        Wait.Until(() => database.Query(isLocked).Count > 0, () => "the load has locked the table");
 
         Assert.Equal([10, 20, 30], Amounts(await source.ReadAsync(3)));
         await loading;
@@ -166,10 +166,10 @@ public class RecreatedTableTests(DatabaseServers servers)
 
     private static async Task PollUntilAsync(TestSource source, Func<bool> condition)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var timeout = Wait.Token();
         while (!condition())
         {
-            Assert.False(patience.IsCancellationRequested, $"Told: {string.Join(" ", source.Told.Values)}");
+            Assert.False(timeout.IsCancellationRequested, $"Told: {string.Join(" ", source.Told.Values)}");
             Assert.Empty(await source.PollAsync());
         }
     }

@@ -12,8 +12,6 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
     private const int Kills = 3;
     private const int RowsPerRound = 30;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     private readonly string _plugins = Directory.CreateTempSubdirectory("milena-dialects-").FullName;
 
     [SkippableTheory]
@@ -38,8 +36,8 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
             "--connect-listen", rest, "--set", $"plugin.path={_plugins}", "--set", "connect.offset.flush.interval.ms=500",
             "--set", "group.initial.rebalance.delay.ms=0",
         ];
-        using var node = new NodeProcess { Patience = Patience }.Start(options);
-        using var http = new HttpClient { BaseAddress = new Uri($"http://{rest}"), Timeout = Patience };
+        using var node = new NodeProcess().Start(options);
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{rest}"), Timeout = Wait.Timeout };
         await CreateAsync("in", new()
         {
             ["connector.class"] = "io.confluent.connect.jdbc.JdbcSourceConnector",
@@ -111,7 +109,7 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
                     status = await http.GetStringAsync(new Uri("/connectors?expand=status", UriKind.Relative));
                     return database.Query("SELECT * FROM copies ORDER BY id").SequenceEqual(wanted);
                 },
-                Patience, () => $"the copy has round {round}: {status}");
+                () => $"the copy has round {round}: {status}");
         }
 
         async Task CreateAsync(string name, Dictionary<string, string> config)

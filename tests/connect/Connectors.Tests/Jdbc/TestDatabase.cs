@@ -103,7 +103,7 @@ public sealed class TestDatabase(string kind, string url)
         var database = Database.From(new JdbcSourceConnector().Config.Parse(new Dictionary<string, string?> { [Database.Url] = url }), Installed);
         var connection = database.Dialect.Factory.CreateConnection()!;
         connection.ConnectionString = database.ConnectionString;
-        Wait.Until(TryOpen, TimeSpan.FromMinutes(3), () => $"{database.Where} is free");
+        Wait.Until(TryOpen, () => $"{database.Where} is free");
         return connection;
 
         bool TryOpen()

@@ -5,14 +5,13 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
 using Milena.Connectors.Jdbc;
+using Milena.Support;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
 /// <summary>Runs the source as a worker does, and keeps its offsets over restarts.</summary>
 internal sealed class TestSource : IConnectorContext, ISourceTaskContext, IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     private readonly Dictionary<string, string?> _settings;
     private readonly List<SourceTask> _tasks = [];
     private JdbcSourceConnector _connector = new() { Databases = TestDatabase.Installed };
@@ -94,7 +93,7 @@ internal sealed class TestSource : IConnectorContext, ISourceTaskContext, IAsync
         var began = Stopwatch.StartNew();
         while (records.Count < count)
         {
-            Assert.True(began.Elapsed < Patience, $"{records.Count} of {count} records came. Told: {string.Join(" ", Told.Values)}");
+            Assert.True(began.Elapsed < Wait.Timeout, $"{records.Count} of {count} records came. Told: {string.Join(" ", Told.Values)}");
             records.AddRange(await PollAsync());
         }
 

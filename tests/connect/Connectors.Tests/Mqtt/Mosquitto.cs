@@ -13,8 +13,6 @@ internal sealed class Mosquitto : IDisposable
 {
     private const string Program = "/usr/sbin/mosquitto";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-mqtt-").FullName;
     private Process? _process;
 
@@ -46,7 +44,7 @@ internal sealed class Mosquitto : IDisposable
     public void Start()
     {
         _process = Process.Start(new ProcessStartInfo(Program, ["-c", Path.Combine(_folder, "conf")]) { RedirectStandardError = true })!;
-        Wait.Until(Answers, Patience, () => $"mosquitto answers: {Log}");
+        Wait.Until(Answers, () => $"mosquitto answers: {Log}");
     }
 
     /// <summary>Ends it as its service does: it keeps its sessions.</summary>
@@ -54,7 +52,7 @@ internal sealed class Mosquitto : IDisposable
     {
         using var process = _process!;
         using var kill = Process.Start("kill", ["-TERM", process.Id.ToString(System.Globalization.CultureInfo.InvariantCulture)]);
-        Assert.True(process.WaitForExit(Patience), "mosquitto does not end.");
+        Assert.True(process.WaitForExit(Wait.Timeout), "mosquitto does not end.");
         _process = null;
     }
 
@@ -141,7 +139,7 @@ internal sealed class Mosquitto : IDisposable
 
         public IReadOnlyList<string> Await(int count)
         {
-            Wait.Until(() => _messages.Count >= count, Patience, () => $"{count} messages come, and {_messages.Count} have.");
+            Wait.Until(() => _messages.Count >= count, () => $"{count} messages come, and {_messages.Count} have.");
             return [.. _messages.Select(message => $"{message.Topic}={message.ConvertPayloadToString()}")];
         }
 

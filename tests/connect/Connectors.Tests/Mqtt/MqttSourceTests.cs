@@ -11,8 +11,6 @@ namespace Milena.Connectors.Tests.Mqtt;
 [Trait("Set", "Full")]
 public class MqttSourceTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     [SkippableTheory]
     [InlineData("3.1.1")]
     [InlineData("5")]
@@ -116,9 +114,9 @@ public class MqttSourceTests
         var inbox = ((MqttSourceTask)Assert.Single(source.Tasks)).Inbox;
 
         await broker.PublishAsync("heat", [.. Enumerable.Range(0, Count).Select(number => number.ToString(CultureInfo.InvariantCulture))]);
-        Wait.Until(() => inbox.IsFull, Patience, () => $"the inbox is full; it has {inbox.Count} messages");
+        Wait.Until(() => inbox.IsFull, () => $"the inbox is full; it has {inbox.Count} messages");
         var tests = Tests();
-        Wait.Until(() => Tests() > tests, Patience, () => "the connection is tested while nothing is read");
+        Wait.Until(() => Tests() > tests, () => "the connection is tested while nothing is read");
         Assert.Equal(Inbox.MostMessages, inbox.Count);
         var texts = (await source.ReadAsync(Count)).Select(TextOf);
 

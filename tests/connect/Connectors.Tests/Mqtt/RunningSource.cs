@@ -4,6 +4,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
+using Milena.Support;
 
 namespace Milena.Connectors.Tests.Mqtt;
 
@@ -11,8 +12,6 @@ namespace Milena.Connectors.Tests.Mqtt;
 internal sealed class RunningSource(Func<SourceConnector> create, params (string Name, string Value)[] settings)
     : IConnectorContext, ISourceTaskContext, IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly Dictionary<string, string?> _settings = settings.ToDictionary(one => one.Name, one => (string?)one.Value);
     private readonly Dictionary<string, IReadOnlyDictionary<string, object?>> _offsets = [];
     private readonly List<(SourceTask Task, SourceRecord Record)> _onTheirWay = [];
@@ -81,7 +80,7 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
         var began = Stopwatch.StartNew();
         while (records.Count < count)
         {
-            Assert.True(began.Elapsed < Patience, $"{records.Count} of {count} records came. Told: {string.Join(" ", Told.Values)}");
+            Assert.True(began.Elapsed < Wait.Timeout, $"{records.Count} of {count} records came. Told: {string.Join(" ", Told.Values)}");
             records.AddRange(await PollAsync());
         }
 
@@ -99,7 +98,7 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
         var began = Stopwatch.StartNew();
         while (!condition(records))
         {
-            Assert.True(began.Elapsed < Patience, $"Not within {Patience}: {what}. Told: {string.Join(" ", Told.Values)}");
+            Assert.True(began.Elapsed < Wait.Timeout, $"Not within {Wait.Timeout}: {what}. Told: {string.Join(" ", Told.Values)}");
             records.AddRange(await PollAsync());
         }
 

@@ -145,7 +145,6 @@ public sealed class BinlogTests(DatabaseServers servers)
                 db.Run($"PURGE BINARY LOGS TO '{last}'");
                 return string.CompareOrdinal(db.Query("SHOW BINARY LOGS").Split(',')[0], (string)db.Offset!["file"]!) > 0;
             },
-            TimeSpan.FromMinutes(1),
             () => "the old files are purged");
 
         await db.StartAsync();

@@ -52,7 +52,7 @@ public sealed class MySqlFailureTests
                     + "SOURCE_AUTO_POSITION = 1",
             "START REPLICA");
         var executed = db.IsMariaDb ? "SELECT @@gtid_binlog_pos" : "SELECT @@gtid_executed";
-        Wait.Until(() => replica.Open().Query(executed)[0] == db.Query(executed), TimeSpan.FromMinutes(1), () => "the replica has caught up");
+        Wait.Until(() => replica.Open().Query(executed)[0] == db.Query(executed), () => "the replica has caught up");
         primary.Kill();
         replica.Open("shop").Run("STOP REPLICA", "INSERT INTO t VALUES (4, 'new')");
         await db.RestartAsync(records[1].SourceOffset);
@@ -76,7 +76,7 @@ public sealed class MySqlFailureTests
         await db.DisposeAsync();
         // The server keeps the time of a file in seconds.
         var now = db.Query("SELECT UNIX_TIMESTAMP()");
-        Wait.Until(() => db.Query("SELECT UNIX_TIMESTAMP()") != now, TimeSpan.FromMinutes(1), () => "the next second");
+        Wait.Until(() => db.Query("SELECT UNIX_TIMESTAMP()") != now, () => "the next second");
         db.Run(db.IsMariaDb ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS", "DELETE FROM t");
         db.Run([.. Enumerable.Range(2, 9).Select(id => $"INSERT INTO t VALUES ({id}, 'new')")]);
 

@@ -149,7 +149,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         Assert.Equal(2, IdOf((await database.ReadAsync(1))[0]));
 
         Task WaitAsync(bool isTrouble) => Wait.UntilAsync(
-            () => Task.FromResult((database.Troubles["tables"] is not null) == isTrouble), TimeSpan.FromMinutes(1), () => "a look at the tables");
+            () => Task.FromResult((database.Troubles["tables"] is not null) == isTrouble), () => "a look at the tables");
     }
 
     [SkippableFact]
@@ -232,7 +232,6 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         // The server may take a moment to see that the reader has gone.
         Wait.Until(
             () => database.Query($"SELECT active FROM pg_replication_slots WHERE slot_name = '{database.Slot}'") == "False",
-            TimeSpan.FromMinutes(1),
             () => "the slot has no reader");
         database.Run($"SELECT pg_drop_replication_slot('{database.Slot}')");
 

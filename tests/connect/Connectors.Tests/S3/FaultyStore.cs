@@ -1,29 +1,21 @@
 using System.Collections.Concurrent;
-using System.Collections.Specialized;
-using System.Net;
 using System.Text;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Milena.Support;
 
 namespace Milena.Connectors.Tests.S3;
 
 /// <summary>Stands before an object store and makes trouble. It also keeps the list of unfinished uploads, which s3rver does not have.</summary>
-internal sealed class FaultyStore : IDisposable
+internal sealed class FaultyStore : IAsyncDisposable
 {
-    private readonly HttpListener _listener = new();
     private readonly HttpClient _client = new(new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false });
     private readonly string _target;
-    private readonly Task _serving;
+    private MockHttpServer _server = null!;
 
-    public FaultyStore(string target)
-    {
-        _target = target;
-        Url = $"http://127.0.0.1:{FreePorts.One()}";
-        _listener.Prefixes.Add($"{Url}/");
-        _listener.Start();
-        _serving = Task.Run(ServeAsync);
-    }
+    private FaultyStore(string target) => _target = target;
 
-    public string Url { get; }
+    public string Url => _server.Address.GetLeftPart(UriPartial.Authority);
 
     /// <summary>Asked for each request, by method and path with its query. An answer is sent instead of the store's.</summary>
     public Func<string, string, (int Status, string Code)?> Fault { get; set; } = (_, _) => null;
@@ -34,7 +26,7 @@ internal sealed class FaultyStore : IDisposable
     public ConcurrentQueue<string> Requests { get; } = [];
 
     /// <summary>Headers of requests, by their method and path.</summary>
-    public ConcurrentDictionary<string, NameValueCollection> Headers { get; } = [];
+    public ConcurrentDictionary<string, IReadOnlyDictionary<string, string>> Headers { get; } = [];
 
     /// <summary>Texts of requests for tags, by their path.</summary>
     public ConcurrentDictionary<string, string> Tags { get; } = [];
@@ -42,41 +34,29 @@ internal sealed class FaultyStore : IDisposable
     /// <summary>Keys by the ids of uploads that were begun, and neither completed nor aborted.</summary>
     public ConcurrentDictionary<string, string> Unfinished { get; } = [];
 
-    public void Dispose()
+    public static async Task<FaultyStore> StartAsync(string target)
     {
-        _listener.Close();
-        _serving.Wait();
+        var store = new FaultyStore(target);
+        store._server = await MockHttpServer.StartAsync(store.RespondAsync);
+        return store;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _server.DisposeAsync();
         _client.Dispose();
     }
 
-    private async Task ServeAsync()
+    private async Task RespondAsync(HttpContext context)
     {
-        var answers = new List<Task>();
-        while (true)
-        {
-            try
-            {
-                answers.Add(AnswerAsync(await _listener.NextRequestAsync()));
-            }
-            catch (Exception e) when (e is HttpListenerException or ObjectDisposedException
-                || (e is InvalidOperationException && !_listener.IsListening))
-            {
-                break;
-            }
-        }
-
-        await Task.WhenAll(answers);
-    }
-
-    private async Task AnswerAsync(HttpListenerContext context)
-    {
-        var (method, path) = (context.Request.HttpMethod, context.Request.RawUrl!);
+        var (method, path) = (context.Request.Method, context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
         Requests.Enqueue($"{method} {path}");
-        Headers[$"{method} {path}"] = context.Request.Headers;
+        Headers[$"{method} {path}"] =
+            context.Request.Headers.ToDictionary(header => header.Key, header => $"{header.Value}", StringComparer.OrdinalIgnoreCase);
         using var body = new MemoryStream();
-        await context.Request.InputStream.CopyToAsync(body);
-        await Gate;
-        var query = context.Request.QueryString;
+        await context.Request.Body.CopyToAsync(body);
+        await Gate.WaitAsync(context.RequestAborted);
+        var query = context.Request.Query;
         var (status, answer) = (0, Array.Empty<byte>());
         if (Fault(method, path) is { } fault)
         {
@@ -84,7 +64,7 @@ internal sealed class FaultyStore : IDisposable
         }
         else if (method == "GET" && path.Contains("uploads", StringComparison.Ordinal))
         {
-            var uploads = Unfinished.Where(one => one.Value.StartsWith(query["prefix"] ?? "", StringComparison.Ordinal))
+            var uploads = Unfinished.Where(one => one.Value.StartsWith($"{query["prefix"]}", StringComparison.Ordinal))
                 .Select(one => $"<Upload><Key>{one.Value}</Key><UploadId>{one.Key}</UploadId></Upload>");
             (status, answer) = (200, Xml($"<ListMultipartUploadsResult>{string.Concat(uploads)}</ListMultipartUploadsResult>"));
         }
@@ -93,15 +73,15 @@ internal sealed class FaultyStore : IDisposable
             Tags[path] = Encoding.UTF8.GetString(body.ToArray());
             status = 200;
         }
-        else if (method == "DELETE" && query["uploadId"] is { } aborted)
+        else if (method == "DELETE" && (string?)query["uploadId"] is { } aborted)
         {
             Unfinished.TryRemove(aborted, out _);
             status = 204;
         }
         else
         {
-            (status, answer) = await ForwardAsync(context, body.ToArray());
-            if (method == "POST" && status == 200 && query["uploadId"] is { } completed)
+            (status, answer) = await ForwardAsync(context, path, body.ToArray());
+            if (method == "POST" && status == 200 && (string?)query["uploadId"] is { } completed)
             {
                 Unfinished.TryRemove(completed, out _);
             }
@@ -109,34 +89,27 @@ internal sealed class FaultyStore : IDisposable
             {
                 var text = Encoding.UTF8.GetString(answer);
                 var id = text.Split("<UploadId>")[1].Split("</UploadId>")[0];
-                Unfinished[id] = Uri.UnescapeDataString(context.Request.Url!.AbsolutePath.TrimStart('/').Split('/', 2)[1]);
+                Unfinished[id] = Uri.UnescapeDataString(path.Split('?')[0].TrimStart('/').Split('/', 2)[1]);
             }
         }
 
-        try
+        context.Response.StatusCode = status;
+        if (answer.Length > 0)
         {
-            context.Response.StatusCode = status;
-            await context.Response.OutputStream.WriteAsync(answer);
-            context.Response.Close();
-        }
-        catch (Exception e) when (e is HttpListenerException or ObjectDisposedException or IOException)
-        {
-            // The client has given up.
+            context.Response.ContentLength = answer.Length;
+            await context.Response.Body.WriteAsync(answer);
         }
     }
 
-    private async Task<(int Status, byte[] Answer)> ForwardAsync(HttpListenerContext context, byte[] body)
+    private async Task<(int Status, byte[] Answer)> ForwardAsync(HttpContext context, string path, byte[] body)
     {
-        using var request = new HttpRequestMessage(
-            new HttpMethod(context.Request.HttpMethod), _target + context.Request.RawUrl)
-        { Content = new ByteArrayContent(body) };
-        foreach (var name
-            in context.Request.Headers.AllKeys.OfType<string>().Where(name => name is not ("Expect" or "Connection" or "Content-Length")))
+        using var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), _target + path) { Content = new ByteArrayContent(body) };
+        foreach (var (name, value) in context.Request.Headers.Where(header => header.Key is not ("Expect" or "Connection" or "Content-Length")))
         {
             // The signature covers them, the host's name too.
-            if (!request.Headers.TryAddWithoutValidation(name, context.Request.Headers[name]))
+            if (!request.Headers.TryAddWithoutValidation(name, $"{value}"))
             {
-                request.Content.Headers.TryAddWithoutValidation(name, context.Request.Headers[name]);
+                request.Content.Headers.TryAddWithoutValidation(name, $"{value}");
             }
         }
 

@@ -12,8 +12,6 @@ public sealed class ObjectServer : IDisposable
 {
     public const string Key = "S3RVER";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
-
     /// <summary>Once for all classes, which run side by side: two installations into one folder disturb each other.</summary>
     private static readonly Lazy<string> Program = new(() => Path.Combine(Install("s3rver", "3.7.1"), "bin", "s3rver.js"));
 
@@ -71,7 +69,7 @@ public sealed class ObjectServer : IDisposable
         var process = Process.Start(
             new ProcessStartInfo(
                 "node", ["--openssl-legacy-provider", Program.Value, "-d", _data.FullName, "-a", "127.0.0.1", "-p", $"{Port}", "-s"]))!;
-        Wait.Until(() => Answers(Port), Patience, () => "s3rver answers");
+        Wait.Until(() => Answers(Port), () => "s3rver answers");
         return process;
     }
 
@@ -86,7 +84,7 @@ public sealed class ObjectServer : IDisposable
         var folder = Path.Combine(Path.GetTempPath(), $"milena-{package}-{version}");
         // Test projects run side by side, too.
         FileStream? alone = null;
-        Wait.Until(() => TryLock($"{folder}.lock", out alone), Patience, () => $"no other process installs {package}");
+        Wait.Until(() => TryLock($"{folder}.lock", out alone), () => $"no other process installs {package}");
         using var held = alone;
         // npm writes this file last.
         if (!File.Exists(Path.Combine(folder, "node_modules", ".package-lock.json")))
@@ -94,7 +92,7 @@ public sealed class ObjectServer : IDisposable
             Directory.CreateDirectory(folder);
             using var npm = Process.Start(new ProcessStartInfo(
                 "npm", ["install", $"{package}@{version}", "--prefix", folder, "--ignore-scripts", "--no-audit", "--no-fund", "--silent"]))!;
-            Assert.True(npm.WaitForExit(Patience), "npm does not end.");
+            Assert.True(npm.WaitForExit(Wait.Timeout), "npm does not end.");
             Assert.Equal(0, npm.ExitCode);
         }
 

@@ -42,7 +42,7 @@ public sealed class ObjectSinkTests(ObjectServer server) : IClassFixture<ObjectS
     public async Task Access_encryption_and_tags_are_asked_for()
     {
         using var bucket = await server.CreateBucketAsync();
-        using var store = new FaultyStore(bucket.Url);
+        await using var store = await FaultyStore.StartAsync(bucket.Url);
         await using var sink = await TestSink.StartAsync(
             bucket,
             ("store.url", store.Url), ("flush.size", "2"), ("s3.acl.canned", "bucket-owner-full-control"), ("s3.ssea.name", "aws:kms"),
@@ -68,7 +68,7 @@ public sealed class ObjectSinkTests(ObjectServer server) : IClassFixture<ObjectS
     {
         const int Count = 600;
         using var bucket = await server.CreateBucketAsync();
-        using var store = new FaultyStore(bucket.Url);
+        await using var store = await FaultyStore.StartAsync(bucket.Url);
         var random = new Random(seed);
         (string, string)[] settings =
         [

@@ -13,7 +13,7 @@ public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectSe
     public async Task An_overloaded_store_gets_the_same_records_again_and_the_status_tells()
     {
         using var bucket = await server.CreateBucketAsync();
-        using var store = new FaultyStore(bucket.Url);
+        await using var store = await FaultyStore.StartAsync(bucket.Url);
         await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "2"), ("s3.part.retries", "0"));
         store.Fault = (method, _) => method == "PUT" ? (503, "SlowDown") : null;
         var records = Records.Range(0, 5);
@@ -64,13 +64,13 @@ public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectSe
     public async Task A_store_that_takes_long_is_told_of()
     {
         using var bucket = await server.CreateBucketAsync();
-        using var store = new FaultyStore(bucket.Url);
+        await using var store = await FaultyStore.StartAsync(bucket.Url);
         await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "1"));
         var open = new TaskCompletionSource();
         store.Gate = open.Task;
         var putting = sink.PutAsync(Records.Range(0, 1));
         // Again and again, as the sink may not look at the clock yet.
-        Wait.Until(TellsAfterSeconds, TimeSpan.FromMinutes(2), () => "the status tells of a slow store");
+        Wait.Until(TellsAfterSeconds, () => "the status tells of a slow store");
         Assert.Contains("slow", sink.Told["store"], StringComparison.Ordinal);
         open.SetResult();
         await putting;
@@ -87,7 +87,8 @@ public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectSe
     public async Task Credentials_that_may_not_write_end_the_task_with_the_cause()
     {
         using var bucket = await server.CreateBucketAsync();
-        using var store = new FaultyStore(bucket.Url) { Fault = (method, _) => method == "PUT" ? (403, "AccessDenied") : null };
+        await using var store = await FaultyStore.StartAsync(bucket.Url);
+        store.Fault = (method, _) => method == "PUT" ? (403, "AccessDenied") : null;
         await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "1"));
         var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Range(0, 1)));
         Assert.Contains("s3:PutObject", error.Message, StringComparison.Ordinal);
@@ -114,7 +115,7 @@ public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectSe
     public async Task Large_objects_go_in_parts_and_a_failure_leaves_none_behind()
     {
         using var bucket = await server.CreateBucketAsync();
-        using var store = new FaultyStore(bucket.Url);
+        await using var store = await FaultyStore.StartAsync(bucket.Url);
         await using var sink = await TestSink.StartAsync(
             bucket, ("store.url", store.Url), ("flush.size", "12"), ("s3.part.size", "5242880"), ("s3.part.retries", "0"));
         store.Fault = (_, path) => path.Contains("partNumber=2", StringComparison.Ordinal) ? (500, "InternalError") : null;
@@ -135,7 +136,7 @@ public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectSe
     public async Task Parts_that_a_killed_task_has_sent_are_removed_by_the_next()
     {
         using var bucket = await server.CreateBucketAsync();
-        using var store = new FaultyStore(bucket.Url);
+        await using var store = await FaultyStore.StartAsync(bucket.Url);
         store.Unfinished["left"] = "topics/orders/partition=0/orders+0+0000000000.json";
         store.Unfinished["of-another"] = "topics/orders/partition=0/orders+0+0000000000.json.old";
         await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "1"));

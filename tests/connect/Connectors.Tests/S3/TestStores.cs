@@ -87,7 +87,7 @@ public sealed class TestStores : IAsyncLifetime
             {
                 Environment = { ["AZURITE_ACCOUNTS"] = $"{Account}:{_accountKey}" }
             });
-            Wait.Until(() => ObjectServer.Answers(_azuritePort), TimeSpan.FromMinutes(2), () => "Azurite answers");
+            Wait.Until(() => ObjectServer.Answers(_azuritePort), () => "Azurite answers");
         }
 
         var (url, name) = ($"http://127.0.0.1:{_azuritePort}/{Account}", $"container-{Guid.NewGuid():N}");

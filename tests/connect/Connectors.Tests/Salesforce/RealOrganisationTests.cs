@@ -37,10 +37,7 @@ public sealed class RealOrganisationTests
         async Task<object?> ExpectAsync(string name, bool isDeleted)
         {
             SourceRecord? found = null;
-            await Wait.UntilAsync(
-                async () => (found = (await source.PollAsync()).FirstOrDefault(IsWanted)) is not null,
-                TimeSpan.FromMinutes(2),
-                () => $"the lead {name}");
+            await Wait.UntilAsync(async () => (found = (await source.PollAsync()).FirstOrDefault(IsWanted)) is not null, () => $"the lead {name}");
             return found!.Key;
 
             bool IsWanted(SourceRecord one) =>

@@ -46,9 +46,7 @@ internal sealed class CapturedTables : Capture, IAsyncDisposable
         {
             Run(statements.Length > 1 ? ["BEGIN TRANSACTION", .. statements, "COMMIT"] : statements);
             Run($"INSERT INTO tests.marks VALUES ({++_marks})");
-            Wait.Until(
-                () => Query("SELECT MAX(id) FROM cdc.tests_marks_CT") == $"{_marks}", TimeSpan.FromMinutes(2),
-                () => "the capture job, which needs SQL Server Agent");
+            Wait.Until(() => Query("SELECT MAX(id) FROM cdc.tests_marks_CT") == $"{_marks}", () => "the capture job, which needs SQL Server Agent");
         }
 
         StandIn?.Commit(statements);

@@ -51,7 +51,7 @@ public class SyslogSourceTests
         using var program = Process.Start("/usr/sbin/rsyslogd", ["-n", "-f", Path.Combine(folder, "conf"), "-i", Path.Combine(folder, "pid")]);
         try
         {
-            Wait.Until(() => File.Exists(Path.Combine(folder, "log")), TimeSpan.FromMinutes(2), () => "rsyslogd listens");
+            Wait.Until(() => File.Exists(Path.Combine(folder, "log")), () => "rsyslogd listens");
             Run("/usr/bin/logger", "-u", Path.Combine(folder, "log"), "-t", "shop", "one");
             var records = await source.ReadUntilAsync(
                 read => read.Any(record => (string?)((Struct)record.Value!)["message"] == "one"), "a message comes");
@@ -128,7 +128,7 @@ public class SyslogSourceTests
     private static void Run(string program, params string[] arguments)
     {
         using var process = Process.Start(program, arguments);
-        Assert.True(process.WaitForExit(TimeSpan.FromMinutes(2)), $"{program} does not end.");
+        Assert.True(process.WaitForExit(Wait.Timeout), $"{program} does not end.");
         Assert.Equal(0, process.ExitCode);
     }
 

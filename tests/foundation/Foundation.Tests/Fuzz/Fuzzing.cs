@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Support;
 
 namespace Milena.Foundation.Tests.Fuzz;
 
@@ -13,11 +14,9 @@ internal static class Fuzzing
     private const int UsualCount = 200;
     private const int NightlyFactor = 100;
 
-    private static readonly bool IsNightly = Environment.GetEnvironmentVariable("PROFILE") == "nightly";
+    public static int Seed { get; } = Number("FUZZ_SEED") ?? (TestProfile.IsNightly ? Random.Shared.Next() : UsualSeed);
 
-    public static int Seed { get; } = Number("FUZZ_SEED") ?? (IsNightly ? Random.Shared.Next() : UsualSeed);
-
-    public static int Count { get; } = Number("FUZZ_COUNT") ?? (IsNightly ? NightlyFactor * UsualCount : UsualCount);
+    public static int Count { get; } = Number("FUZZ_COUNT") ?? (TestProfile.IsNightly ? NightlyFactor * UsualCount : UsualCount);
 
     /// <summary>Tries cases one by one, each with chance of its own, so that one can be tried again without those before it.</summary>
     public static void Try(string subject, int cases, Action<Random> attempt)

@@ -65,7 +65,8 @@ public sealed class OutputTests
         System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(4), 20_001);
         var before = GC.GetAllocatedBytesForCurrentThread();
         var read = Thing.TryRead(bytes, 0, out _);
-        return $"{read} {GC.GetAllocatedBytesForCurrentThread() - before < 1000}";
+        // The array would take 40,000 bytes or more. A collection that another test causes adds up to 8 KiB to the count.
+        return $"{read} {GC.GetAllocatedBytesForCurrentThread() - before < 10_000}";
         """));
 
     [Fact]

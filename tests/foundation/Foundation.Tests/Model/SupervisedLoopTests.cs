@@ -1,10 +1,11 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Foundation.Tests.Model;
 
 public sealed class SupervisedLoopTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     private readonly List<Exception> _logged = [];
@@ -22,7 +23,7 @@ public sealed class SupervisedLoopTests
     {
         await RunAsync(way, GoesOn, () =>
         {
-            _time.Now += _runs == 6 ? 11 * Second : TimeSpan.Zero;
+            _time.Advance(_runs == 6 ? 11 * Second : TimeSpan.Zero);
             FailIf(_runs <= 7);
         });
 
@@ -69,7 +70,7 @@ public sealed class SupervisedLoopTests
         var failed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var loop = SupervisedLoop.GoesOn((_, _) => failed.SetResult()).Pausing(TimeSpan.FromDays(1), TimeSpan.FromDays(1));
         var running = RunAsync(way, loop, () => FailIf(true), stopping.Token);
-        await failed.Task.WaitAsync(Patience);
+        await failed.Task.InTime();
         await stopping.CancelAsync();
         await running;
 
@@ -114,7 +115,7 @@ public sealed class SupervisedLoopTests
             "caller" => loop.RunAsync(CountAsync, stopping),
             _ => loop.StartThread("milena.test", Count, stopping),
         };
-        return running.WaitAsync(Patience, CancellationToken.None);
+        return running.InTime();
 
         void Count()
         {
@@ -130,20 +131,14 @@ public sealed class SupervisedLoopTests
     }
 
     /// <summary>Notes each pause, and ends it at once.</summary>
-    private sealed class SkippingTime : TimeProvider
+    private sealed class SkippingTime : FakeTimeProvider
     {
         public List<TimeSpan> Pauses { get; } = [];
-
-        public TimeSpan Now { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Now.Ticks;
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
             Pauses.Add(dueTime);
-            return base.CreateTimer(callback, state, TimeSpan.Zero, period);
+            return System.CreateTimer(callback, state, TimeSpan.Zero, period);
         }
     }
 }

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Security.Authentication;
 
 namespace Milena.Foundation.Tests.Security;
@@ -5,7 +6,7 @@ namespace Milena.Foundation.Tests.Security;
 /// <summary>Passwords that come with each request are judged once in a while.</summary>
 public sealed class PasswordCacheTests : IPasswords
 {
-    private readonly Clock _time = new();
+    private readonly FakeTimeProvider _time = new();
     private readonly RememberedPasswords _passwords;
     private object _credential = new();
     private string _right = "secret";
@@ -17,7 +18,7 @@ public sealed class PasswordCacheTests : IPasswords
     public async Task A_right_password_is_judged_again_after_a_minute_and_with_another_credential()
     {
         Assert.Equal((true, true, 1), (await IsRight("alice", "secret"), await IsRight("alice", "secret"), _judged));
-        _time.Minutes++;
+        _time.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal((true, 2), (await IsRight("alice", "secret"), _judged));
         (_right, _credential) = ("another", new object());
         Assert.Equal((false, true, 4), (await IsRight("alice", "secret"), await IsRight("alice", "another"), _judged));
@@ -38,13 +39,4 @@ public sealed class PasswordCacheTests : IPasswords
     }
 
     private ValueTask<bool> IsRight(string user, string password) => _passwords.IsRightAsync(user, password);
-
-    private sealed class Clock : TimeProvider
-    {
-        public int Minutes { get; set; }
-
-        public override long TimestampFrequency => 1;
-
-        public override long GetTimestamp() => 60 * Minutes;
-    }
 }

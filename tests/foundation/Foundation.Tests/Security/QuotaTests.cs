@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Security;
 using Milena.Security.Quotas;
 
@@ -7,7 +8,7 @@ namespace Milena.Foundation.Tests.Security;
 public class QuotaTests
 {
     private static readonly Principal Alice = Principal.User("alice");
-    private readonly Clock _clock = new();
+    private readonly FakeTimeProvider _clock = new();
     private ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>> _set = ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Empty;
 
     [Fact]
@@ -24,9 +25,9 @@ public class QuotaTests
         var quotas = Quotas();
         Assert.Equal(TimeSpan.Zero, Take(quotas, Alice, "app", 1000));
         Assert.Equal(TimeSpan.FromSeconds(2), Take(quotas, Alice, "app", 200));
-        _clock.Now += TimeSpan.FromSeconds(2);
+        _clock.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal(TimeSpan.FromSeconds(1), Take(quotas, Alice, "app", 100));
-        _clock.Now += TimeSpan.FromMinutes(1);
+        _clock.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal(TimeSpan.Zero, Take(quotas, Alice, "app", 1000));
         Assert.Equal(TimeSpan.FromSeconds(10), Take(quotas, Alice, "app", 1e9));
     }
@@ -67,7 +68,7 @@ public class QuotaTests
         var quotas = Quotas();
         Assert.Equal(TimeSpan.Zero, quotas.TryTake(QuotaKeys.ControllerMutationRate, Alice, null, 12));
         Assert.Equal(TimeSpan.FromSeconds(2), quotas.TryTake(QuotaKeys.ControllerMutationRate, Alice, null, 100));
-        _clock.Now += TimeSpan.FromSeconds(2);
+        _clock.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal(TimeSpan.Zero, quotas.TryTake(QuotaKeys.ControllerMutationRate, Alice, null, 1));
     }
 
@@ -102,11 +103,4 @@ public class QuotaTests
 
     private void Set(QuotaPart? user, QuotaPart? clientId, double rate, string key = QuotaKeys.ProducerByteRate) =>
         _set = _set.SetItem(new(user, clientId, null), ImmutableSortedDictionary<string, double>.Empty.Add(key, rate));
-
-    private sealed class Clock : TimeProvider
-    {
-        public DateTimeOffset Now { get; set; } = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
-
-        public override DateTimeOffset GetUtcNow() => Now;
-    }
 }

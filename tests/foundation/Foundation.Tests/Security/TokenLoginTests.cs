@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Security;
 using Milena.Security.Authentication;
 using Milena.Security.Tokens;
@@ -17,7 +18,7 @@ public sealed class TokenLoginTests
     private static readonly RSA AnotherRsa = RSA.Create(2048);
     private static readonly ECDsa Curve = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-    private readonly Clock _clock = new(Now);
+    private readonly FakeTimeProvider _clock = new(Now);
     private readonly List<Exception> _failures = [];
     private Func<string> _issuer;
     private int _reads;
@@ -125,7 +126,7 @@ public sealed class TokenLoginTests
 
         Assert.Equal(1, _reads);
         _issuer = () => $$"""{"keys":[{{RsaKey("new")}}]}""";
-        _clock.Now += TimeSpan.FromSeconds(11);
+        _clock.Advance(TimeSpan.FromSeconds(11));
         Assert.IsType<ExchangeStep.Accepted>(await LogIn(tokens, Sign("new", "RS256", claims)));
     }
 
@@ -136,7 +137,7 @@ public sealed class TokenLoginTests
         var claims = """{"sub":"alice","exp":4000000000}""";
         await LogIn(tokens, Sign("rsa", "RS256", claims));
         _issuer = () => throw new HttpRequestException("unreachable");
-        _clock.Now += TimeSpan.FromHours(2);
+        _clock.Advance(TimeSpan.FromHours(2));
         Assert.IsType<ExchangeStep.Accepted>(await LogIn(tokens, Sign("rsa", "RS256", claims)));
         Assert.Equal("unreachable", Assert.Single(_failures).Message);
     }
@@ -195,11 +196,4 @@ public sealed class TokenLoginTests
     }
 
     private static string Text(string json) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json));
-
-    private sealed class Clock(DateTimeOffset now) : TimeProvider
-    {
-        public DateTimeOffset Now { get; set; } = now;
-
-        public override DateTimeOffset GetUtcNow() => Now;
-    }
 }

@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Milena.Cli;
 using Milena.Client;
 using Milena.Operations.Access;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
@@ -100,7 +101,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         Assert.Equal(2, (await Admin.DescribeAclsAsync(new(Principal: "User:vera", Permission: AclPermission.Deny))).Count);
         await using var consumer = vera.CreateConsumer<string, string>(["orders"], "vera-1");
         await using var records = consumer.GetAsyncEnumerator();
-        Assert.True(await records.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(2)));
+        Assert.True(await records.MoveNextAsync().AsTask().InTime());
     }
 
     [Fact]

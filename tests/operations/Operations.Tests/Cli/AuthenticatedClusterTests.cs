@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Milena.Cli;
 using Milena.Client;
 using Milena.Model;
+using Milena.Support;
 using Milena.Testing;
 using Milena.Wire;
 
@@ -148,7 +149,7 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     {
         await using var consumer = client.CreateConsumer<string, string>(["orders"], "billing");
         await using var orders = consumer.GetAsyncEnumerator();
-        Assert.True(await orders.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(2)));
+        Assert.True(await orders.MoveNextAsync().AsTask().InTime());
         return orders.Current.Value;
     }
 
@@ -186,13 +187,5 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
         }
     }
 
-    private static async Task UntilAsync(Func<Task<bool>> condition, string what)
-    {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-        while (!await condition())
-        {
-            Assert.False(patience.IsCancellationRequested, $"Not within two minutes: {what}");
-            await Task.Delay(50);
-        }
-    }
+    private static Task UntilAsync(Func<Task<bool>> condition, string what) => Wait.UntilAsync(condition, expected: what);
 }

@@ -137,8 +137,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         await Client.SendAsync(other, "key", "value");
         await using (var member = Client.CreateConsumer<string, string>([other], group))
         {
-            using var deadline = new CancellationTokenSource(Patience);
-            await member.NextAsync(deadline.Token);
+            var timeout = Wait.Token();
+            await member.NextAsync(timeout);
             Assert.Contains(
                 $"The group '{group}' has members", (await RunAsync("restore", _folder, "--append", "--topics", topic, "--dry-run")).Errors);
             var restored = await RunAsync("restore", _folder, "--append", "--topics", topic);
@@ -187,7 +187,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
 
         // It is decided when the client is answered, and in the log when its coordinator has written so.
         await Wait.UntilAsync(
-            async () => (await Client.Admin.DescribeTransactionsAsync(["billing"]))["billing"].State == "CompleteCommit", Patience,
+            async () => (await Client.Admin.DescribeTransactionsAsync(["billing"]))["billing"].State == "CompleteCommit",
             () => "the transaction is complete");
         await CommitAsync("halfway", 0, 4);
         await CommitAsync("done", 0, await EndAsync("orders", 0));
@@ -213,12 +213,12 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
     /// <summary>Records as text, without their offsets.</summary>
     private static async Task<IReadOnlyList<string>> ReadAsync(MilenaClient client, string topic, int count)
     {
-        using var deadline = new CancellationTokenSource(Patience);
+        var timeout = Wait.Token();
         await using var consumer = client.CreateConsumer<string, string>([topic], group: null, new ConsumerOptions { ReadCommitted = true });
         var records = new List<ConsumedRecord<string, string>>();
         while (records.Count < count)
         {
-            records.Add(await consumer.NextAsync(deadline.Token));
+            records.Add(await consumer.NextAsync(timeout));
         }
 
         return [.. records.OrderBy(record => record.Partition).ThenBy(record => record.Offset).Select(TextOf)];
@@ -237,10 +237,10 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
             return $"the end, {committed.Metadata}";
         }
 
-        using var deadline = new CancellationTokenSource(Patience);
+        var timeout = Wait.Token();
         await using var consumer = client.CreateConsumer<string, string>(group: null, new ConsumerOptions { ReadCommitted = true });
         consumer.Assign(new Dictionary<TopicPartition, long> { [place] = committed.Offset });
-        return $"{TextOf(await consumer.NextAsync(deadline.Token))}, {committed.Metadata}";
+        return $"{TextOf(await consumer.NextAsync(timeout))}, {committed.Metadata}";
     }
 
     private static TestBrokerOptions Options => new()

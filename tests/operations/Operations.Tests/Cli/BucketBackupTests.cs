@@ -26,7 +26,7 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
     public async Task A_later_run_adds_what_is_new_and_all_of_it_is_restored()
     {
         using var bucket = await _server.CreateBucketAsync();
-        using var store = new FaultyStore(bucket.Url);
+        await using var store = await FaultyStore.StartAsync(bucket.Url);
         var (topic, address) = (NewName("large"), $"s3://{bucket.Name}/some/where");
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
         // More than a part of an object, however well it is packed.
@@ -55,7 +55,7 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
     public async Task A_run_that_fails_leaves_the_backup_as_it_was()
     {
         using var bucket = await _server.CreateBucketAsync();
-        using var store = new FaultyStore(bucket.Url);
+        await using var store = await FaultyStore.StartAsync(bucket.Url);
         var (topic, address) = (NewName("orders"), $"s3://{bucket.Name}");
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
         await Client.SendAsync(topic, "key", "first");

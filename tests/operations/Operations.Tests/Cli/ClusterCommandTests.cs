@@ -55,7 +55,7 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) :
         IReadOnlyList<PartitionDescription> partitions = [];
         await Wait.UntilAsync(
             async () => (partitions = (await Client.Admin.DescribeTopicAsync(topic)).Partitions).All(partition => partition.Replicas.Count == 2),
-            Patience, () => $"two replicas of each partition of {topic}");
+            () => $"two replicas of each partition of {topic}");
         Assert.All(partitions, partition => Assert.Equal([2, 3], partition.Replicas.Order()));
         Assert.Equal(2, partitions.Count(partition => partition.Replicas[0] == 2));
         (await RunAsync("partition", "elect", $"{topic}:0,1")).Succeeded();

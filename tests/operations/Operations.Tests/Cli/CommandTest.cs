@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using Milena.Cli;
 using Milena.Client;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
@@ -8,8 +8,6 @@ namespace Milena.Operations.Tests.Cli;
 /// <summary>Runs commands as the program does, against a broker that the tests of a class share.</summary>
 public abstract class CommandTest(MilenaFixture milena)
 {
-    protected static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     protected MilenaClient Client => milena.Broker.Client;
 
     protected string Server => milena.Broker.BootstrapServers;
@@ -26,19 +24,8 @@ public abstract class CommandTest(MilenaFixture milena)
     /// Runs a command again until it ends as expected. Any node of a cluster answers, and each hears of a change a moment after the one that decided
     /// on it.
     /// </summary>
-    /// <returns>Its last run, expected or not.</returns>
-    protected async Task<Run> RunUntilAsync(Func<Run, bool> expected, params string[] arguments)
-    {
-        var waited = Stopwatch.StartNew();
-        var run = await RunAsync(arguments);
-        while (!expected(run) && waited.Elapsed < Patience)
-        {
-            await Task.Delay(50);
-            run = await RunAsync(arguments);
-        }
-
-        return run;
-    }
+    protected Task<Run> RunUntilAsync(Func<Run, bool> expected, params string[] arguments) =>
+        Wait.UntilAsync(() => RunAsync(arguments), expected, run => $"milena {string.Join(' ', arguments)}: {run}");
 }
 
 /// <summary>What a command has written, and how it has ended.</summary>

@@ -26,7 +26,7 @@ public sealed class DeletedRecordTests(MilenaFixture milena) : CommandTest(milen
         await FillAsync();
         await using var client = ConnectAndDeleteAfterFirstFetch();
         var query = new RecordQuery(_partition.Topic) { Start = RecordStart.Oldest };
-        var read = await new TopicReader(client, registry: null).StreamAsync(query, follow: false).ToListAsync().AsTask().WaitAsync(Patience);
+        var read = await new TopicReader(client, registry: null).StreamAsync(query, follow: false).ToListAsync().AsTask().InTime();
         Assert.Equal([(0L, false), (1L, true), (6L, false), (7L, false)], read.Select(record => (record.Offset, record.Damage is not null)));
         Assert.Contains("offsets 1 to 5 were deleted", read[1].Damage, StringComparison.Ordinal);
     }
@@ -51,11 +51,11 @@ public sealed class DeletedRecordTests(MilenaFixture milena) : CommandTest(milen
         await using var client = MilenaClient.Connect(carrier, Server);
         await using var consumer = client.CreateConsumer<string, byte[]>(options: new ConsumerOptions { OffsetReset = OffsetReset.None });
         consumer.Assign(new Dictionary<TopicPartition, long> { [_partition] = 0 });
-        await hasFailed.Task.WaitAsync(Patience);
+        await hasFailed.Task.InTime();
         // Another round trip gives the consumer time to queue the error.
         await client.Admin.DescribeClusterAsync();
-        Assert.Equal(0, (await consumer.NextAsync().AsTask().WaitAsync(Patience)).Offset);
-        var lost = await Assert.ThrowsAsync<OffsetLostException>(() => consumer.NextAsync().AsTask().WaitAsync(Patience));
+        Assert.Equal(0, (await consumer.NextAsync().AsTask().InTime()).Offset);
+        var lost = await Assert.ThrowsAsync<OffsetLostException>(() => consumer.NextAsync().AsTask().InTime());
         Assert.Equal(1, lost.Offset);
     }
 
@@ -65,7 +65,7 @@ public sealed class DeletedRecordTests(MilenaFixture milena) : CommandTest(milen
         await FillAsync();
         await using var client = ConnectAndDeleteAfterFirstFetch();
         using var store = new FolderStore(_folder);
-        var result = await new ClusterBackup(client, store).RunAsync(name => name == _partition.Topic).WaitAsync(Patience);
+        var result = await new ClusterBackup(client, store).RunAsync(name => name == _partition.Topic).InTime();
         Assert.Equal(3, result.Records);
         Assert.Contains("offsets 1 to 5 were deleted", Assert.Single(result.Notes), StringComparison.Ordinal);
     }

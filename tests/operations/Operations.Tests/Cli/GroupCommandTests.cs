@@ -2,6 +2,7 @@ using System.Text.Json;
 using Milena.Cli;
 using Milena.Client;
 using Milena.Model;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
@@ -45,9 +46,9 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
     {
         var (topic, group) = (NewName("orders"), NewName("stuck"));
         await Client.SendAsync(topic, "key", "value");
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var timeout = Wait.Token();
         await using var consumer = Client.CreateConsumer<string, string>([topic], group, new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero });
-        await consumer.NextAsync(patience.Token);
+        await consumer.NextAsync(timeout);
 
         using var described = JsonDocument.Parse((await RunAsync("group", "describe", group, "--output", "json")).Succeeded());
         var partition = described.RootElement.GetProperty("partitions")[0];
@@ -68,12 +69,12 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
             await Client.SendAsync(topic, "key", $"{i}");
         }
 
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var timeout = Wait.Token();
         await using (var client = MilenaClient.Connect(Server))
         await using (var consumer = client.CreateShareConsumer<string, string>([topic], group, new ShareConsumerOptions { AcceptsByItself = false }))
         {
-            consumer.Acknowledge(await consumer.NextAsync(patience.Token));
-            await consumer.CommitAsync(patience.Token);
+            consumer.Acknowledge(await consumer.NextAsync(timeout));
+            await consumer.CommitAsync(timeout);
             Assert.Matches($"(?m)^{group} +share +Stable +1 +2$", (await RunAsync("group", "list", "--type", "share")).Succeeded());
         }
 

@@ -38,7 +38,7 @@ public sealed class LiveBackupTests(MilenaFixture milena) : CommandTest(milena),
         await using var client = MilenaClient.Connect(carrier, Server);
         using var store = new FolderStore(_folder);
         var run = new ClusterBackup(client, store).RunAsync(name => name == topic, null);
-        await hasAskedAgain.Task.WaitAsync(Patience);
+        await hasAskedAgain.Task.InTime();
         await transaction.CommitAsync();
         Assert.Equal(2, (await run).Records);
     }
@@ -65,7 +65,7 @@ public sealed class LiveBackupTests(MilenaFixture milena) : CommandTest(milena),
                 isDeleted = true;
                 Task.Run(() => DeleteAsync(second, isReplaced)).GetAwaiter().GetResult();
             }
-        }).WaitAsync(Patience);
+        }).InTime();
         var copied = result.Manifest.Topics.Select(topic => topic.Name).ToList();
         Assert.Contains(first, copied);
         Assert.False(isReplaced && copied.Contains(second));

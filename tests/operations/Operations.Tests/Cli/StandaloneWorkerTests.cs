@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Cli;
 using Milena.Cli.Plugins;
 using Milena.Connectors.Files;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
@@ -32,15 +33,15 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(mi
 
         var first = await RunWorkerAsync(files, async http =>
         {
-            await UntilAsync(async () => await File.ReadAllTextAsync(output) == "1\n22\n");
+            await Wait.UntilAsync(async () => await File.ReadAllTextAsync(output) == "1\n22\n");
             Assert.Equal("""["in","later","out"]""", await http.GetStringAsync(new Uri("connectors", UriKind.Relative)));
-            await UntilAsync(async () =>
+            await Wait.UntilAsync(async () =>
                 JsonElement.Parse(await http.GetStringAsync(new Uri("connectors/later/status", UriKind.Relative)))
                     .GetProperty("connector").GetProperty("state").GetString() == "STOPPED");
         });
         await File.AppendAllTextAsync(input, "333\n");
         var second = await RunWorkerAsync(
-            files, _ => UntilAsync(async () => (await File.ReadAllTextAsync(output)).EndsWith("333\n", StringComparison.Ordinal)));
+            files, _ => Wait.UntilAsync(async () => (await File.ReadAllTextAsync(output)).EndsWith("333\n", StringComparison.Ordinal)));
 
         Assert.Equal((0, "", 0), (first.ExitCode, first.Errors, second.ExitCode));
         Assert.Equal("1\n22\n333\n", await File.ReadAllTextAsync(output));
@@ -83,7 +84,7 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(mi
         var running = new CommandTree([command]).RunAsync(["connect", "standalone", .. files], new Terminal(output, errors));
         try
         {
-            if (await Task.WhenAny(running, output.Written.Task).WaitAsync(Patience) != running)
+            if (await Task.WhenAny(running, output.Written.Task).InTime() != running)
             {
                 using var http = new HttpClient { BaseAddress = new Uri((await output.Written.Task).Split(' ')[^1]) };
                 await use(http);
@@ -94,17 +95,7 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(mi
             await stop.CancelAsync();
         }
 
-        return new Run(await running.WaitAsync(Patience), "", errors.ToString());
-    }
-
-    private static async Task UntilAsync(Func<Task<bool>> isReached)
-    {
-        using var patience = new CancellationTokenSource(Patience);
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-        while (!await isReached())
-        {
-            await pace.WaitForNextTickAsync(patience.Token);
-        }
+        return new Run(await running.InTime(), "", errors.ToString());
     }
 
     private string WriteWorker(string more = "") => Write("worker.properties", $"""

@@ -41,8 +41,7 @@ public sealed class WholeNode : IAsyncLifetime, IDisposable
     }
 
     /// <summary>Waits until all services answer.</summary>
-    public Task InitializeAsync() => Wait.UntilAsync(
-        async () => (await RunAsync("export")).ExitCode == ExitCodes.Success, TimeSpan.FromMinutes(2), () => _node.Output);
+    public Task InitializeAsync() => Wait.UntilAsync(async () => (await RunAsync("export")).ExitCode == ExitCodes.Success, () => _node.Output);
 
     public Task DisposeAsync() => Task.CompletedTask;
 

@@ -1,5 +1,5 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Operations.Clusters;
-using Milena.Support;
 
 namespace Milena.Operations.Tests.Clusters;
 
@@ -7,7 +7,7 @@ public sealed class ClusterHistoryTests
 {
     private static readonly Guid Id = Guid.Parse("11111111-1111-1111-1111-111111111111");
 
-    private readonly ManualTime _time = new();
+    private readonly FakeTimeProvider _time = new();
     private long _end;
     private int _looks;
 

@@ -1,9 +1,9 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Connectors;
 using Milena.Operations.Diagnostics;
 using Milena.Operations.Groups;
-using Milena.Support;
 
 namespace Milena.Operations.Tests.Diagnostics;
 
@@ -109,7 +109,7 @@ public sealed class AlertTests
     {
         var (answer, looks) = (new TaskCompletionSource<Facts>(), 0);
         await using var watch = new ClusterWatch(
-            _ => ++looks == 1 ? answer.Task : throw new IOException("silence"), _book, TimeSpan.FromHours(1), new ManualTime());
+            _ => ++looks == 1 ? answer.Task : throw new IOException("silence"), _book, TimeSpan.FromHours(1), new FakeTimeProvider());
         Assert.False((await watch.JudgeAsync(TimeSpan.Zero)).IsCurrent);
         var waiting = watch.JudgeAsync(Timeout.InfiniteTimeSpan);
         answer.SetResult(Away);

@@ -60,7 +60,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         await producer.SendAsync(Name, "committed there", "1", Serdes.For<string>(), Serdes.For<string>());
         await clusters.StartAsync(Name, Name);
         await clusters.InStepAsync(Name);
-        await Own.SwitchMirrorAsync(Name, [Name], now: true, TwoClusters.Patience);
+        await Own.SwitchMirrorAsync(Name, [Name], now: true, Wait.Timeout);
 
         there.Append(Keyed("z", "1"));
         await open.CommitAsync();
@@ -116,14 +116,13 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
             RecordBatchHeader.TryRead(log.Read(offset)[0], out var header);
             return header.BaseOffset > offset || header.RecordCount == 0;
         },
-        TwoClusters.Patience,
         () => $"the source has removed the record at offset {offset}");
 
     /// <summary>Asks for the topic to be handed back, and ends its mirror after the refusal.</summary>
     private async Task<string> RefusalAsync(string name)
     {
-        var refusal = await Assert.ThrowsAsync<MirrorRefusedException>(() => Own.HandBackMirrorTopicsAsync(name, [name], TwoClusters.Patience));
-        await Own.BeginMirrorSwitchAsync(name, [name], now: true, TwoClusters.Patience);
+        var refusal = await Assert.ThrowsAsync<MirrorRefusedException>(() => Own.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout));
+        await Own.BeginMirrorSwitchAsync(name, [name], now: true, Wait.Timeout);
         await Own.StopMirrorAsync(name);
         return refusal.Message;
     }

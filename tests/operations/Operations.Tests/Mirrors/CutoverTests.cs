@@ -31,7 +31,7 @@ public sealed class CutoverTests(TwoClusters clusters)
         Assert.All((await Own.Admin.DescribeMirrorsAsync("together"))[0].Topics, topic => Assert.Equal(MirrorState.Following, topic.State));
 
         // No caller waits for this switch, and new settings give the mirror a new steward.
-        await Own.Admin.BeginMirrorSwitchAsync("together", topics, now: false, TwoClusters.Patience);
+        await Own.Admin.BeginMirrorSwitchAsync("together", topics, now: false, Wait.Timeout);
         await Own.Admin.ChangeMirrorAsync("together", new Dictionary<string, string?> { ["topics.exclude"] = "none" });
         await transaction.CommitAsync();
         var status = await clusters.UntilAsync("together", one => one.Topics.All(topic => topic.State == MirrorState.Switched));
@@ -57,7 +57,6 @@ public sealed class CutoverTests(TwoClusters clusters)
         var switching = clusters.SwitchAsync("written", "written");
         await Wait.UntilAsync(
             async () => (await producer.SendAsync("written", "key"u8.ToArray(), "value"u8.ToArray())).Offset > 0 && switching.IsCompleted,
-            TwoClusters.Patience,
             () => "the end of the switch");
         var refusal = await Assert.ThrowsAsync<MirrorRefusedException>(() => switching);
         Assert.Contains("The source still has writers on written.", refusal.Message, StringComparison.Ordinal);

@@ -66,11 +66,10 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
                 end = there.Append(Batches.Plain(records: 20, timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())) + 20;
                 return RecordBatchHeader.TryRead(there.Read(last)[0], out var header) == ErrorCode.None && header.BaseOffset > 124;
             },
-            TwoClusters.Patience,
             () => "Kafka has compacted the topic");
         await Own.ResumeMirrorAsync(Topic);
         await UntilEndAsync(end);
-        await Own.SwitchMirrorAsync(Topic, [Topic], now: false, TwoClusters.Patience);
+        await Own.SwitchMirrorAsync(Topic, [Topic], now: false, Wait.Timeout);
         Assert.Equal(end, here.Append(Batches.Plain(timestampMs: time)));
         await Own.StopMirrorAsync(Topic);
     }

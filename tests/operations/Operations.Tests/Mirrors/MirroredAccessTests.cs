@@ -33,9 +33,9 @@ public sealed class MirroredAccessTests
         await CommitAsync(source, 5);
         await own.StartMirrorAsync(
             "old", TwoClusters.SettingsOf(sourceBroker, "orders", [("access", "true"), ("groups", "*"), .. Login("admin", "source-secret")]));
-        await UntilAsync(async () => (await own.DescribeScramUsersAsync()).Count == 3 && (await own.ListGroupOffsetsAsync("app")).Count == 1);
+        await Wait.UntilAsync(async () => (await own.DescribeScramUsersAsync()).Count == 3 && (await own.ListGroupOffsetsAsync("app")).Count == 1);
         // A round that meets the topic while it is created takes it for this cluster's own, and leaves its rules to the next.
-        await UntilAsync(async () => (await own.DescribeAclsAsync()).Count >= 3);
+        await Wait.UntilAsync(async () => (await own.DescribeAclsAsync()).Count >= 3);
         Assert.Equal([Reads, both, revoked], [.. (await own.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
 
         await own.DeleteRuleAsync(revoked);
@@ -72,11 +72,11 @@ public sealed class MirroredAccessTests
         // Writers are shut out of the source before the switch and readers after it. Neither happens here, also not on the way back.
         var last = new AclRule(AclResourceType.Group, "last", "User:ann", AclOperation.Read);
         (await source.CreateAclsAsync([Fence])).ThrowIfFailed();
-        await own.SwitchMirrorAsync("old", ["orders"], now: false, TwoClusters.Patience);
+        await own.SwitchMirrorAsync("old", ["orders"], now: false, Wait.Timeout);
         await source.DeleteRuleAsync(added);
         await own.ReturnMirrorTopicsAsync("old", ["orders"], finish: false);
         (await source.CreateAclsAsync([last])).ThrowIfFailed();
-        await UntilAsync(async () => (await own.DescribeAclsAsync()).Contains(last));
+        await Wait.UntilAsync(async () => (await own.DescribeAclsAsync()).Contains(last));
         Assert.Equal(new HashSet<AclRule> { added, both, last }, (await own.DescribeAclsAsync()).ToHashSet());
 
         // A login that may change users, and is no broker, is not told their keys.
@@ -146,8 +146,6 @@ public sealed class MirroredAccessTests
 
     private static RuleGuard Guard(AclRule[] source, AclRule[]? madeHere = null, bool isOpen = false) =>
         new(source, madeHere ?? [], (madeHere ?? []).ToHashSet(), isOpen);
-
-    private static Task UntilAsync(Func<Task<bool>> condition) => Wait.UntilAsync(condition, TwoClusters.Patience, () => "the first round");
 
     private static (string Name, string Value)[] Login(string user, string password) =>
     [

@@ -9,11 +9,11 @@ namespace Milena.Operations.Tests.Mirrors;
 
 /// <summary>Each test has one name for its mirror, its topic and its group. A paused mirror makes no rounds.</summary>
 [Collection(TwoClusters.Name)]
-public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime, IDisposable
+public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 {
     private static readonly ConsumerOptions Members = new() { GroupProtocol = GroupProtocol.Consumer, OffsetReset = OffsetReset.Latest };
 
-    private readonly CancellationTokenSource _patience = new(TwoClusters.Patience);
+    private readonly CancellationToken _timeout = Wait.Token();
     private string? _mirror;
     private int _rounds;
 
@@ -24,8 +24,6 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime, I
     public Task InitializeAsync() => Task.CompletedTask;
 
     public Task DisposeAsync() => _mirror is null ? Task.CompletedTask : Own.Admin.StopMirrorAsync(_mirror, deleteTopics: true);
-
-    public void Dispose() => _patience.Dispose();
 
     [Fact]
     public async Task Offsets_and_resets_come_along_until_the_group_moves_on_here()
@@ -59,8 +57,8 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime, I
         await Own.Admin.PauseMirrorAsync(name);
         await SendAsync(Source, name, 5);
         await using var consumer = Own.CreateConsumer<string, string>(["g-other"], name, Members);
-        var first = consumer.NextAsync(_patience.Token).AsTask();
-        await UntilAsync(() => Task.FromResult(consumer.Assignment.Count == 1));
+        var first = consumer.NextAsync(_timeout).AsTask();
+        await Wait.UntilAsync(() => Task.FromResult(consumer.Assignment.Count == 1));
 
         await CommitAsync(Source, name, name, new(13));
         consumer.Subscribe(["g-other", name]);
@@ -77,7 +75,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime, I
         var options = Members with { AutoCommitInterval = TimeSpan.FromHours(1) };
         await using var there = Source.CreateConsumer<string, string>([name], name, options);
         await using var here = Own.CreateConsumer<string, string>([name], name, options);
-        var next = Task.WhenAll(there.NextAsync(_patience.Token).AsTask(), here.NextAsync(_patience.Token).AsTask());
+        var next = Task.WhenAll(there.NextAsync(_timeout).AsTask(), here.NextAsync(_timeout).AsTask());
         await clusters.UntilAsync(name, status => HasWarning(status, "both clusters"));
 
         await SendAsync(Source, name, 3);
@@ -99,7 +97,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime, I
         await Source.Admin.CreateTopicAsync(name, partitions: 1);
         await CommitAsync(Source, name, name, new(1));
         await using var consumer = Own.CreateConsumer<string, string>(name);
-        Assert.Equal(7, Assert.Single(await consumer.CommittedAsync([new(name, 0)], _patience.Token)).Value.Offset);
+        Assert.Equal(7, Assert.Single(await consumer.CommittedAsync([new(name, 0)], _timeout)).Value.Offset);
     }
 
     [Fact]
@@ -111,7 +109,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime, I
         await using var transaction = await producer.BeginTransactionAsync();
         await transaction.AddOffsetsAsync(new ConsumerGroupMetadata(name, -1, "", null), At(name, new(6)));
         await using var consumer = Own.CreateConsumer<string, string>(name);
-        var asked = consumer.CommittedAsync([new(name, 0)], _patience.Token);
+        var asked = consumer.CommittedAsync([new(name, 0)], _timeout);
         await RoundAsync(name);
         Assert.False(asked.IsCompleted);
         await transaction.CommitAsync();
@@ -152,7 +150,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime, I
         await CommitAsync(Source, $"{name}-here", name, new(5));
         await UntilAsync(Own, name, new(5), $"{name}-here");
         await CommitAsync(Own, $"{name}-here", name, new(30));
-        await Own.Admin.SwitchMirrorAsync(name, [name], now: true, TwoClusters.Patience);
+        await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
         Assert.Equal((new(10), new(10)), (await OffsetAsync(Own, name, name), await OffsetAsync(Own, $"{name}-here", name)));
     }
 
@@ -173,7 +171,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime, I
         await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: false);
         await RoundAsync(name);
         Assert.Equal((10, 4), ((await OffsetAsync(Own, name, name)).Offset, (await OffsetAsync(Source, $"{name}-here", name)).Offset));
-        await Own.Admin.SwitchMirrorAsync(name, [name], now: true, TwoClusters.Patience);
+        await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
     }
 
     [Fact]
@@ -183,10 +181,10 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime, I
         await clusters.SwitchAsync(name, name);
         await SendAsync(Own, name, 5);
         await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: false);
-        await UntilAsync(async () => (await Source.Admin.ListOffsetsAsync(name, OffsetSpec.Latest))[0].Offset == 15);
+        await Wait.UntilAsync(async () => (await Source.Admin.ListOffsetsAsync(name, OffsetSpec.Latest))[0].Offset == 15);
         await CommitAsync(Source, name, name, new(13));
         await UntilAsync(Own, name, new(13));
-        await Own.Admin.SwitchMirrorAsync(name, [name], now: true, TwoClusters.Patience);
+        await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
     }
 
     [Fact]
@@ -195,14 +193,14 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime, I
         var name = await StartAsync("g-shares");
         await Source.Admin.AlterConfigAsync(ConfigResource.Group(name), "share.isolation.level", "read_committed");
         await StartAtAsync(Source, 3);
-        await UntilAsync(async () => await StartOffsetAsync() == 3
+        await Wait.UntilAsync(async () => await StartOffsetAsync() == 3
             && (await Own.Admin.DescribeConfigsAsync(ConfigResource.Group(name)))["share.isolation.level"].Value == "read_committed");
 
         await Own.Admin.PauseMirrorAsync(name);
         await StartAtAsync(Source, 6);
         await using (var consumer = Own.CreateShareConsumer<string, string>([name], name))
         {
-            Assert.Equal([6, 7, 8, 9], (await consumer.NextBatchAsync(_patience.Token)).Select(record => record.Offset));
+            Assert.Equal([6, 7, 8, 9], (await consumer.NextBatchAsync(_timeout)).Select(record => record.Offset));
             await consumer.CommitAsync();
         }
 
@@ -225,13 +223,13 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime, I
         await CommitAsync(source.Client, Name, Name, new(2));
         await Own.Admin.StartMirrorAsync(Name, TwoClusters.SettingsOf(source, Name, ("groups", $"{Name}.*"), ("groups.wait.ms", "1")));
         await UntilAsync(Own, Name, new(2));
-        await UntilAsync(async () => (await Own.Admin.ListOffsetsAsync(Name, OffsetSpec.Latest))[0].Offset == 3);
+        await Wait.UntilAsync(async () => (await Own.Admin.ListOffsetsAsync(Name, OffsetSpec.Latest))[0].Offset == 3);
         await CommitAsync(source.Client, $"{Name}-ahead", Name, new(9));
         await UntilAsync(Own, Name, new(9), $"{Name}-ahead");
         await source.KillAsync();
         await using var consumer = Own.CreateConsumer<string, string>(Name);
-        Assert.Equal(2, Assert.Single(await consumer.CommittedAsync([new(Name, 0)], _patience.Token)).Value.Offset);
-        await Own.Admin.SwitchMirrorAsync(Name, [Name], now: true, TwoClusters.Patience);
+        Assert.Equal(2, Assert.Single(await consumer.CommittedAsync([new(Name, 0)], _timeout)).Value.Offset);
+        await Own.Admin.SwitchMirrorAsync(Name, [Name], now: true, Wait.Timeout);
         Assert.Equal(new(3), await OffsetAsync(Own, $"{Name}-ahead", Name));
         await Own.Admin.StopMirrorAsync(Name, deleteTopics: true);
     }
@@ -255,16 +253,8 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime, I
         }
     }
 
-    private static Task UntilAsync(Func<Task<bool>> condition) => Wait.UntilAsync(condition, TwoClusters.Patience, () => "the mirror");
-
-    private static Task UntilAsync(MilenaClient cluster, string name, CommittedOffset expected, string? group = null)
-    {
-        var found = default(CommittedOffset);
-        return Wait.UntilAsync(
-            async () => (found = await OffsetAsync(cluster, group ?? name, name)) == expected,
-            TwoClusters.Patience,
-            () => $"{expected}, not {found}");
-    }
+    private static Task UntilAsync(MilenaClient cluster, string name, CommittedOffset expected, string? group = null) =>
+        Wait.UntilAsync(() => OffsetAsync(cluster, group ?? name, name), found => found == expected, found => $"{expected}, not {found}");
 
     private async Task<string> StartAsync(string name)
     {

@@ -87,7 +87,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await Assert.ThrowsAsync<ClientException>(() => Own.AbortTransactionAsync(partition, foreign));
         Assert.Equal("stable to 0, aborted from ", here.Transactions());
 
-        await Own.SwitchMirrorAsync("forced", ["forced"], now: true, TwoClusters.Patience);
+        await Own.SwitchMirrorAsync("forced", ["forced"], now: true, Wait.Timeout);
         Assert.Equal("stable to 2, aborted from 0", here.Transactions());
         Assert.Equal(2, here.Append(Batches.Idempotent(foreign.ProducerId, epoch: 0, sequence: 0, timestampMs: Now)));
         await Own.StopMirrorAsync("forced");
@@ -215,7 +215,6 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
                 return Array.TrueForAll(
                     [kept, lost], log => RecordBatchHeader.TryRead(log.Read(2)[0], out var header) == default && header.RecordCount == 1);
             },
-            TwoClusters.Patience,
             () => "the source has compacted both topics");
         await Own.ResumeMirrorAsync("keys");
 
@@ -249,7 +248,6 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
                 there.Append(Keyed(("z", "1")));
                 return RecordBatchHeader.TryRead(there.Read(1)[0], out var header) == ErrorCode.None && header.BaseOffset > 1;
             },
-            TwoClusters.Patience,
             () => "the source has removed the batch at offset 1");
         await Own.ResumeMirrorAsync(name);
 
@@ -275,7 +273,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         var first = await KillLeaderAsync();
         there.Append(Batches.Idempotent(Producer, 0, sequence: 1, timestampMs: Now));
         await UntilEndAsync(22);
-        await admin.SwitchMirrorAsync("led", ["led"], now: false, TwoClusters.Patience);
+        await admin.SwitchMirrorAsync("led", ["led"], now: false, Wait.Timeout);
         Assert.Equal(there.Digest(15), here.Digest(15));
         var batch = Batches.Idempotent(Producer, 0, sequence: 0, timestampMs: Now);
         Assert.Equal(22, here.Append(batch));
@@ -336,6 +334,5 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
 
     private Task UntilStartAsync(string topic, long start) => Wait.UntilAsync(
         async () => (await Own.ListOffsetsAsync(topic, OffsetSpec.Earliest))[0].Offset == start,
-        TwoClusters.Patience,
         () => $"{topic} starts at {start}");
 }

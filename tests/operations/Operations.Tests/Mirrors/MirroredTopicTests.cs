@@ -33,8 +33,7 @@ public sealed class MirroredTopicTests(TwoClusters clusters)
             "grown", one => one.Topics is [{ Description.PartitionCount: 3 }, _] && one.Rounds[0].Notes.Count > 0);
         Assert.Equal(["grown-a", "grown-b"], status.Topics.Select(one => one.Name));
         Assert.Contains("min.insync.replicas=2 is not copied", status.Rounds[0].Notes.Single().Text, StringComparison.Ordinal);
-        await Wait.UntilAsync(
-            async () => (settings = await Own.DescribeConfigsAsync(topic))["retention.ms"].Value == "-1", TwoClusters.Patience, () => "retention.ms");
+        await Wait.UntilAsync(async () => (settings = await Own.DescribeConfigsAsync(topic))["retention.ms"].Value == "-1", () => "retention.ms");
         Assert.True(settings["segment.ms"].IsDefault);
 
         Assert.Equal(ErrorCode.InvalidRequest, (await Assert.ThrowsAsync<ClientException>(() => Own.StopMirrorAsync("grown"))).Code);

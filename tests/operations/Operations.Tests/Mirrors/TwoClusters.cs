@@ -11,8 +11,6 @@ public sealed class TwoClusters : IAsyncLifetime
 {
     public const string Name = nameof(TwoClusters);
 
-    public static TimeSpan Patience { get; } = TimeSpan.FromMinutes(2);
-
     public MilenaTestBroker Source { get; private set; } = null!;
 
     public MilenaTestBroker Own { get; private set; } = null!;
@@ -25,14 +23,12 @@ public sealed class TwoClusters : IAsyncLifetime
         return all;
     }
 
-    public static async Task<MirrorStatus> UntilAsync(MilenaTestBroker own, string mirror, Func<MirrorStatus, bool> condition)
+    public static Task<MirrorStatus> UntilAsync(MilenaTestBroker own, string mirror, Func<MirrorStatus, bool> condition)
     {
-        MirrorStatus? last = null;
-        await Wait.UntilAsync(
-            async () => condition(last = (await own.Client.Admin.MirrorStatusAsync(mirror))[0]),
-            Patience,
-            () => string.Join('\n', [last?.Summary, .. last?.Topics.Select(topic => $"{topic}") ?? [], .. last?.Rounds.Select(Describe) ?? []]));
-        return last!;
+        return Wait.UntilAsync(
+            async () => (await own.Client.Admin.MirrorStatusAsync(mirror))[0],
+            condition,
+            status => string.Join('\n', [status.Summary, .. status.Topics.Select(topic => $"{topic}"), .. status.Rounds.Select(Describe)]));
 
         static string Describe(MirrorRound round) => $"{round.Kind}: {round.Error} {string.Join("; ", round.Notes)}";
     }
@@ -74,7 +70,7 @@ public sealed class TwoClusters : IAsyncLifetime
         }
     }
 
-    public Task SwitchAsync(string mirror, params string[] topics) => Own.Client.Admin.SwitchMirrorAsync(mirror, topics, now: false, Patience);
+    public Task SwitchAsync(string mirror, params string[] topics) => Own.Client.Admin.SwitchMirrorAsync(mirror, topics, now: false, Wait.Timeout);
 }
 
 [CollectionDefinition(TwoClusters.Name)]

@@ -102,7 +102,7 @@ public sealed class ConnectorOffsetTests(ConsoleFixture console) : IDisposable
 
     private static ILocator Button(IPage page, string name) => page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
 
-    private static Task WaitAsync(Func<Task<bool>> isDone) => Wait.UntilAsync(isDone, TimeSpan.FromMinutes(1), () => "the connector's records");
+    private static Task WaitAsync(Func<Task<bool>> isDone) => Wait.UntilAsync(isDone, () => "the connector's records");
 
     private Task CreateAsync(string name, string plugin, params (string Name, string Value)[] settings) => Connectors.CreateAsync(
         new Dictionary<string, string?>(settings.Select(one => KeyValuePair.Create(one.Name, (string?)one.Value)))

@@ -13,8 +13,6 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
 {
     public const string Name = "console";
 
-    private const float PatienceMs = 60_000;
-
     /// <summary>The headless shell comes first: it draws the same pages without a browser's own, for half of the processor time.</summary>
     private static readonly string[] BrowserNames = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome", "chrome"];
 
@@ -56,8 +54,8 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
         var window = await _browser.NewContextAsync(
             new() { ViewportSize = new() { Width = width, Height = height }, Locale = "en-GB", TimezoneId = zone });
         ClosesWindowsAttribute.Opened(window);
-        window.SetDefaultTimeout(PatienceMs);
-        Assertions.SetDefaultExpectTimeout(PatienceMs);
+        window.SetDefaultTimeout((float)Wait.Timeout.TotalMilliseconds);
+        Assertions.SetDefaultExpectTimeout((float)Wait.Timeout.TotalMilliseconds);
         var page = await window.NewPageAsync();
         await page.GotoAsync(new Uri(Console, path).AbsoluteUri);
         return page;
@@ -97,18 +95,19 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
 
     internal static async Task WaitForConsoleAsync(NodeProcess node, Uri console)
     {
-        using var http = new HttpClient();
-        using var patience = new CancellationTokenSource(TimeSpan.FromMilliseconds(PatienceMs));
-        while (true)
+        using var http = new HttpClient { Timeout = Wait.Timeout };
+        await Wait.UntilAsync(RespondsAsync, () => node.Output);
+
+        async Task<bool> RespondsAsync()
         {
             try
             {
-                using var answer = await http.GetAsync(console, patience.Token);
-                return;
+                using var response = await http.GetAsync(console);
+                return true;
             }
             catch (HttpRequestException) when (node.IsRunning)
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(50), patience.Token);
+                return false;
             }
         }
     }

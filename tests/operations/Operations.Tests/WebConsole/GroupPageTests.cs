@@ -1,6 +1,7 @@
 using Microsoft.Playwright;
 using Milena.Client;
 using Milena.Model;
+using Milena.Support;
 using static Microsoft.Playwright.Assertions;
 
 namespace Milena.Operations.Tests.WebConsole;
@@ -54,10 +55,10 @@ public sealed class GroupPageTests(ConsoleFixture console)
     public async Task The_lag_of_a_group_that_has_committed_nothing_is_unknown()
     {
         await console.Client.SendAsync("uncommitted", "key", "value");
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var timeout = Wait.Token();
         await using var consumer = console.Client.CreateConsumer<string, string>(
             ["uncommitted"], "stuck-reader", new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero });
-        await consumer.NextAsync(patience.Token);
+        await consumer.NextAsync(timeout);
 
         var page = await console.OpenAsync("groups?q=stuck-reader");
         await page.GetByRole(AriaRole.Row, new() { Name = "stuck-reader classic Stable 1 unknown" }).GetByRole(AriaRole.Link).ClickAsync();

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Playwright;
 using Milena.Client;
 using Milena.Model;
@@ -16,21 +16,18 @@ namespace Milena.Operations.Tests.WebConsole;
 [Trait("Set", "Full")]
 public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     private readonly NodeProcess _node = new();
     private readonly TestCertificates _certificates = new();
     private readonly BrokenServers _servers = new();
     private readonly HttpClient _http = new();
-    private readonly HttpListener _receiver = new();
     private readonly ConcurrentDictionary<string, string> _firing = [];
-    private readonly string _connect = Free(), _sql = Free(), _console = Free(), _metrics = Free(), _webhook = Free();
+    private readonly string _connect = Free(), _sql = Free(), _console = Free(), _metrics = Free();
 
     [SkippableFact]
     public async Task Commands_pages_probes_metrics_and_the_webhook_say_the_same_of_each_thing_that_breaks()
     {
-        var hearing = HearAsync();
-        Start();
+        await using var webhook = await MockHttpServer.StartAsync(ReceiveAlertAsync);
+        Start(webhook.Address);
         var page = await browser.OpenAsync($"http://{_metrics}/health/live");
         await using var client = MilenaClient.Connect(_node.Address);
         await client.SendAsync<string, string>("orders", "a", """{"v": 60.0}""");
@@ -92,7 +89,6 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         await RunAsync("sql", $"http://{_sql}", "-e", "PAUSE ALL;");
         await Wait.UntilAsync(
             async () => (await _http.GetStringAsync($"http://{_metrics}/metrics")).Contains("status=\"paused\"} 1", StringComparison.Ordinal),
-            Patience,
             () => "the metrics call the query paused");
         await AllSayAsync(page, certificate, late, "warning: The group connect-password has no members");
         (await client.Admin.DeleteGroupsAsync(["billing", "connect-password"])).ThrowIfFailed();
@@ -100,15 +96,12 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         await AllSayAsync(page, "serious: Broker 1 refuses records", certificate);
 
         await page.Context.CloseAsync();
-        _receiver.Stop();
-        await hearing;
     }
 
     public void Dispose()
     {
         _node.Dispose();
         _servers.Dispose();
-        _receiver.Close();
         _http.Dispose();
         _certificates.Dispose();
     }
@@ -143,12 +136,12 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         RegexOptions.Singleline)]
     private static partial Regex AlertMetric();
 
-    private void Start() => _node.Start(
+    private void Start(Uri webhook) => _node.Start(
         "--connect-listen", _connect, "--sql-listen", _sql, "--console-listen", _console, "--metrics-listen", _metrics,
         "--set", $"listeners=PLAINTEXT://{_node.Address},SSL://{Free()}",
         "--set", "ssl.keystore.type=PEM",
         "--set", $"ssl.keystore.location={_certificates.IssueFile("node.pem", "CN=node", DateTimeOffset.UtcNow.AddYears(-1).AddDays(5))}",
-        "--set", $"milena.alerts.webhook.url=http://{_webhook}/", "--set", "milena.alerts.interval-ms=500", "--set", "milena.alerts.hold-ms=0",
+        "--set", $"milena.alerts.webhook.url={webhook}", "--set", "milena.alerts.interval-ms=500", "--set", "milena.alerts.hold-ms=0",
         "--set", "group.initial.rebalance.delay.ms=0");
 
     private async Task CreateAsync(string name, string[] settings)
@@ -195,7 +188,6 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
                     && Agrees("overview", overview, verdict.Intersect(Steady(overview)))
                     && overview[0] == alerts[0];
             },
-            Patience,
             () => $"all places say {string.Join("; ", patterns)}\n{seen}");
     }
 
@@ -214,31 +206,16 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
                 + ".map(([danger, problem, remedy]) => `${danger}: ${problem} ${remedy}`)");
     }
 
-    private async Task HearAsync()
+    private async Task ReceiveAlertAsync(HttpContext context)
     {
-        _receiver.Prefixes.Add($"http://{_webhook}/");
-        _receiver.Start();
-        try
+        var alert = (await JsonNode.ParseAsync(context.Request.Body))!;
+        if ((string?)alert["status"] == "firing")
         {
-            while (true)
-            {
-                var request = await _receiver.NextRequestAsync();
-                var alert = (await JsonNode.ParseAsync(request.Request.InputStream))!;
-                if ((string?)alert["status"] == "firing")
-                {
-                    _firing[(string)alert["id"]!] = $"{alert["danger"]}: {alert["problem"]} {alert["remedy"]}";
-                }
-                else
-                {
-                    _firing.TryRemove((string)alert["id"]!, out _);
-                }
-
-                request.Response.Close();
-            }
+            _firing[(string)alert["id"]!] = $"{alert["danger"]}: {alert["problem"]} {alert["remedy"]}";
         }
-        catch (Exception e) when (e is HttpListenerException or ObjectDisposedException || (e is InvalidOperationException && !_receiver.IsListening))
+        else
         {
-            // The test is over.
+            _firing.TryRemove((string)alert["id"]!, out _);
         }
     }
 }

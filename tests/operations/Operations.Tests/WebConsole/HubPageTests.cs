@@ -15,8 +15,6 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
     private const string Installer = "ada";
     private const string Password = "wonderland";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     private readonly DirectoryInfo _feed = Directory.CreateTempSubdirectory("milena-feed-");
     private readonly Member[] _members = [new(1), new(2), new(3), new(4)];
     private readonly HttpClient _http = new()
@@ -79,8 +77,8 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
         (await _http.PutAsJsonAsync(connector, SettingsOfSource())).EnsureSuccessStatusCode();
         await using var client = MilenaClient.Connect(_members[0].Process.Address);
         await using var consumer = client.CreateConsumer<string, string>(["said"], group: null);
-        using var patience = new CancellationTokenSource(Patience);
-        Assert.Equal("\"1.1.0 says 1.0.0\"", (await consumer.NextBatchAsync(patience.Token))[0].Value);
+        var timeout = Wait.Token();
+        Assert.Equal("\"1.1.0 says 1.0.0\"", (await consumer.NextBatchAsync(timeout))[0].Value);
         await RemoveAsync(page, "1.1.0");
         await Expect(say).ToContainTextAsync("Delete or change these connectors first: says");
         (await _http.DeleteAsync(new Uri(_members[3].Connect, "connectors/says"))).EnsureSuccessStatusCode();
@@ -149,7 +147,6 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
                 using var answer = await _http.PostAsJsonAsync(preview, settings);
                 return (last = await answer.Content.ReadAsStringAsync()).Contains(expected, StringComparison.Ordinal);
             },
-            Patience,
             () => $"node {member.Id} answers '{expected}', not {last}");
     }
 

@@ -13,8 +13,6 @@ namespace Milena.Operations.Tests.WebConsole;
 [Trait("Set", "Full")]
 public sealed class MirrorPageTests(ConsoleFixture console)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     [SkippableFact]
     public async Task Pages_metrics_and_probes_follow_it_through_a_pause_a_switch_and_a_writer_that_is_left()
     {
@@ -75,7 +73,6 @@ public sealed class MirrorPageTests(ConsoleFixture console)
         var answer = "";
         return Wait.UntilAsync(
             async () => (answer = await http.GetStringAsync(new Uri(path, UriKind.Relative))).Contains(text, StringComparison.Ordinal),
-            Patience,
             () => $"{text} in {answer}");
     }
 

@@ -1,4 +1,5 @@
 using Microsoft.Playwright;
+using Milena.Support;
 using static Microsoft.Playwright.Assertions;
 
 namespace Milena.Operations.Tests.WebConsole;
@@ -22,13 +23,8 @@ public sealed class OverviewPageTests(ConsoleFixture console)
     public async Task Comes_with_the_first_answer()
     {
         using var http = new HttpClient();
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        string page;
-        do
-        {
-            page = await http.GetStringAsync(console.Console, patience.Token);
-        }
-        while (!page.Contains("of 1 in the cluster", StringComparison.Ordinal));
+        var page = await Wait.UntilAsync(
+            () => http.GetStringAsync(console.Console), html => html.Contains("of 1 in the cluster", StringComparison.Ordinal));
         Assert.Contains("Groups that are furthest behind", page, StringComparison.Ordinal);
     }
 }

@@ -3,6 +3,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Topics;
 using Milena.Protocol;
+using Milena.Support;
 using Milena.Wire;
 using static Microsoft.Playwright.Assertions;
 
@@ -61,9 +62,9 @@ public sealed class TopicPageTests(ConsoleFixture console)
         // A client that replaces all settings neither sees the note nor removes it.
         Assert.DoesNotContain(TopicNotes.Setting, (await admin.DescribeConfigsAsync(topic)).Keys);
         var broker = new Uri($"tcp://{console.Address}");
-        await using var plain = await new TcpCarrier().ConnectAsync(broker.Host, broker.Port, null, TimeSpan.FromMinutes(1), default);
+        await using var plain = await new TcpCarrier().ConnectAsync(broker.Host, broker.Port, null, Wait.Timeout, default);
         var replace = new AlterConfigsRequest { Resources = [new() { ResourceType = (sbyte)topic.Type, ResourceName = topic.Name }] };
-        using var replaced = await plain.AskAsync<AlterConfigsResponse>(ApiKey.AlterConfigs, replace, TimeSpan.FromMinutes(1), default);
+        using var replaced = await plain.AskAsync<AlterConfigsResponse>(ApiKey.AlterConfigs, replace, Wait.Timeout, default);
         Assert.Equal(ErrorCode.None, Assert.Single(replaced.Message.Responses).ErrorCode);
 
         page = await console.OpenAsync("topics?q=treasury");

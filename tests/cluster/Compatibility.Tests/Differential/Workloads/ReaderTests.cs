@@ -15,7 +15,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
 {
     private const sbyte GroupResource = 32;
 
-    private readonly CancellationTokenSource _timeout = new(TimeSpan.FromMinutes(5));
+    private readonly CancellationTokenSource _timeout = new(Wait.Timeout);
 
     public static TheoryData<int> Seeds => [.. TestProfile.Seeds(1, 4)];
 
@@ -211,7 +211,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     public async Task A_sink_connector_gets_everything(int seed)
     {
         var (topics, file) = (node.Topics(seed), Path.Combine(node.NewFolder(), "sink.txt"));
-        using var http = new HttpClient { BaseAddress = new Uri($"http://{node.Connect}"), Timeout = Session.Patience };
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{node.Connect}"), Timeout = Wait.Timeout };
         using var created = await http.PutAsJsonAsync($"connectors/sink-{seed}/config", new Dictionary<string, string>
         {
             ["connector.class"] = "FileStreamSink",
@@ -224,7 +224,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         Assert.True(created.IsSuccessStatusCode, await created.Content.ReadAsStringAsync());
         var expected = topics.SelectMany(topic => topic.Records(committed: true)).ToList();
         var bytes = expected.Sum(record => record.Length + 1L);
-        Wait.Until(() => File.Exists(file) && new FileInfo(file).Length >= bytes, Session.Patience, () => $"the sink has written {bytes} bytes");
+        Wait.Until(() => File.Exists(file) && new FileInfo(file).Length >= bytes, () => $"the sink has written {bytes} bytes");
         Assert.Equal(expected.Select(record => record.Crc).Order(), File.ReadLines(file).Select(StoredRecord.CrcOf).Order());
     }
 
@@ -258,7 +258,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     [MemberData(nameof(Seeds))]
     public async Task The_REST_proxy_streams_everything(int seed)
     {
-        using var http = new HttpClient { BaseAddress = new Uri($"http://{node.Rest}"), Timeout = Session.Patience };
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{node.Rest}"), Timeout = Wait.Timeout };
         var cluster = (string)JsonNode.Parse(await http.GetStringAsync("v3/clusters"))!["data"]![0]!["cluster_id"]!;
         http.DefaultRequestHeaders.Add("Accept", "text/event-stream");
         foreach (var topic in node.Topics(seed))
@@ -290,7 +290,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         await using var consumer = client.CreateConsumer<string, string>(options: options);
         consumer.Assign(Enumerable.Range(0, topic.Workload.Partitions).ToDictionary(partition => new TopicPartition(topic.Name, partition), _ => 0L));
         var (records, count) = (new List<StoredRecord>(), topic.Records(options.ReadCommitted).Count);
-        using var timeout = new CancellationTokenSource(Session.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         try
         {
             while (records.Count < count)

@@ -31,7 +31,7 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
         var (named, sessionId, started) = (all, 0, Stopwatch.StartNew());
         for (var epoch = 0; !_offsets.SequenceEqual(topic.EndOffsets); epoch++)
         {
-            Assert.True(started.Elapsed < Session.Patience, $"{topic.Name} stalls at offsets {string.Join(", ", _offsets)}");
+            Assert.True(started.Elapsed < Wait.Timeout, $"{topic.Name} stalls at offsets {string.Join(", ", _offsets)}");
             _random.Shuffle(named);
             var request = Request(named, sessionId, inSession ? epoch : -1);
             var response = (FetchResponse)client.Ask(ApiKey.Fetch, version, request)!;

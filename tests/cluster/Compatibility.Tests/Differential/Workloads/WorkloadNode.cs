@@ -28,7 +28,7 @@ public sealed class WorkloadNode : IDisposable
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         })!;
-        using var timeout = new CancellationTokenSource(node.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         await using var kill = timeout.Token.Register(process.Kill);
         var texts = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         await process.WaitForExitAsync(timeout.Token);

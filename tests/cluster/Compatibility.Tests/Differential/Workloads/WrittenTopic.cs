@@ -198,7 +198,7 @@ public sealed class WrittenTopic
 
     private void AwaitAll(string what, Func<int, bool> holds) => Await(what, () => Enumerable.Range(0, Workload.Partitions).All(holds));
 
-    private void Await(string what, Func<bool> holds) => Wait.Until(holds, Session.Patience, () => $"{Name}: {what}");
+    private void Await(string what, Func<bool> holds) => Wait.Until(holds, () => $"{Name}: {what}");
 
     private sealed record TransactionalProducer(string Name, long Id, short Epoch, int[] Sequences, List<StoredRecord> Open);
 }

@@ -1,14 +1,13 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Milena.Client;
+using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 
 [Trait("Set", "Full")]
 public sealed class RecordComparisonTests(TwoWorkers workers) : IClassFixture<TwoWorkers>
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     /// <summary>They name lines of a program, or say in other words what is wrong.</summary>
     private static readonly string[] Own =
     [
@@ -67,12 +66,12 @@ public sealed class RecordComparisonTests(TwoWorkers workers) : IClassFixture<Tw
 
     private static async Task<string> ReadAsync(MilenaClient client, string topic, int count)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        var timeout = Wait.Token();
         await using var consumer = client.CreateConsumer<string, string>([topic], group: null);
         var text = new StringBuilder();
         for (var read = 0; read < count;)
         {
-            foreach (var record in await consumer.NextBatchAsync(patience.Token))
+            foreach (var record in await consumer.NextBatchAsync(timeout))
             {
                 var headers = record.Headers.Where(header => !Own.Contains(header.Key))
                     .Select(header => $"{header.Key}={(header.Value is null ? "null" : Encoding.UTF8.GetString(header.Value))}");

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 
@@ -12,10 +13,7 @@ internal sealed record RestAnswer(int Status, string Headers, string Body);
 /// <param name="folder">Stands where the table says DIR.</param>
 internal sealed class RestCalls(Uri worker, string folder) : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(100);
-
-    private readonly HttpClient _http = new() { BaseAddress = worker, Timeout = TimeSpan.FromMinutes(2) };
+    private readonly HttpClient _http = new() { BaseAddress = worker, Timeout = Wait.Timeout };
 
     public static IReadOnlyList<string> Read(string table) =>
         [.. File.ReadLines(Path.Combine(AppContext.BaseDirectory, "Runtime", "KafkaComparison", table)).Where(line => line.Length > 0 && line[0] != '#')];
@@ -27,17 +25,17 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
         switch (words[0])
         {
             case "UNTIL":
-                await UntilAsync(
+                await Wait.UntilAsync(
                     async () => (await SendAsync("GET", $"/connectors/{words[1]}/status", null)).Body,
                     status => IsIn(status, words[2], NumberOf(words[3])),
-                    line);
+                    expected: line);
                 return null;
             case "LINES":
                 var file = Path.Combine(folder, words[1]);
-                await UntilAsync(
+                await Wait.UntilAsync(
                     async () => File.Exists(file) ? await File.ReadAllTextAsync(file) : "",
                     text => text.Count(letter => letter == '\n') >= NumberOf(words[2]),
-                    line);
+                    expected: line);
                 return new RestAnswer(0, "", await File.ReadAllTextAsync(file));
             default:
                 return await SendAsync(words[1], words[2], words.Length > 3 ? words[3] : null);
@@ -56,7 +54,7 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
     }
 
     /// <summary>Waits until the worker answers.</summary>
-    public Task ReadyAsync() => UntilAsync(
+    public Task ReadyAsync() => Wait.UntilAsync(
         async () =>
         {
             try
@@ -69,7 +67,7 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
             }
         },
         body => body == "[]",
-        "the worker answers");
+        expected: "the worker responds");
 
     public void Dispose() => _http.Dispose();
 
@@ -80,18 +78,6 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
         var json = JsonNode.Parse(status)!;
         return (string?)json["connector"]?["state"] == state && json["tasks"]!.AsArray().Count == tasks
             && json["tasks"]!.AsArray().All(task => (string?)task!["state"] == state);
-    }
-
-    private static async Task UntilAsync(Func<Task<string>> look, Predicate<string> isReached, string what)
-    {
-        using var patience = new CancellationTokenSource(Patience);
-        using var pace = new PeriodicTimer(LookEvery);
-        string found;
-        while (!isReached(found = await look()))
-        {
-            Assert.False(patience.IsCancellationRequested, $"Not within {Patience}: {what}. There is: {found}");
-            await pace.WaitForNextTickAsync(CancellationToken.None);
-        }
     }
 
     private string Common(string text) =>

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 
@@ -16,15 +17,8 @@ public sealed class RestComparisonTests(TwoWorkers workers) : IClassFixture<TwoW
         foreach (var line in RestCalls.Read("calls.txt"))
         {
             // Both workers show a change of a connector's topics only when they have read it back from their topic of statuses.
-            var tries = line.EndsWith("/topics", StringComparison.Ordinal) && line.Contains(" GET ", StringComparison.Ordinal) ? 100 : 1;
-            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-            string? difference;
-            do
-            {
-                var answers = await Task.WhenAll(workers.Kafka.Calls.RunAsync(line), workers.Milena.Calls.RunAsync(line));
-                difference = answers is [{ } kafkas, { } ours] ? Compare(line.Split(' ')[0], kafkas, ours) : null;
-            }
-            while (difference is not null && --tries > 0 && await pace.WaitForNextTickAsync());
+            var mayLag = line.EndsWith("/topics", StringComparison.Ordinal) && line.Contains(" GET ", StringComparison.Ordinal);
+            var difference = await Wait.UntilAsync(() => DifferenceAsync(line), found => found is null || !mayLag, expected: line);
 
             if (difference is not null)
             {
@@ -33,6 +27,12 @@ public sealed class RestComparisonTests(TwoWorkers workers) : IClassFixture<TwoW
         }
 
         Assert.True(differences.Count == 0, string.Join('\n', differences));
+
+        async Task<string?> DifferenceAsync(string line)
+        {
+            var responses = await Task.WhenAll(workers.Kafka.Calls.RunAsync(line), workers.Milena.Calls.RunAsync(line));
+            return responses is [{ } kafkas, { } ours] ? Compare(line.Split(' ')[0], kafkas, ours) : null;
+        }
     }
 
     /// <returns>Null where they are the same.</returns>

@@ -7,6 +7,7 @@ namespace Milena.Connect.Integration.Tests.Runtime.Plugins;
 public sealed class KeepingSink : SinkConnector
 {
     private static readonly ConcurrentDictionary<string, ConcurrentQueue<SinkRecord>> Kept = [];
+    private static TaskCompletionSource _nextPut = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Called before records are kept, by connector.</summary>
     public static ConcurrentDictionary<string, Func<ISinkTaskContext, IReadOnlyList<SinkRecord>, ValueTask>> Hooks { get; } = [];
@@ -20,6 +21,16 @@ public sealed class KeepingSink : SinkConnector
     public override ConfigDefinition Config { get; } = [];
 
     public static ConcurrentQueue<SinkRecord> RecordsOf(string connector) => Kept.GetOrAdd(connector, _ => []);
+
+    /// <summary>Completes when the connector has kept this many records.</summary>
+    public static async Task WhenKeptAsync(string connector, int count)
+    {
+        // The task is read before the count, so that a put between the two is not missed.
+        for (var put = Volatile.Read(ref _nextPut).Task; RecordsOf(connector).Count < count; put = Volatile.Read(ref _nextPut).Task)
+        {
+            await put;
+        }
+    }
 
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
         new([.. Enumerable.Range(0, max).Select(_ => new Dictionary<string, string?>())]);
@@ -53,6 +64,8 @@ public sealed class KeepingSink : SinkConnector
             {
                 RecordsOf(_context.ConnectorName).Enqueue(record);
             }
+
+            Interlocked.Exchange(ref _nextPut, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         }
 
         public override ValueTask FlushAsync(CancellationToken cancellation)

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Connect.Integration.Tests.Runtime.Plugins;
 using Milena.Connect.Runtime;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Transactions;
@@ -19,8 +20,6 @@ public sealed class TaskKillTests : IAsyncLifetime
 
     /// <summary>More than there are.</summary>
     private const int MostSteps = 40;
-
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly Dictionary<string, string?> _worker = new(new ConnectOptions().Settings)
     {
@@ -55,13 +54,13 @@ public sealed class TaskKillTests : IAsyncLifetime
     public async Task A_worker_starts_after_a_crash_that_has_left_a_transaction_open()
     {
         await _store.OpenAsync(CancellationToken.None);
-        await using var killed = _client.CreateProducer(new ProducerOptions { TransactionalId = "killed", TransactionTimeout = 10 * Patience });
+        await using var killed = _client.CreateProducer(new ProducerOptions { TransactionalId = "killed", TransactionTimeout = 10 * Wait.Timeout });
         await using var transaction = await killed.BeginTransactionAsync();
         await killed.SendAsync(new ConnectOptions().OffsetTopic, "killed"u8.ToArray(), null);
         await _broker.KillAsync();
         await _broker.RestartAsync();
         await using var restarted = new ConnectStore(_client, new ConnectOptions(), NullLogger.Instance);
-        await restarted.OpenAsync(CancellationToken.None).WaitAsync(Patience);
+        await restarted.OpenAsync(CancellationToken.None).InTime();
     }
 
     public async Task InitializeAsync()
@@ -134,18 +133,12 @@ public sealed class TaskKillTests : IAsyncLifetime
         {
             Fence = Fence(client),
         };
-        using var stopping = new CancellationTokenSource(Patience);
+        using var stopping = new CancellationTokenSource();
         await using var task = TaskRunners.Create(
             new TaskSetup(Connector, 0, config.Settings, config.Tasks[0], parts) { Version = config.TasksVersion });
         Assert.IsType<ExactlyOnceRunner>(task);
         var running = task.RunAsync(() => { }, stopping.Token);
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        while (!running.IsCompleted && await StoredAsync() < count)
-        {
-            await pace.WaitForNextTickAsync(CancellationToken.None);
-        }
-
-        Assert.False(stopping.IsCancellationRequested, "The task does not come to its end.");
+        await Wait.UntilAsync(async () => running.IsCompleted || await StoredAsync() >= count);
         await stopping.CancelAsync();
         try
         {
@@ -164,12 +157,12 @@ public sealed class TaskKillTests : IAsyncLifetime
 
     private async Task<List<string?>> ReadAsync(int count)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        var timeout = Wait.Token();
         await using var consumer = _client.CreateConsumer<string, string>([Connector], group: null, new ConsumerOptions { ReadCommitted = true });
         var numbers = new List<string?>();
         while (numbers.Count < count)
         {
-            numbers.AddRange((await consumer.NextBatchAsync(patience.Token)).Select(record => record.Value));
+            numbers.AddRange((await consumer.NextBatchAsync(timeout)).Select(record => record.Value));
         }
 
         return numbers;

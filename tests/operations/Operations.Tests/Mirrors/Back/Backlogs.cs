@@ -43,8 +43,7 @@ internal static class Backlogs
     /// <summary>Waits for the markers that are on their way, and writes the record at which readers stop.</summary>
     public static async Task EndAsync(MilenaClient client, string topic)
     {
-        await Wait.UntilAsync(
-            async () => await EndOfAsync(client, topic, stable: true) == await EndOfAsync(client, topic), TwoClusters.Patience, () => "markers");
+        await Wait.UntilAsync(async () => await EndOfAsync(client, topic, stable: true) == await EndOfAsync(client, topic), () => "markers");
         await SendAsync(client.Producer, topic, Last);
     }
 
@@ -99,19 +98,18 @@ internal static class Backlogs
 
                 return tail.Settled == end;
             },
-            TwoClusters.Patience,
             () => $"The replay is at {tail.Next} of {end}. {last}");
     }
 
     private static async Task<List<string>> ReadAsync(MilenaClient client, string topic, long end, bool committed)
     {
-        using var limit = new CancellationTokenSource(TwoClusters.Patience);
+        var timeout = Wait.Token();
         await using var consumer = client.CreateConsumer<string, string>(options: new() { ReadCommitted = committed });
         consumer.Assign(new TopicPartition(topic, 0));
         List<string> lines = [];
         for (var offset = -1L; offset < end - 1;)
         {
-            var record = await consumer.NextAsync(limit.Token);
+            var record = await consumer.NextAsync(timeout);
             var headers = record.Headers.Select(header => $"{header.Key}={(header.Value is null ? "null" : Convert.ToHexString(header.Value))}");
             lines.Add($"{offset = record.Offset} {record.Timestamp:O} {record.Key} {record.Value ?? "null"} {string.Join(',', headers)}");
         }

@@ -17,7 +17,7 @@ public sealed class FailbackKillTests
         await using var own = await MilenaTestBroker.StartAsync();
         await own.Client.Admin.StartMirrorAsync(Name, TwoClusters.SettingsOf(source, Name, ("max.bytes.per.second", "16384")));
         await TwoClusters.UntilAsync(own, Name, status => status.Topics.Count == 1);
-        await own.Client.Admin.SwitchMirrorAsync(Name, [Name], now: false, TwoClusters.Patience);
+        await own.Client.Admin.SwitchMirrorAsync(Name, [Name], now: false, Wait.Timeout);
         await Backlogs.WriteMixedAsync(own.Client, Name, rounds: 100);
         var end = await Backlogs.EndOfAsync(own.Client, Name);
 
@@ -28,14 +28,13 @@ public sealed class FailbackKillTests
             await Wait.UntilAsync(
                 async () => await Backlogs.EndOfAsync(source.Client, Name) is var flowed && flowed >= from
                     && (flowed == end || await Backlogs.EndOfAsync(source.Client, Name, stable: true) < flowed),
-                TwoClusters.Patience,
                 () => $"an open transaction after offset {from}");
             var victim = kill % 2 == 0 ? source : own;
             await victim.KillAsync();
             await victim.RestartAsync();
         }
 
-        await own.Client.Admin.HandBackMirrorTopicsAsync(Name, [Name], TwoClusters.Patience);
+        await own.Client.Admin.HandBackMirrorTopicsAsync(Name, [Name], Wait.Timeout);
         await Backlogs.AssertSameAsync(own.Client, source.Client, Name);
     }
 }

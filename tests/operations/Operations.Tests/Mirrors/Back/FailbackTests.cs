@@ -21,7 +21,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
     {
         if ((await Own.Admin.DescribeMirrorsAsync(_mirror))[0].Topics[0].State == MirrorState.Returning)
         {
-            await Own.Admin.BeginMirrorSwitchAsync(_mirror!, [_mirror!], now: true, TwoClusters.Patience);
+            await Own.Admin.BeginMirrorSwitchAsync(_mirror!, [_mirror!], now: true, Wait.Timeout);
         }
 
         await Own.Admin.StopMirrorAsync(_mirror!, deleteTopics: true);
@@ -104,13 +104,13 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await Backlogs.SendAsync(producer, name, "open");
         await clusters.StartAsync(name, name);
         await clusters.InStepAsync(name);
-        await Own.Admin.SwitchMirrorAsync(name, [name], now: true, TwoClusters.Patience);
+        await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
         await Backlogs.EndAsync(Own, name);
         Assert.Contains("has yet to abort", await RefusalAsync(name), StringComparison.Ordinal);
-        await Own.Admin.BeginMirrorSwitchAsync(name, [name], now: true, TwoClusters.Patience);
+        await Own.Admin.BeginMirrorSwitchAsync(name, [name], now: true, Wait.Timeout);
 
         await (commits ? open.CommitAsync() : open.AbortAsync());
-        await Wait.UntilAsync(async () => await Backlogs.EndOfAsync(Source, name, stable: true) >= 2, TwoClusters.Patience, () => "the marker");
+        await Wait.UntilAsync(async () => await Backlogs.EndOfAsync(Source, name, stable: true) >= 2, () => "the marker");
 
         if (commits)
         {
@@ -146,8 +146,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         {
             var topic = ConfigResource.Topic(name);
             await Source.Admin.AlterConfigAsync(topic, setting, value);
-            await Wait.UntilAsync(
-                async () => (await Source.Admin.DescribeConfigsAsync(topic))[setting].Value == value, TwoClusters.Patience, () => setting);
+            await Wait.UntilAsync(async () => (await Source.Admin.DescribeConfigsAsync(topic))[setting].Value == value, () => setting);
         }
     }
 
@@ -197,7 +196,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await clusters.SwitchAsync(name, name);
     }
 
-    private async Task FinishAsync(string name) => await Own.Admin.HandBackMirrorTopicsAsync(name, [name], TwoClusters.Patience);
+    private async Task FinishAsync(string name) => await Own.Admin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout);
 
     private async Task<string> RefusalAsync(string name) => (await Assert.ThrowsAsync<MirrorRefusedException>(() => FinishAsync(name))).Message;
 

@@ -30,8 +30,7 @@ public sealed class KafkaFailbackTests(TwoClusters clusters)
         await ThereAndBackAsync(source, servers, "kafka-whole");
 
         await source.Admin.UpdateFeaturesAsync(new Dictionary<string, short> { ["transaction.version"] = 0 }, FeatureChange.SafeDowngrade);
-        await Wait.UntilAsync(
-            async () => !await SourceTransactions.HasEpochsAsync(source, CancellationToken.None), TwoClusters.Patience, () => "the downgrade");
+        await Wait.UntilAsync(async () => !await SourceTransactions.HasEpochsAsync(source, CancellationToken.None), () => "the downgrade");
         await replays.OfACompactedLogAsync("older-compacted", hasEpochs: false);
         await ThereAndBackAsync(source, servers, "older-whole");
     }

@@ -42,7 +42,6 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
                 deaths += error is OperationCanceledException ? 1 : error is null ? 0 : throw error;
                 return error is null;
             },
-            TwoClusters.Patience,
             () => $"{deaths} stewards have died.");
 
         await Backlogs.AssertSameAsync(own, source, topic);
@@ -73,12 +72,11 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
                 await Assert.ThrowsAsync<OperationCanceledException>(() => Backlogs.ReplayAsync(own, dying, topic));
                 return (first = await Backlogs.EndOfAsync(source, topic, stable: true)) < await Backlogs.EndOfAsync(source, topic);
             },
-            TwoClusters.Patience,
             () => "an open transaction");
 
         // The same marker as after a time-out.
         (await source.Admin.FenceProducersAsync([$"milena-back-{topic}-0-0"])).ThrowIfFailed();
-        await Wait.UntilAsync(async () => await Backlogs.EndOfAsync(source, topic, stable: true) > first, TwoClusters.Patience, () => "the marker");
+        await Wait.UntilAsync(async () => await Backlogs.EndOfAsync(source, topic, stable: true) > first, () => "the marker");
         var end = await Backlogs.EndOfAsync(source, topic);
 
         var refusal = await Assert.ThrowsAsync<MirrorRefusedException>(() => Backlogs.ReplayAsync(own, source, topic));
@@ -107,7 +105,6 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         StoredBatch? found = null;
         await Wait.UntilAsync(
             async () => (found = await link.AtAsync(thinned, CancellationToken.None)) is { Header.RecordCount: 5 },
-            TwoClusters.Patience,
             () => $"compaction of {found?.Header}");
 
         var refusal = await Assert.ThrowsAsync<MirrorRefusedException>(() => Backlogs.ReplayAsync(own, source, topic, hasEpochs, "No gaps."));

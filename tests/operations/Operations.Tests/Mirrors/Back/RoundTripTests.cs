@@ -34,13 +34,13 @@ public sealed class RoundTripTests(TwoClusters clusters)
         for (var node = 1; node <= 2; node++)
         {
             await own.KillAsync(node);
-            await admin.SwitchMirrorAsync(Name, [Name], now: node == 2, TwoClusters.Patience);
+            await admin.SwitchMirrorAsync(Name, [Name], now: node == 2, Wait.Timeout);
             await WriteAsync(own.Client);
             await own.RestartAsync(node);
             await admin.ReturnMirrorTopicsAsync(Name, [Name]);
             await own.KillAsync(3);
             await WriteAsync(own.Client);
-            await admin.HandBackMirrorTopicsAsync(Name, [Name], TwoClusters.Patience);
+            await admin.HandBackMirrorTopicsAsync(Name, [Name], Wait.Timeout);
             await own.RestartAsync(3);
             await WriteAsync(source);
             await AssertSameAsync();
@@ -54,7 +54,6 @@ public sealed class RoundTripTests(TwoClusters clusters)
             await Backlogs.AssertSameAsync(own.Client, source, Name);
             await Wait.UntilAsync(
                 async () => (await admin.DescribeTopicAsync(Name)).Partitions.All(one => one.InSyncReplicas.Count == 3),
-                TwoClusters.Patience,
                 () => "all replicas in sync");
         }
     }
