@@ -15,7 +15,7 @@
 # Needs the .NET SDK, and libicu for SQL Server.
 set -euo pipefail
 filters=()
-[ -z "${MILENA_ORACLE_URL:-}" ] || filters+=('(FullyQualifiedName~InstalledDatabaseTests&DisplayName~oracle)')
+[ -z "${MILENA_ORACLE_URL:-}" ] || filters+=('(FullyQualifiedName~InstalledDatabase&DisplayName~oracle)')
 if [ -n "${MILENA_SALESFORCE_URL:-}" ]; then
   : "${MILENA_SALESFORCE_KEY:?is missing}" "${MILENA_SALESFORCE_SECRET:?is missing}"
   filters+=('FullyQualifiedName~RealOrganisationTests')
