@@ -54,7 +54,8 @@ public sealed class TaskKillTests : IAsyncLifetime
     public async Task A_worker_starts_after_a_crash_that_has_left_a_transaction_open()
     {
         await _store.OpenAsync(CancellationToken.None);
-        await using var killed = _client.CreateProducer(new ProducerOptions { TransactionalId = "killed", TransactionTimeout = 10 * Wait.Timeout });
+        await using var killed = _client.CreateProducer(
+            new ProducerOptions { TransactionalId = "killed", TransactionTimeout = TimeSpan.FromMinutes(15) });
         await using var transaction = await killed.BeginTransactionAsync();
         await killed.SendAsync(new ConnectOptions().OffsetTopic, "killed"u8.ToArray(), null);
         await _broker.KillAsync();
