@@ -20,11 +20,10 @@ public sealed class CodecTests(Xunit.Abstractions.ITestOutputHelper output)
     public void A_valid_message_is_read_and_written_as_it_was(string name) => EachVersion(name, "valid", (codec, version, random) =>
     {
         var sample = Sample.Of(codec.Spec, version, random);
-        Assert.True(codec.TryRead(sample.Bytes, version, out var message), $"refused {Convert.ToHexString(sample.Bytes)}");
-        var written = Codec.Write(message!, version);
+        var written = Codec.Write(Read(codec, version, sample.Bytes), version);
         if (!sample.HasUnknownTags)
         {
-            Assert.Equal(Convert.ToHexString(sample.Bytes), Convert.ToHexString(written));
+            AssertSameBytes(sample.Bytes, written);
         }
 
         AssertReadsAgain(codec, version, written);
@@ -85,9 +84,18 @@ public sealed class CodecTests(Xunit.Abstractions.ITestOutputHelper output)
         }
     }
 
-    private static void AssertReadsAgain(Codec codec, short version, byte[] written)
+    private static void AssertReadsAgain(Codec codec, short version, byte[] written) =>
+        AssertSameBytes(written, Codec.Write(Read(codec, version, written), version));
+
+    private static IMessage Read(Codec codec, short version, byte[] bytes) =>
+        codec.TryRead(bytes, version, out var message) ? message! : throw new InvalidDataException($"refused {Convert.ToHexString(bytes)}");
+
+    /// <summary>Formats the bytes only if they differ: this runs for every case.</summary>
+    private static void AssertSameBytes(byte[] expected, byte[] actual)
     {
-        Assert.True(codec.TryRead(written, version, out var again), $"refused its own {Convert.ToHexString(written)}");
-        Assert.Equal(Convert.ToHexString(written), Convert.ToHexString(Codec.Write(again!, version)));
+        if (!expected.AsSpan().SequenceEqual(actual))
+        {
+            Assert.Equal(Convert.ToHexString(expected), Convert.ToHexString(actual));
+        }
     }
 }

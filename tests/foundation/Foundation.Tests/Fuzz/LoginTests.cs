@@ -47,8 +47,11 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
             byte[][] messages = [RandomMessage(random), RandomMessage(random), RandomMessage(random)];
             ExchangeStep[] answers = [];
             var allocated = Allocation.Of(() => answers = Answer(mechanism, messages), messages.Sum(BoundOf));
-            Assert.True(
-                allocated <= messages.Sum(BoundOf), $"{allocated} bytes allocated for {string.Join(' ', messages.Select(Convert.ToHexString))}");
+            if (allocated > messages.Sum(BoundOf))
+            {
+                Assert.Fail($"{allocated} bytes allocated for {string.Join(' ', messages.Select(Convert.ToHexString))}");
+            }
+
             foreach (var (message, answer) in messages.Zip(answers))
             {
                 if (answer is ExchangeStep.Refused refused)
@@ -99,9 +102,17 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
         return random.Next(4) switch
         {
             0 => message,
-            1 => [.. message, .. Enumerable.Repeat((byte)random.Next(256), random.Next(100_000))],
+            1 => Padded(message, (byte)random.Next(256), random.Next(100_000)),
             _ => Damage.Apply(message, [], random),
         };
+    }
+
+    private static byte[] Padded(byte[] message, byte padding, int count)
+    {
+        var padded = new byte[message.Length + count];
+        Array.Fill(padded, padding);
+        message.CopyTo(padded, 0);
+        return padded;
     }
 
     private static string Token(string json) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json));

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Milena.Patterns;
+using Milena.Support;
 
 namespace Milena.Foundation.Tests.Patterns;
 
@@ -93,7 +94,8 @@ public sealed class JavaComparisonTests
     {
         var libraries = Environment.GetEnvironmentVariable("KAFKA_LIBS");
         Skip.If(string.IsNullOrEmpty(libraries), "KAFKA_LIBS names no folder of Kafka's jars");
-        string[] arguments = ["-cp", Directory.GetFiles(libraries, "re2j-*.jar").Single(), Path.Combine(AppContext.BaseDirectory, "Patterns", "Judge.java")];
+        var judge = Path.Combine(AppContext.BaseDirectory, "Patterns", "Judge.java");
+        string[] arguments = [.. QuickJava.Options, "-cp", Directory.GetFiles(libraries, "re2j-*.jar").Single(), judge];
         using var java = Process.Start(new ProcessStartInfo("java", arguments)
         {
             RedirectStandardInput = true,
