@@ -4,6 +4,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>The compiler that makes release builds start faster.</summary>
+[Collection(BuildScript.Collection)]
 public sealed class AheadOfTimeTests
 {
     [Theory]

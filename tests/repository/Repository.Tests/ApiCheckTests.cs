@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>Gives <c>.ci/check-api</c> a changed <c>Milena.Sql.Api</c>.</summary>
+[Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
 public sealed class ApiCheckTests : IDisposable
 {

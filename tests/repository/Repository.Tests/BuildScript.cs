@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Milena.Compatibility.Tests.Conformance;
 using Milena.Support;
@@ -8,6 +9,11 @@ namespace Milena.Repository.Tests;
 /// <summary>Runs build.ps1 in the PowerShell of <c>.config/dotnet-tools.json</c>, which it restores.</summary>
 internal static class BuildScript
 {
+    /// <summary>The tests that restore tools, or run MSBuild in the working copy. They write the same files, so they run one at a time.</summary>
+    public const string Collection = "MSBuild";
+
+    private const string EndOfCall = "-- end of call, exit code ";
+
     private static readonly Lazy<string> Restored = new(Restore);
 
     public static string File => Checkout.PathOf("build.ps1");
@@ -24,6 +30,36 @@ internal static class BuildScript
     /// <param name="script">A copy in another folder, which is then the one that it works in.</param>
     public static Task<Result> RunAsync(string arguments, string? script = null) =>
         StartAsync("dotnet", PowerShell, "-NoProfile", "-NonInteractive", "-Command", $"& '{script ?? File}' {arguments}; exit $LASTEXITCODE");
+
+    /// <summary>As <see cref="RunAsync"/> for each call in turn, in one PowerShell: its start takes longer than most calls.</summary>
+    public static async Task<Result[]> RunEachAsync(IReadOnlyCollection<string> calls, string? script = null)
+    {
+        var lines = calls.Select(arguments => $"""
+            $global:LASTEXITCODE = 0
+            & '{script ?? File}' {arguments}
+            '{EndOfCall}' + $LASTEXITCODE
+            [Console]::Error.Write('{EndOfCall}')
+            """);
+        var all = await StartAsync("dotnet", PowerShell, "-NoProfile", "-NonInteractive", "-Command", string.Join('\n', lines));
+        var errors = all.Error.Split(EndOfCall);
+        var results = new List<Result>();
+        var output = new List<string>();
+        foreach (var line in all.Output)
+        {
+            if (line.StartsWith(EndOfCall, StringComparison.Ordinal))
+            {
+                results.Add(new Result(output, errors[results.Count], int.Parse(line[EndOfCall.Length..], CultureInfo.InvariantCulture)));
+                output = [];
+            }
+            else
+            {
+                output.Add(line);
+            }
+        }
+
+        Assert.True(results.Count == calls.Count, $"PowerShell ended after {results.Count} of {calls.Count} calls: {all.Text}\n{all.Error}");
+        return [.. results];
+    }
 
     public static async Task<Result> StartAsync(string program, params string[] arguments)
     {

@@ -2,37 +2,39 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
+[Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
 public sealed class BuildScriptTests
 {
     private static readonly string[] Targets = ["build", "test", "bench", "publish", "pack", "release", "clean", "help"];
 
-    [Theory]
-    [InlineData("")]
-    [InlineData("help")]
-    public async Task Without_a_target_or_asked_for_help_it_lists_its_targets(string arguments)
+    private static readonly (string Arguments, string Command)[] DryRuns =
+    [
+        ("build", "dotnet build Cluster.sln -c Release"),
+        ("build -Configuration Debug", "dotnet build Cluster.sln -c Debug"),
+        ("test", "dotnet test Cluster.sln -c Release"),
+        ("test --filter 'Name~a b'", "dotnet test Cluster.sln -c Release --filter 'Name~a b'"),
+        ("publish", "dotnet publish src/Node -c Release -o out/milena"),
+        ("pack", "dotnet pack Cluster.sln -c Release -o out/packages"),
+        ("release", "bash deploy/release.sh out/release -c Release"),
+        ("publish -c Debug -Output:here", "dotnet publish src/Node -c Debug -o here"),
+        ("pack -Conf Debug --output here", "dotnet pack Cluster.sln -c Debug -o here"),
+        ("build -target:Rebuild -o here", "dotnet build Cluster.sln -c Release -o here -target:Rebuild"),
+    ];
+
+    [Fact]
+    public async Task Without_a_target_or_asked_for_help_it_lists_its_targets() => Assert.All(await BuildScript.RunEachAsync(["", "help"]), result =>
     {
-        var result = await BuildScript.RunAsync(arguments);
         Assert.Equal(("", 0), (result.Error, result.ExitCode));
         Assert.All(Targets, target => Assert.Matches($@"(?m)^  {target}\s+\S", result.Text));
-    }
+    });
 
-    [Theory]
-    [InlineData("build", "dotnet build Cluster.sln -c Release")]
-    [InlineData("build -Configuration Debug", "dotnet build Cluster.sln -c Debug")]
-    [InlineData("test", "dotnet test Cluster.sln -c Release")]
-    [InlineData("test --filter 'Name~a b'", "dotnet test Cluster.sln -c Release --filter 'Name~a b'")]
-    [InlineData("publish", "dotnet publish src/Node -c Release -o out/milena")]
-    [InlineData("pack", "dotnet pack Cluster.sln -c Release -o out/packages")]
-    [InlineData("release", "bash deploy/release.sh out/release -c Release")]
-    [InlineData("publish -c Debug -Output:here", "dotnet publish src/Node -c Debug -o here")]
-    [InlineData("pack -Conf Debug --output here", "dotnet pack Cluster.sln -c Debug -o here")]
-    [InlineData("build -target:Rebuild -o here", "dotnet build Cluster.sln -c Release -o here -target:Rebuild")]
-    public async Task A_dry_run_prints_the_command_of_its_target(string arguments, string command)
+    [Fact]
+    public async Task A_dry_run_prints_the_command_of_its_target()
     {
-        var result = await BuildScript.RunAsync($"{arguments} -DryRun");
-        Assert.Equal(("", 0), (result.Error, result.ExitCode));
-        Assert.Equal(command, result.Output[^1]);
+        var results = await BuildScript.RunEachAsync([.. DryRuns.Select(run => $"{run.Arguments} -DryRun")]);
+        Assert.All(results, result => Assert.Equal(("", 0), (result.Error, result.ExitCode)));
+        Assert.Equal(DryRuns.Select(run => run.Command), results.Select(result => result.Output[^1]));
     }
 
     [SkippableTheory]
@@ -87,10 +89,11 @@ public sealed class BuildScriptTests
         string[] written = ["src/A/A.cs", "tests/A.Tests/bin.cs", "data/00000000000000000000.log"];
         Array.ForEach([.. built, .. written], copy.AddFile);
 
-        var dryRun = await BuildScript.RunAsync("clean -DryRun", copy.Script);
+        var harmless = await BuildScript.RunEachAsync(["clean -DryRun", "clean -Dry:true", "clean --only-some"], copy.Script);
+        var dryRun = harmless[0];
         Assert.Equal(["delete out", "delete src/A/bin", "delete src/A/obj", "delete tests/A.Tests/bin"], dryRun.Output.Order(StringComparer.Ordinal));
-        Assert.Equal(dryRun.Output, (await BuildScript.RunAsync("clean -Dry:true", copy.Script)).Output);
-        Assert.Equal(2, (await BuildScript.RunAsync("clean --only-some", copy.Script)).ExitCode);
+        Assert.Equal(dryRun.Output, harmless[1].Output);
+        Assert.Equal(2, harmless[2].ExitCode);
         Assert.All(built, file => Assert.True(copy.Has(file), file));
 
         var result = await BuildScript.RunAsync("clean", copy.Script);

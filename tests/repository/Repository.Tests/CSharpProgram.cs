@@ -18,10 +18,14 @@ internal static class CSharpProgram
         global using System.Threading.Tasks;
         """;
 
+    /// <summary>The process has one console.</summary>
+    private static readonly SemaphoreSlim ConsoleInUse = new(1);
+
     /// <returns>What it wrote to the console.</returns>
     public static async Task<string> RunAsync(string source)
     {
         var entryPoint = Compile(source).EntryPoint!;
+        await ConsoleInUse.WaitAsync();
         var standardOutput = Console.Out;
         var output = new StringWriter();
         Console.SetOut(TextWriter.Synchronized(output));
@@ -36,6 +40,7 @@ internal static class CSharpProgram
         finally
         {
             Console.SetOut(standardOutput);
+            ConsoleInUse.Release();
         }
 
         return output.ToString();

@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>What the nuspecs say about Milena's other packages.</summary>
+[Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
 public sealed class PackageDependencyTests : IDisposable
 {

@@ -11,6 +11,7 @@ namespace Milena.Repository.Tests;
 /// Packs the packages and uses them as a stranger does: outside of the repository, with an empty cache for Milena's packages, so that no older
 /// package is taken for the new one.
 /// </summary>
+[Collection(BuildScript.Collection)]
 public sealed partial class PackagesTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-packages-").FullName;

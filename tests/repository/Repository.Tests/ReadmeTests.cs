@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>Does what README.md tells its reader to do.</summary>
+[Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
 public sealed class ReadmeTests
 {

@@ -7,6 +7,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>The version that <c>deploy/releases.md</c> names, and the files that <c>deploy/release.sh</c> builds.</summary>
+[Collection(BuildScript.Collection)]
 public sealed class ReleaseTests : IDisposable
 {
     private const string Notice = "THIRD-PARTY-NOTICES.txt";

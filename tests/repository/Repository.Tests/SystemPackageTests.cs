@@ -9,6 +9,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>The packages that <c>deploy/package.sh</c> builds, in folders of their own and not on this machine's system.</summary>
+[Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
 public sealed class SystemPackageTests : IDisposable
 {

@@ -3,6 +3,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>The script that installs a node as a service of Windows, as far as it says what it would do.</summary>
+[Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
 public sealed class WindowsServiceTests
 {
