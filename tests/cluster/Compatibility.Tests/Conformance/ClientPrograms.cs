@@ -118,7 +118,7 @@ public static class ClientPrograms
             var installed = Path.Combine(path, "node_modules", ".package-lock.json");
             if (File.GetLastWriteTimeUtc(installed) < File.GetLastWriteTimeUtc(Path.Combine(path, "package-lock.json")))
             {
-                Clients.Run("npm", null, ["ci", "--prefix", path, "--no-audit", "--no-fund"], TimeSpan.FromMinutes(8));
+                Clients.Run("npm", null, ["ci", "--prefix", path, "--no-audit", "--no-fund"], 3 * Wait.Timeout);
             }
 
             return [];
@@ -132,7 +132,9 @@ public static class ClientPrograms
         Skip.If(string.IsNullOrEmpty(libraries), "KAFKA_LIBS names no folder of Kafka's jars");
         Clients.Need("javac", "apt-get install default-jdk-headless");
         var classes = Directory.CreateTempSubdirectory("milena-java-").FullName;
-        Clients.Run("javac", null, ["-encoding", "UTF-8", "-cp", $"{libraries}/*", "-d", classes, Path.Combine(Sources, "java", $"{program}.java")]);
+        string[] quick = [.. QuickJava.Options.Select(option => $"-J{option}"), "-proc:none"];
+        var source = Path.Combine(Sources, "java", $"{program}.java");
+        Clients.Run("javac", null, [.. quick, "-encoding", "UTF-8", "-cp", $"{libraries}/*", "-d", classes, source]);
         return ["java", .. QuickJava.Options, "-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-cp", $"{classes}:{libraries}/*", program];
     }
 }

@@ -13,7 +13,7 @@ public sealed class WrittenByEveryClient : IDisposable
     private readonly ConcurrentDictionary<string, Lazy<string[]>> _topics = new();
     private readonly ConcurrentDictionary<string, Lazy<ILookup<string, string[]>>> _read = new();
 
-    public NodeProcess Node { get; } = new NodeProcess().Start("--set", "group.initial.rebalance.delay.ms=0");
+    public NodeProcess Node { get; } = SharedNode.Start(new NodeProcess());
 
     /// <summary>The topics that the client wrote, one for each codec.</summary>
     public string[] TopicsOf(string client) =>

@@ -9,7 +9,7 @@ public sealed class DirectoryTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-directories-");
 
     [Fact]
-    public void The_metadata_log_lies_where_metadata_log_dir_says_and_is_found_again()
+    public void The_metadata_log_lies_where_metadata_log_dir_says_is_found_again_and_is_not_begun_anew_without_the_setting()
     {
         var metadata = PathOf("metadata");
         using (var node = new NodeProcess(PathOf("data")).Start("--set", $"metadata.log.dir={metadata}"))
@@ -21,21 +21,9 @@ public sealed class DirectoryTests : IDisposable
         Assert.True(Directory.Exists(Path.Combine(metadata, "__cluster_metadata-0")));
         Assert.True(File.Exists(Path.Combine(metadata, ".kafka_cleanshutdown")));
         Assert.False(Directory.Exists(Path.Combine(PathOf("data"), "__cluster_metadata-0")));
+        AssertRefused("set metadata.log.dir to where its folder __cluster_metadata-0 lies", PathOf("data"));
         using var again = new NodeProcess(PathOf("data")).Start("--set", $"metadata.log.dir={metadata}");
         Assert.Equal(["kept"], TopicsOf(again));
-    }
-
-    [Fact]
-    public void A_metadata_log_that_lies_elsewhere_is_not_begun_anew()
-    {
-        var metadata = PathOf("metadata");
-        using (var node = new NodeProcess(PathOf("data")).Start("--set", $"metadata.log.dir={metadata}"))
-        {
-            Create(node, "kept");
-            node.Stop();
-        }
-
-        AssertRefused("set metadata.log.dir to where its folder __cluster_metadata-0 lies", PathOf("data"));
     }
 
     [Fact]

@@ -33,13 +33,12 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
         SharedNode.Start(node);
         var later = new Flow(node, topic);
         using var resumed = new Member(client, group, later);
+        var others = new Flow(node, topic);
+        using var independent = new Member(client, $"{client}-other", others);
         await later.WriteAsync(30);
         await resumed.LeaveAsync();
         // Everything was committed by those who left, so nothing old comes again.
         Assert.Equal(30, later.Count);
-
-        var others = new Flow(node, topic);
-        using var independent = new Member(client, $"{client}-other", others);
         await others.WaitForAsync(seen.Written + later.Written);
         await independent.LeaveAsync();
     }
@@ -112,13 +111,11 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
         }
     }
 
-    private static void CreateTopic(NodeProcess node, string topic) => Conformance.Clients.Python(
-        "import sys\nfrom confluent_kafka.admin import *\n"
-        + "admin = AdminClient({'bootstrap.servers': sys.argv[1]})\n"
-        + "[done.result(120) for done in admin.create_topics([NewTopic(sys.argv[2], int(sys.argv[3]), 1)]).values()]",
-        node.Address,
-        topic,
-        $"{Partitions}");
+    private static void CreateTopic(NodeProcess node, string topic)
+    {
+        using var client = new WireClient("127.0.0.1", node.Port);
+        client.CreateTopic(topic, Partitions);
+    }
 
     /// <summary>
     /// Records that are written to a topic, and their places that the members of a group have seen: each counts once however often it was delivered.

@@ -14,7 +14,7 @@ public sealed class OrdersOfEveryClient : IDisposable
     {
         var registry = $"127.0.0.1:{FreePorts.One()}";
         Registry = $"http://{registry}";
-        Node = new NodeProcess().Start("--registry-listen", registry, "--set", "group.initial.rebalance.delay.ms=0");
+        Node = SharedNode.Start(new NodeProcess(), "--registry-listen", registry);
     }
 
     public NodeProcess Node { get; }

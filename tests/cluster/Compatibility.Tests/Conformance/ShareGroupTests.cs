@@ -13,8 +13,9 @@ public sealed class ShareGroupTests : IDisposable
     private const int Records = 30;
     private const sbyte GroupResource = 32;
 
-    private readonly NodeProcess _node = new NodeProcess()
-        .Start("--set", "share.coordinator.state.topic.num.partitions=4", "--set", "offsets.topic.num.partitions=4");
+    private readonly NodeProcess _node = SharedNode.Start(
+        new NodeProcess(), "--set", "share.coordinator.state.topic.num.partitions=4",
+        "--set", "group.share.min.heartbeat.interval.ms=300", "--set", "group.share.heartbeat.interval.ms=300");
 
     public void Dispose() => _node.Dispose();
 

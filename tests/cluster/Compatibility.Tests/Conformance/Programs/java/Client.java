@@ -91,18 +91,17 @@ public class Client {
         return new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
     }
 
+    /** One consumer reads all topics, because closing one waits for its open fetch. */
     private static void read(String address, int count, List<String> topics) {
-        for (var topic : topics) {
-            try (var consumer = consumer(address, null)) {
-                var partitions = IntStream.range(0, 3).mapToObj(p -> new TopicPartition(topic, p)).toList();
-                consumer.assign(partitions);
-                consumer.seekToBeginning(partitions);
-                for (var left = count; left > 0; ) {
-                    for (var r : consumer.poll(Duration.ofSeconds(30))) {
-                        var n = new String(r.headers().lastHeader("n").value());
-                        System.out.println(String.join("\t", topic, "" + r.partition(), r.key() == null ? "-" : r.key(), r.value() == null ? "-" : r.value(), n));
-                        left--;
-                    }
+        try (var consumer = consumer(address, null)) {
+            var partitions = topics.stream().flatMap(topic -> IntStream.range(0, 3).mapToObj(p -> new TopicPartition(topic, p))).toList();
+            consumer.assign(partitions);
+            consumer.seekToBeginning(partitions);
+            for (var left = count * topics.size(); left > 0; ) {
+                for (var r : consumer.poll(Duration.ofSeconds(30))) {
+                    var n = new String(r.headers().lastHeader("n").value());
+                    System.out.println(String.join("\t", r.topic(), "" + r.partition(), r.key() == null ? "-" : r.key(), r.value() == null ? "-" : r.value(), n));
+                    left--;
                 }
             }
         }
