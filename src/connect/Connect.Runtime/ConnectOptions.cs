@@ -69,6 +69,9 @@ public sealed record ConnectOptions
     /// <summary>How often a worker checks whether secrets of its connectors have changed.</summary>
     public TimeSpan LookAtSecretsEvery { get; init; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>The time between two heartbeats in the group of workers. A worker learns of a rebalance with its next heartbeat.</summary>
+    internal TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromSeconds(3);
+
     /// <summary>Defaults for connectors, by Kafka's names: <c>key.converter</c>, <c>offset.flush.interval.ms</c>.</summary>
     public IReadOnlyDictionary<string, string?> Settings { get; init; } = new ReadOnlyDictionary<string, string?>(new Dictionary<string, string?>
     {

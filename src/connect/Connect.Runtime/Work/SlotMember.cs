@@ -38,7 +38,8 @@ internal sealed partial class SlotMember(
                 Assignors = [Assignor.CooperativeSticky],
                 OffsetReset = OffsetReset.Latest,
                 AutoCommitInterval = TimeSpan.Zero,
-                SessionTimeout = SessionTimeout
+                SessionTimeout = SessionTimeout,
+                HeartbeatInterval = options.HeartbeatInterval,
             });
         consumer.Subscribe([options.OffsetTopic], new RebalanceCallbacks
         {

@@ -67,6 +67,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
             Plugins = [typeof(ConnectInTest).Assembly],
             MinRestartPause = RestartPause,
             LookAtSecretsEvery = TimeSpan.FromMilliseconds(200),
+            HeartbeatInterval = TimeSpan.FromMilliseconds(200),
             Settings = settings,
         };
         var worker = await ConnectServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), options, new OwnLogs(_logs));

@@ -15,6 +15,7 @@ public sealed class WholeNode : IAsyncLifetime, IDisposable
         "--set", "allow.everyone.if.no.acl.found=true",
         "--set", "super.users=User:ANONYMOUS;User:root",
         "--set", "offsets.topic.num.partitions=1",
+        "--set", "group.initial.rebalance.delay.ms=0",
         "--set", "ksql.server.command.response.timeout.ms=60000");
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("milena-resources-").FullName;

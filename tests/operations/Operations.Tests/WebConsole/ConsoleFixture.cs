@@ -77,7 +77,7 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
     {
         _node.Start(
             "--registry-listen", Registry.Authority, "--connect-listen", Connect.Authority, "--sql-listen", Sql.Authority, "--console-listen",
-            Console.Authority);
+            Console.Authority, "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4");
         // The console is served a little later than Kafka clients.
         return WaitForConsoleAsync(_node, Console);
     }

@@ -142,7 +142,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         "--set", "ssl.keystore.type=PEM",
         "--set", $"ssl.keystore.location={_certificates.IssueFile("node.pem", "CN=node", DateTimeOffset.UtcNow.AddYears(-1).AddDays(5))}",
         "--set", $"milena.alerts.webhook.url={webhook}", "--set", "milena.alerts.interval-ms=500", "--set", "milena.alerts.hold-ms=0",
-        "--set", "group.initial.rebalance.delay.ms=0");
+        "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4");
 
     private async Task CreateAsync(string name, string[] settings)
     {

@@ -23,7 +23,8 @@ public sealed class MirrorPageTests(ConsoleFixture console)
         await console.Client.Admin.CreateTopicAsync("mirrored", 1);
         await console.Client.SendAsync("mirrored", "key", "from the source");
         var (address, health) = (new Uri($"http://127.0.0.1:{FreePorts.One()}"), new Uri($"http://127.0.0.1:{FreePorts.One()}"));
-        using var node = new NodeProcess().Start("--console-listen", address.Authority, "--metrics-listen", health.Authority);
+        using var node = new NodeProcess().Start(
+            "--console-listen", address.Authority, "--metrics-listen", health.Authority, "--set", "milena.alerts.interval-ms=500");
         await using var client = MilenaClient.Connect(node.Address);
         await client.Admin.StartMirrorAsync(
             "old", new Dictionary<string, string> { ["bootstrap.servers"] = console.Address, ["topics"] = "mirrored", ["switch.quiet.ms"] = "100" });
