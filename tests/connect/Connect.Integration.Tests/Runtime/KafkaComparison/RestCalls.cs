@@ -16,7 +16,10 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
     private readonly HttpClient _http = new() { BaseAddress = worker, Timeout = Wait.Timeout };
 
     public static IReadOnlyList<string> Read(string table) =>
-        [.. File.ReadLines(Path.Combine(AppContext.BaseDirectory, "Runtime", "KafkaComparison", table)).Where(line => line.Length > 0 && line[0] != '#')];
+    [
+        .. File.ReadLines(Path.Combine(AppContext.BaseDirectory, "Runtime", "KafkaComparison", table))
+            .Where(line => line.Length > 0 && line[0] != '#'),
+    ];
 
     /// <returns>What it answered, with the same words for what differs between workers; null for a line that only waits.</returns>
     public async Task<RestAnswer?> RunAsync(string line)
