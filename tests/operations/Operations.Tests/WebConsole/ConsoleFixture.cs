@@ -61,6 +61,13 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
         return page;
     }
 
+    /// <summary>The SQL editor of a new window, once its script has drawn the empty text. Keys that are pressed earlier run nothing.</summary>
+    public static async Task<ILocator> SqlEditorAsync(IPage page)
+    {
+        await Assertions.Expect(page.Locator(".sql-editor pre")).ToHaveJSPropertyAsync("textContent", "\n");
+        return page.GetByRole(AriaRole.Combobox, new() { Name = "SQL statements" });
+    }
+
     /// <summary>A second node, started for the first test that needs logins.</summary>
     public async Task<ClosedNode> ClosedAsync()
     {

@@ -16,7 +16,7 @@ public sealed class SqlPageTests(ConsoleFixture console)
         await sql.InsertAsync("asked", new { Id = 1, Colour = "<b>RED</b>" });
 
         var page = await console.OpenAsync("sql");
-        var editor = page.GetByRole(AriaRole.Combobox, new() { Name = "SQL statements" });
+        var editor = await ConsoleFixture.SqlEditorAsync(page);
         // What the page knows of streams comes a moment after it.
         await Expect(page.GetByText("CSAS_ASKED_RED", new() { Exact = false }).First).ToBeVisibleAsync();
         await editor.PressSequentiallyAsync("SELECT colr FROM ask");

@@ -48,7 +48,7 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
 
         var page = await console.OpenAsync("sql?tab=topics&search=room.heat");
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Make a stream for room.heat" })).ToBeVisibleAsync();
-        var editor = page.GetByRole(AriaRole.Combobox, new() { Name = "SQL statements" });
+        var editor = await ConsoleFixture.SqlEditorAsync(page);
         await editor.FillAsync("SELECT * FROM room_heat;");
         await editor.PressAsync("Control+Enter");
         await page.GetByText("room.heat is a topic.").GetByRole(AriaRole.Button).ClickAsync();
