@@ -1,14 +1,13 @@
 using System.Reflection;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
+using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
 /// <summary>Compiles and runs a program of top-level statements, as a new console project would with the packages of this test.</summary>
 internal static class CSharpProgram
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(4);
-
     public const string ImplicitUsings = """
         global using System;
         global using System.Collections.Generic;
@@ -19,24 +18,29 @@ internal static class CSharpProgram
         global using System.Threading.Tasks;
         """;
 
+    /// <summary>The process has one console.</summary>
+    private static readonly SemaphoreSlim ConsoleInUse = new(1);
+
     /// <returns>What it wrote to the console.</returns>
     public static async Task<string> RunAsync(string source)
     {
         var entryPoint = Compile(source).EntryPoint!;
+        await ConsoleInUse.WaitAsync();
         var standardOutput = Console.Out;
         var output = new StringWriter();
         Console.SetOut(TextWriter.Synchronized(output));
         try
         {
-            await Task.Run(() => entryPoint.Invoke(null, [Array.Empty<string>()])).WaitAsync(Timeout);
+            await Task.Run(() => entryPoint.Invoke(null, [Array.Empty<string>()])).InTime();
         }
         catch (TimeoutException)
         {
-            throw new TimeoutException($"The program did not end within {Timeout}; it printed '{output}'.");
+            throw new TimeoutException($"The program did not end within {Wait.Timeout}; it printed '{output}'.");
         }
         finally
         {
             Console.SetOut(standardOutput);
+            ConsoleInUse.Release();
         }
 
         return output.ToString();

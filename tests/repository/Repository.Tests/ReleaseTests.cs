@@ -1,12 +1,13 @@
 using System.IO.Compression;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Milena.Conformance.Tests;
+using Milena.Compatibility.Tests.Conformance;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
 /// <summary>The version that <c>deploy/releases.md</c> names, and the files that <c>deploy/packaging/release.sh</c> builds.</summary>
+[Collection(BuildScript.Collection)]
 public sealed class ReleaseTests : IDisposable
 {
     private const string Notice = "THIRD-PARTY-NOTICES.txt";

@@ -1,3 +1,4 @@
+using Milena.Compatibility.Tests.Differential;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;
