@@ -14,6 +14,9 @@ internal abstract class Group(string id)
 
     public virtual GroupState State { get; protected set; } = GroupState.Empty;
 
+    /// <summary>The state in the last <see cref="GroupStateChanged"/>.</summary>
+    public GroupState PublishedState { get; set; } = GroupState.Empty;
+
     /// <summary>The protocol that the members use with each other or with the coordinator; null until a member joins.</summary>
     public string? ProtocolType { get; set; }
 

@@ -121,6 +121,11 @@ public sealed class GroupCoordinator : ICoordinator
         {
             kind.Loaded(step);
         }
+
+        foreach (var group in _groups.All)
+        {
+            PublishState(group, effects);
+        }
     }
 
     public void Handle(in CoordinatorRequest request, DateTimeOffset now, CoordinatorEffects effects)
@@ -155,6 +160,7 @@ public sealed class GroupCoordinator : ICoordinator
         {
             if (kind.TryHandle(request, step))
             {
+                PublishState(GroupOf(request.Request), effects);
                 return;
             }
         }
@@ -181,6 +187,7 @@ public sealed class GroupCoordinator : ICoordinator
         {
             if (kind.TryFire(timer, step))
             {
+                PublishState(timer.Owner, effects);
                 return;
             }
         }
@@ -212,6 +219,36 @@ public sealed class GroupCoordinator : ICoordinator
     /// <summary>In order of group id.</summary>
     public IReadOnlyList<GroupSnapshot> Snapshot() =>
         [.. _groups.All.OrderBy(group => group.Id, StringComparer.Ordinal).Select(GroupSnapshot.Of)];
+
+    /// <summary>Null for a request that changes the state of no group.</summary>
+    private static string? GroupOf(IRequestMessage request) => request switch
+    {
+        JoinGroupRequest join => join.GroupId,
+        SyncGroupRequest sync => sync.GroupId,
+        LeaveGroupRequest leave => leave.GroupId,
+        ConsumerGroupHeartbeatRequest heartbeat => heartbeat.GroupId,
+        ShareGroupHeartbeatRequest heartbeat => heartbeat.GroupId,
+        StreamsGroupHeartbeatRequest heartbeat => heartbeat.GroupId,
+        _ => null,
+    };
+
+    private static void PublishState(Group group, CoordinatorEffects effects)
+    {
+        if (group.State is var state && state != group.PublishedState)
+        {
+            group.PublishedState = state;
+            effects.Events.Add(new GroupStateChanged(group.Id, state));
+        }
+    }
+
+    private void PublishState(string? groupId, CoordinatorEffects effects)
+    {
+        // Only classic groups change their state without records. For the others, computing it may visit every member.
+        if (groupId is not null && _groups.TryGet(groupId, out Group? group) && (effects.Appends || group is ClassicGroup))
+        {
+            PublishState(group, effects);
+        }
+    }
 
     private Step StepAt(DateTimeOffset now, CoordinatorEffects effects) => new(now, _cluster(), effects);
 

@@ -86,7 +86,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         (_kind, _replica, _leaderEpoch, _directory) = (kind, replica, leaderEpoch, directory);
         _timers = new CoordinatorTimers(kind.Time, Self);
-        _pending = new PendingSteps(StartCall);
+        _pending = new PendingSteps(StartCall, Context.System.EventStream.Publish);
         Receive<Serve>(serve => OnServe(serve.Request));
         Receive<CoordinatorTimers.Due>(OnTimerDue);
         Receive<Apply>(OnApply);
@@ -216,7 +216,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
         else if (_pending.IsEmpty)
         {
-            _pending.Finish(_effects.Replies, _effects.Calls);
+            _pending.Finish(_effects.Replies, _effects.Calls, _effects.Events);
         }
         else
         {

@@ -58,6 +58,9 @@ public sealed class CoordinatorEffects
     /// </summary>
     public List<object> Calls { get; } = [];
 
+    /// <summary>Published on the node's event stream when the step's responses are sent.</summary>
+    public List<object> Events { get; } = [];
+
     /// <summary>The producer in whose transaction the step's records, or its marker, are written; null outside of transactions.</summary>
     public TransactionalProducer? Producer { get; set; }
 
@@ -81,6 +84,7 @@ public sealed class CoordinatorEffects
         Replies.Clear();
         Timers.Clear();
         Calls.Clear();
+        Events.Clear();
         Producer = null;
         Marker = null;
     }

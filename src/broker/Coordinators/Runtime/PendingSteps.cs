@@ -5,7 +5,8 @@ namespace Milena.Coordinators.Runtime;
 
 /// <summary>Steps whose responses and calls wait until their own or earlier records are committed, in the order in which the steps ran.</summary>
 /// <param name="start">Begins a call.</param>
-internal sealed class PendingSteps(Action<object> start)
+/// <param name="publish">Publishes an event.</param>
+internal sealed class PendingSteps(Action<object> start, Action<object> publish)
 {
     private readonly Queue<Step> _waiting = new();
 
@@ -13,7 +14,8 @@ internal sealed class PendingSteps(Action<object> start)
     private readonly HashSet<CoordinatorReply> _unanswered = [];
     private long _lastNumber;
 
-    private sealed class Step(long number, bool isCommitted, long? ended, (object ReplyTo, IResponseMessage Response)[] replies, object[] calls)
+    private sealed class Step(
+        long number, bool isCommitted, long? ended, (object ReplyTo, IResponseMessage Response)[] replies, object[] calls, object[] events)
     {
         public long Number => number;
 
@@ -22,6 +24,7 @@ internal sealed class PendingSteps(Action<object> start)
         public bool IsCommitted { get; set; } = isCommitted;
         public (object ReplyTo, IResponseMessage Response)[] Replies => replies;
         public object[] Calls => calls;
+        public object[] Events => events;
     }
 
     public bool IsEmpty => _waiting.Count == 0;
@@ -36,8 +39,8 @@ internal sealed class PendingSteps(Action<object> start)
     /// <returns>The step's number, for <see cref="Committed"/>.</returns>
     public long Add(bool appends, CoordinatorEffects effects)
     {
-        _waiting.Enqueue(
-            new Step(++_lastNumber, !appends, effects.Marker is null ? null : effects.Producer?.Id, [.. effects.Replies], [.. effects.Calls]));
+        var ended = effects.Marker is null ? null : effects.Producer?.Id;
+        _waiting.Enqueue(new Step(++_lastNumber, !appends, ended, [.. effects.Replies], [.. effects.Calls], [.. effects.Events]));
         return _lastNumber;
     }
 
@@ -54,17 +57,22 @@ internal sealed class PendingSteps(Action<object> start)
         while (_waiting.TryPeek(out var next) && next.IsCommitted)
         {
             _waiting.Dequeue();
-            Finish(next.Replies, next.Calls);
+            Finish(next.Replies, next.Calls, next.Events);
         }
     }
 
-    /// <summary>Sends a step's responses and starts its calls.</summary>
-    public void Finish(IReadOnlyList<(object ReplyTo, IResponseMessage Response)> replies, IReadOnlyList<object> calls)
+    /// <summary>Sends a step's responses, starts its calls and publishes its events.</summary>
+    public void Finish(IReadOnlyList<(object ReplyTo, IResponseMessage Response)> replies, IReadOnlyList<object> calls, IReadOnlyList<object> events)
     {
         Answer(replies);
         foreach (var call in calls)
         {
             start(call);
+        }
+
+        foreach (var @event in events)
+        {
+            publish(@event);
         }
     }
 
