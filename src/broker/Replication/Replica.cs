@@ -15,6 +15,7 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     public const int NotSealed = -1;
 
     private Log _log = log;
+    private PublishedHistory? _history;
     private int _sealedEpoch = NotSealed;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Leadership _leadership = Leadership.None;
@@ -31,6 +32,20 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     {
         get => Volatile.Read(ref _log);
         internal set => Volatile.Write(ref _log, value);
+    }
+
+    /// <summary>The actor's persistent state, by which it truncates and deletes, and by which requests about leader epochs are answered.</summary>
+    /// <remarks>
+    /// The log also writes to the journal's files, together with its records: when a fetched batch begins an epoch, and at a truncation, retention,
+    /// a repair or a move. The state then continues from the journal's head, as from a snapshot. Every read checks that, so the state cannot lag.
+    /// </remarks>
+    public ReplicaHistory History
+    {
+        get
+        {
+            var head = ReplicaFactJournal.HeadOf(Log);
+            return Volatile.Read(ref _history) is { } published && published.JournalHead == head ? published.State : head;
+        }
     }
 
     /// <summary>Takes <see cref="ReplicaActor"/>'s commands; <c>Tell</c> without a sender.</summary>
@@ -118,6 +133,17 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
 
     /// <summary>Publishes what the leader knows of each follower; empty while this broker does not lead.</summary>
     internal void LedWith(KeyValuePair<int, FollowerProgress>[] followers) => Volatile.Write(ref _followers, followers);
+
+    /// <param name="journalHead">What the journal held when the state was computed.</param>
+    internal void Publish(ReplicaHistory state, ReplicaHistory journalHead) => Volatile.Write(ref _history, new PublishedHistory(state, journalHead));
+
+    /// <summary>Where a leader epoch, or the largest known epoch below it, ends in this replica (KIP-101, KIP-279).</summary>
+    public EpochEnd EndOffsetForEpoch(int epoch)
+    {
+        // The end first: an end that is read later may lie in an epoch that the history does not have yet.
+        var logEndOffset = Log.LogEndOffset;
+        return History.Epochs.EndOf(epoch, logEndOffset);
+    }
 
     internal void End() => _ended.TrySetResult();
 
@@ -224,6 +250,8 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
 
         return leadership.IsLeader ? ErrorCode.None : ErrorCode.NotLeaderOrFollower;
     }
+
+    private sealed record PublishedHistory(ReplicaHistory State, ReplicaHistory JournalHead);
 }
 
 /// <summary>A replica's current role, and the partition's leader.</summary>

@@ -48,7 +48,7 @@ public sealed partial class ReplicaActor
     private bool _isAdded;
     private bool _isCopyDurable;
 
-    private FetchPosition Position => new(_replica.Leadership.Epoch, _replica.Log.LogEndOffset, _replica.Log.LeaderEpochs.Latest ?? -1);
+    private FetchPosition Position => new(_replica.Leadership.Epoch, _replica.Log.LogEndOffset, _replica.History.Epochs.Latest ?? -1);
 
     private void Follow(PartitionRegistration registration)
     {
@@ -189,7 +189,7 @@ public sealed partial class ReplicaActor
     {
         var log = _replica.Log;
         // If this log does not have the leader's epoch, drop its later epochs first. The next fetch then asks with an earlier epoch.
-        var own = log.EndOffsetForEpoch(truncate.Epoch);
+        var own = _replica.EndOffsetForEpoch(truncate.Epoch);
         var offset = own == EpochEnd.Unknown ? truncate.EndOffset
             : own.Epoch == truncate.Epoch ? Math.Min(own.EndOffset, truncate.EndOffset)
             : own.EndOffset;
@@ -235,8 +235,7 @@ public sealed partial class ReplicaActor
     /// the leader may already count it as in sync.
     /// </summary>
     internal static bool BeginsTooLate(Replica replica, long leaderLogStartOffset) =>
-        replica.Log is var log && log.LogStartOffset == log.LogEndOffset && leaderLogStartOffset < log.LogStartOffset
-        && log.LeaderEpochs.Latest is null;
+        replica.History is { Epochs.Latest: null, LogStartOffset: var start } && start == replica.Log.LogEndOffset && leaderLogStartOffset < start;
 
     /// <summary>Runs a fetcher's command, unless the replica's role or fetch position has changed since the fetch.</summary>
     private async Task BroughtAsync(FetchPosition at, TaskCompletionSource<FollowResult> reply, Func<Task<FollowResult>> action)

@@ -35,9 +35,9 @@ public sealed partial class ReplicaActor
         append.Reply.SetResult(outcome);
         // The local start of a tiered log must wait until the store has the records.
         if (outcome.Error == ErrorCode.None && !log.Settings.RemoteStorageEnable
-            && Math.Min(append.LogStartOffset, _replica.HighWatermark) is var start && start > log.LogStartOffset)
+            && Math.Min(append.LogStartOffset, _replica.HighWatermark) is var start && start > _replica.History.LogStartOffset)
         {
-            Persist(new ReplicaFact.LogStartMoved(start), _ =>
+            PersistFact(new ReplicaFact.LogStartMoved(start), () =>
             {
                 ScheduleFileDeletion();
                 WakeAll();

@@ -25,7 +25,7 @@ public sealed partial class ReplicaActor
     /// </remarks>
     private bool HasPerhapsLostRecords(PartitionRegistration registration) =>
         !_hasAskedStore && _host.Tiers is not null && registration is { LeaderEpoch: > 0, Isr.Length: 1 }
-        && _replica.Log is { LogEndOffset: 0, Settings.RemoteStorageEnable: true, LeaderEpochs.Latest: null };
+        && _replica is { Log: { LogEndOffset: 0, Settings.RemoteStorageEnable: true }, History.Epochs.Latest: null };
 
     private void AskStore(Assign assign)
     {

@@ -61,9 +61,9 @@ public sealed partial class ReplicaActor
         {
             move.Reply.SetResult((ErrorCode.OffsetOutOfRange, -1));
         }
-        else if (offset <= _replica.Log.LogStartOffset)
+        else if (offset <= _replica.History.LogStartOffset)
         {
-            move.Reply.SetResult((ErrorCode.None, _replica.Log.LogStartOffset));
+            move.Reply.SetResult((ErrorCode.None, _replica.History.LogStartOffset));
         }
         else if (FlushesBeforeStartMoves && move.FlushedEnd is null)
         {
@@ -76,12 +76,12 @@ public sealed partial class ReplicaActor
         else
         {
             _movingStart = move;
-            Persist(new ReplicaFact.LogStartMoved(offset), _ =>
+            PersistFact(new ReplicaFact.LogStartMoved(offset), () =>
             {
                 _movingStart = null;
                 ScheduleFileDeletion();
                 WakeAll();
-                move.Reply.SetResult((ErrorCode.None, _replica.Log.LogStartOffset));
+                move.Reply.SetResult((ErrorCode.None, _replica.History.LogStartOffset));
             });
         }
     }
@@ -91,7 +91,7 @@ public sealed partial class ReplicaActor
 
     private void FollowLogStart(long logStartOffset)
     {
-        if (logStartOffset <= _replica.Log.LogStartOffset || _flushesForStart)
+        if (logStartOffset <= _replica.History.LogStartOffset || _flushesForStart)
         {
             return;
         }

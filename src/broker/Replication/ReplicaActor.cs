@@ -81,8 +81,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         PersistenceId = id.ToString();
         var log = OpenLog(host, id);
         _replica = new Replica(id, log.TopicPartition, log, Self);
-        // Nothing to recover: the journal is stored in the log's own files, which the log has already read.
-        Recover<ReplicaFact>(_ => { });
+        RecoverFacts();
         Command<Append>(OnAppend);
         Command<Barrier>(barrier => barrier.Reply.TrySetResult(_replica.Log.LogEndOffset));
         Command<Assign>(OnAssign);
@@ -200,9 +199,9 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         else if (registration.LeaderEpoch > current.Epoch || !current.IsLeader)
         {
             // Persist the epoch's start offset before its first record, because followers truncate their logs by it.
-            Persist(
+            PersistFact(
                 new ReplicaFact.EpochStarted(registration.LeaderEpoch, _replica.Log.LogEndOffset),
-                _ =>
+                () =>
                 {
                     Lead(registration, assign.MinInSyncReplicas);
                     AbortMirroredTransactions();

@@ -36,8 +36,10 @@ public sealed class LeaderEpochs
 
     public ImmutableArray<EpochStart> Starts => _starts;
 
+    public EpochHistory History => new(_starts);
+
     /// <summary>Null before the first batch.</summary>
-    public int? Latest => _starts is [.., var last] ? last.Epoch : null;
+    public int? Latest => History.Latest;
 
     internal uint Checksum => Crc32C.Compute(Encoding.ASCII.GetBytes(string.Join('\n', Lines())));
 
@@ -54,50 +56,13 @@ public sealed class LeaderEpochs
     /// <summary>
     /// Records that <paramref name="epoch"/> starts at <paramref name="startOffset"/>. An epoch that is not newer than the latest is ignored.
     /// </summary>
-    internal bool Assign(int epoch, long startOffset, bool write = true)
-    {
-        if (epoch < 0 || (Latest is { } latest && epoch <= latest)) return false;
-        Begin(epoch, startOffset, write);
-        return true;
-    }
+    internal bool Assign(int epoch, long startOffset, bool write = true) => Update(History.Begin(epoch, startOffset), write);
 
-    // Separate from Assign, because every append calls Assign and would allocate the closure.
-    private void Begin(int epoch, long startOffset, bool write)
-    {
-        // Drop earlier epochs that start at this offset or above: they have no records.
-        _starts = _starts.RemoveAll(start => start.StartOffset >= startOffset).Add(new EpochStart(epoch, startOffset));
-        if (write) Write(sync: false);
-    }
+    /// <inheritdoc cref="EpochHistory.EndOf"/>
+    public EpochEnd EndOf(int epoch, long logEndOffset) => History.EndOf(epoch, logEndOffset);
 
-    /// <summary>Where <paramref name="epoch"/>, or the largest known epoch below it, ends.</summary>
-    public EpochEnd EndOf(int epoch, long logEndOffset)
-    {
-        var starts = _starts;
-        if (starts.IsEmpty || epoch < 0 || epoch > starts[^1].Epoch) return EpochEnd.Unknown;
-        // From the end, because followers ask for the latest epoch with every fetch.
-        var endOffset = logEndOffset;
-        for (var at = starts.Length - 1; at >= 0; at--)
-        {
-            if (starts[at].Epoch <= epoch) return new EpochEnd(starts[at].Epoch, endOffset);
-            endOffset = starts[at].StartOffset;
-        }
-        // An epoch that is older than the whole list ends where the list begins.
-        return new EpochEnd(epoch, endOffset);
-    }
-
-    /// <summary>The epoch that wrote <paramref name="offset"/>; null if the offset is below all known epochs.</summary>
-    public int? EpochOf(long offset)
-    {
-        var starts = _starts;
-        int low = 0, high = starts.Length - 1;
-        while (low <= high)
-        {
-            var middle = (low + high) >>> 1;
-            if (starts[middle].StartOffset <= offset) low = middle + 1;
-            else high = middle - 1;
-        }
-        return high < 0 ? null : starts[high].Epoch;
-    }
+    /// <inheritdoc cref="EpochHistory.EpochOf"/>
+    public int? EpochOf(long offset) => History.EpochOf(offset);
 
     /// <summary>
     /// The offset below which this log and another one have the same history. An epoch has one leader, so two logs agree up to the earlier end of the
@@ -127,21 +92,10 @@ public sealed class LeaderEpochs
     }
 
     /// <returns>True if an epoch was removed.</returns>
-    internal bool TruncateFromEnd(long endOffset, bool write = true)
-    {
-        var kept = _starts.RemoveAll(start => start.StartOffset >= endOffset);
-        if (kept.Length == _starts.Length) return false;
-        Replace(kept, write);
-        return true;
-    }
+    internal bool TruncateFromEnd(long endOffset, bool write = true) => Update(History.TruncateFromEnd(endOffset), write);
 
-    /// <summary>Moves the start of the epoch that covers <paramref name="startOffset"/> to that offset, and removes earlier epochs.</summary>
-    internal void TruncateFromStart(long startOffset)
-    {
-        if (EpochOf(startOffset) is not { } covering) return;
-        var kept = _starts.RemoveAll(start => start.StartOffset <= startOffset).Insert(0, new EpochStart(covering, startOffset));
-        if (kept[0] != _starts[0] || kept.Length != _starts.Length) Replace(kept);
-    }
+    /// <inheritdoc cref="EpochHistory.TruncateFromStart"/>
+    internal void TruncateFromStart(long startOffset) => Update(History.TruncateFromStart(startOffset), write: true);
 
     internal void Clear()
     {
@@ -172,6 +126,14 @@ public sealed class LeaderEpochs
     }
 
     private IEnumerable<string> Lines() => _starts.Select(start => string.Create(CultureInfo.InvariantCulture, $"{start.Epoch} {start.StartOffset}"));
+
+    /// <returns>False if nothing has changed.</returns>
+    private bool Update(EpochHistory history, bool write)
+    {
+        if (history.Starts == _starts) return false;
+        Replace(history.Starts, write);
+        return true;
+    }
 
     private void Replace(ImmutableArray<EpochStart> starts, bool write = true)
     {

@@ -407,8 +407,8 @@ public sealed class FetchReader(BrokerContext broker)
     {
         // Only damage gives a follower's batch an epoch that has not begun yet. An unknown epoch in the response would not make it truncate.
         var isImpossible = isFollower && state.CurrentLeaderEpoch >= 0 && state.LastFetchedEpoch > state.CurrentLeaderEpoch;
-        var asked = isImpossible ? Math.Min(state.LastFetchedEpoch, replica.Log.LeaderEpochs.Latest ?? int.MaxValue) : state.LastFetchedEpoch;
-        var (epoch, endOffset) = replica.Log.EndOffsetForEpoch(asked);
+        var asked = isImpossible ? Math.Min(state.LastFetchedEpoch, replica.History.Epochs.Latest ?? int.MaxValue) : state.LastFetchedEpoch;
+        var (epoch, endOffset) = replica.EndOffsetForEpoch(asked);
         if (epoch == state.LastFetchedEpoch && endOffset >= state.FetchOffset)
         {
             return false;

@@ -133,7 +133,8 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
                 (answer.Offset, answer.LeaderEpoch) = (end, replica.Leadership.Epoch);
                 break;
             case Earliest or EarliestLocal:
-                (answer.Offset, answer.LeaderEpoch) = (log.LogStartOffset, log.LeaderEpochs.EpochOf(log.LogStartOffset) ?? -1);
+                var (epochs, start) = replica.History;
+                (answer.Offset, answer.LeaderEpoch) = (start, epochs.EpochOf(start) ?? -1);
                 break;
             case LatestTiered or EarliestPendingUpload:
                 // Where nothing is tiered, the answer for both is "no such offset".
@@ -161,7 +162,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
     /// reaches this offset, it could report an end before one that the client got earlier (KIP-207).
     /// </summary>
     private static long EpochStartOf(Replica replica) =>
-        replica.Log.LeaderEpochs.Starts is [.., var last] && last.Epoch == replica.Leadership.Epoch ? last.StartOffset : 0;
+        replica.History.Epochs.Starts is [.., var last] && last.Epoch == replica.Leadership.Epoch ? last.StartOffset : 0;
 
     private static ErrorCode NotAvailable(short version) =>
         version >= OffsetNotAvailableVersion ? ErrorCode.OffsetNotAvailable : ErrorCode.LeaderNotAvailable;
@@ -197,7 +198,7 @@ public sealed class OffsetForLeaderEpochHandler(BrokerContext broker) : ApiHandl
                     : broker.FindLeader(new TopicPartition(topic.Topic, partition.Partition), partition.CurrentLeaderEpoch, out replica);
                 if (answer.ErrorCode == ErrorCode.None)
                 {
-                    (answer.LeaderEpoch, answer.EndOffset) = replica!.Log.EndOffsetForEpoch(partition.LeaderEpoch);
+                    (answer.LeaderEpoch, answer.EndOffset) = replica!.EndOffsetForEpoch(partition.LeaderEpoch);
                 }
 
                 answers.Partitions.Add(answer);

@@ -62,12 +62,12 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
             case ListOffsetsHandler.LatestTiered:
                 if (tier.Map.Find(tier.CopiedTo - 1) is not null)
                 {
-                    (answer.Offset, answer.LeaderEpoch) = (tier.CopiedTo - 1, replica.Log.LeaderEpochs.EpochOf(tier.CopiedTo - 1) ?? -1);
+                    (answer.Offset, answer.LeaderEpoch) = (tier.CopiedTo - 1, replica.History.Epochs.EpochOf(tier.CopiedTo - 1) ?? -1);
                 }
 
                 return true;
             case ListOffsetsHandler.EarliestPendingUpload:
-                (answer.Offset, answer.LeaderEpoch) = (tier.CopiedTo, replica.Log.LeaderEpochs.EpochOf(tier.CopiedTo) ?? -1);
+                (answer.Offset, answer.LeaderEpoch) = (tier.CopiedTo, replica.History.Epochs.EpochOf(tier.CopiedTo) ?? -1);
                 return true;
         }
 

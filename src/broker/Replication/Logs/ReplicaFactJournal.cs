@@ -12,7 +12,8 @@ namespace Milena.Replication;
 /// </summary>
 /// <remarks>
 /// Sequence numbers count the facts that the files hold, so they start again from that count after a restart. Facts are few and small;
-/// they are written before the write is acknowledged, on the journal's own thread.
+/// they are written before the write is acknowledged, on the journal's own thread. The journal replays the files as the log has recovered
+/// them, so after a crash it replays no epoch and no start above the records that survived.
 /// </remarks>
 public sealed class ReplicaFactJournal : AsyncWriteJournal
 {
@@ -30,7 +31,7 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
     {
         var sequenceNr = 0L;
         var replayed = 0L;
-        foreach (var fact in FactsOf(ReplicaId.Parse(persistenceId)))
+        foreach (var fact in FactsOf(HeadOf(persistenceId)))
         {
             sequenceNr++;
             if (sequenceNr >= fromSequenceNr && sequenceNr <= toSequenceNr && replayed++ < max)
@@ -43,7 +44,7 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
     }
 
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
-        Task.FromResult((long)FactsOf(ReplicaId.Parse(persistenceId)).Count);
+        Task.FromResult(FactsOf(HeadOf(persistenceId)).LongCount());
 
     /// <remarks>
     /// A failed write is reported as rejected, and the call itself succeeds. Akka counts failed calls in one circuit breaker for the whole journal,
@@ -56,17 +57,25 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
         Task.FromException(new NotSupportedException("The facts of a replica are deleted with its log."));
 
-    /// <summary>The facts that a replica's files hold, oldest first.</summary>
-    private IReadOnlyList<ReplicaFact> FactsOf(ReplicaId id)
+    /// <summary>What the journal holds for a log now. The value is equal to an earlier one until the journal changes.</summary>
+    internal static ReplicaHistory HeadOf(Log log) => new(log.LeaderEpochs.History, log.LogStartOffset);
+
+    /// <summary>The facts that a replica's files hold. The log start comes first, so that applying it does not cut the epochs.</summary>
+    private static IEnumerable<ReplicaFact> FactsOf(ReplicaHistory head)
     {
-        if (_host.Logs.Find(id) is not { } log)
+        if (head.LogStartOffset > 0)
         {
-            return [];
+            yield return new ReplicaFact.LogStartMoved(head.LogStartOffset);
         }
 
-        var facts = log.LeaderEpochs.Starts.Select(ReplicaFact (start) => new ReplicaFact.EpochStarted(start.Epoch, start.StartOffset));
-        return [.. log.LogStartOffset > 0 ? facts.Append(new ReplicaFact.LogStartMoved(log.LogStartOffset)) : facts];
+        foreach (var start in head.Epochs.Starts)
+        {
+            yield return new ReplicaFact.EpochStarted(start.Epoch, start.StartOffset);
+        }
     }
+
+    private ReplicaHistory HeadOf(string persistenceId) =>
+        _host.Logs.Find(ReplicaId.Parse(persistenceId)) is { } log ? HeadOf(log) : ReplicaHistory.Empty;
 
     /// <returns>Why the write is rejected; null when it is done.</returns>
     private Exception? TryRecord(AtomicWrite write)

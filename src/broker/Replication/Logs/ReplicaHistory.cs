@@ -1,0 +1,17 @@
+using Milena.Storage;
+
+namespace Milena.Replication;
+
+/// <summary>The persistent state of a <see cref="ReplicaActor"/>: what its <see cref="ReplicaFact"/> events add up to. Immutable, no I/O.</summary>
+public readonly record struct ReplicaHistory(EpochHistory Epochs, long LogStartOffset)
+{
+    public static ReplicaHistory Empty { get; } = new(EpochHistory.Empty, 0);
+
+    /// <summary>The state after an event. Applying an event again changes nothing.</summary>
+    public ReplicaHistory Apply(ReplicaFact fact) => fact switch
+    {
+        ReplicaFact.EpochStarted started => this with { Epochs = Epochs.Begin(started.Epoch, started.StartOffset) },
+        ReplicaFact.LogStartMoved { IsDone: false, Offset: var offset } when offset > LogStartOffset => new(Epochs.TruncateFromStart(offset), offset),
+        _ => this,
+    };
+}

@@ -1,0 +1,65 @@
+using System.Collections.Immutable;
+
+namespace Milena.Storage;
+
+/// <summary>The start offset of each leader epoch of a log, oldest first. Immutable, no I/O.</summary>
+/// <remarks>Two values are equal if they share one array. An operation that changes nothing returns an equal value.</remarks>
+public readonly record struct EpochHistory(ImmutableArray<EpochStart> Starts)
+{
+    public static EpochHistory Empty { get; } = new([]);
+
+    /// <summary>Null before the first epoch.</summary>
+    public int? Latest => Starts is [.., var last] ? last.Epoch : null;
+
+    /// <summary>Adds an epoch. An epoch that is not newer than the latest is ignored.</summary>
+    public EpochHistory Begin(int epoch, long startOffset) =>
+        // Earlier epochs that start at this offset or above have no records.
+        epoch < 0 || epoch <= Latest ? this : new(TruncateFromEnd(startOffset).Starts.Add(new EpochStart(epoch, startOffset)));
+
+    /// <summary>Removes the epochs that start at <paramref name="endOffset"/> or above.</summary>
+    public EpochHistory TruncateFromEnd(long endOffset)
+    {
+        var kept = Starts.Length;
+        while (kept > 0 && Starts[kept - 1].StartOffset >= endOffset) kept--;
+        return kept == Starts.Length ? this : new(Starts[..kept]);
+    }
+
+    /// <summary>Moves the start of the epoch that covers <paramref name="startOffset"/> to that offset, and removes earlier epochs.</summary>
+    public EpochHistory TruncateFromStart(long startOffset)
+    {
+        var covering = IndexOf(startOffset);
+        return covering < 0 || (covering == 0 && Starts[0].StartOffset == startOffset)
+            ? this
+            : new([Starts[covering] with { StartOffset = startOffset }, .. Starts.AsSpan()[(covering + 1)..]]);
+    }
+
+    /// <summary>Where <paramref name="epoch"/>, or the largest known epoch below it, ends.</summary>
+    public EpochEnd EndOf(int epoch, long logEndOffset)
+    {
+        if (Starts.IsEmpty || epoch < 0 || epoch > Starts[^1].Epoch) return EpochEnd.Unknown;
+        // From the end, because followers ask for the latest epoch with every fetch.
+        var endOffset = logEndOffset;
+        for (var at = Starts.Length - 1; at >= 0; at--)
+        {
+            if (Starts[at].Epoch <= epoch) return new EpochEnd(Starts[at].Epoch, endOffset);
+            endOffset = Starts[at].StartOffset;
+        }
+        // An epoch that is older than the whole list ends where the list begins.
+        return new EpochEnd(epoch, endOffset);
+    }
+
+    /// <summary>The epoch that wrote <paramref name="offset"/>; null if the offset is below all known epochs.</summary>
+    public int? EpochOf(long offset) => IndexOf(offset) is var at and >= 0 ? Starts[at].Epoch : null;
+
+    private int IndexOf(long offset)
+    {
+        int low = 0, high = Starts.Length - 1;
+        while (low <= high)
+        {
+            var middle = (low + high) >>> 1;
+            if (Starts[middle].StartOffset <= offset) low = middle + 1;
+            else high = middle - 1;
+        }
+        return high;
+    }
+}
