@@ -1,0 +1,249 @@
+using Milena.Coordinators.Groups;
+using Milena.Coordinators.Groups.Consumer;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
+
+/// <summary>KIP-848 from a member's point of view.</summary>
+public sealed class ConsumerHeartbeatTests
+{
+    private static readonly ConsumerGroupSettings AtOnce = new() { AssignmentInterval = TimeSpan.Zero };
+
+    private readonly GroupHarness _harness = new(new GroupSettings { Consumer = AtOnce }) { Cluster = TestCluster.With(("a", 4), ("b", 2)) };
+
+    [Fact]
+    public void A_lone_consumer_has_all_partitions_with_its_first_heartbeat()
+    {
+        var response = Consumer("m1").Heartbeat();
+        Assert.Equal((ErrorCode.None, "m1", 2), (response.ErrorCode, response.MemberId, response.MemberEpoch));
+        Assert.Equal([0, 1, 2, 3], Assert.Single(response.Assignment!.TopicPartitions).Partitions);
+        Assert.Equal(GroupState.Stable, _harness.Group("group").State);
+    }
+
+    [Fact]
+    public void A_broker_that_does_not_name_the_protocol_refuses_it()
+    {
+        var harness = new GroupHarness(new GroupSettings { Consumer = AtOnce with { IsServed = false } }) { Cluster = _harness.Cluster };
+        Assert.Equal(ErrorCode.UnsupportedVersion, new SimulatedConsumer(harness, "group", "m1").Heartbeat().ErrorCode);
+    }
+
+    [Fact]
+    public void A_second_consumer_waits_until_the_first_has_given_its_share_up()
+    {
+        var (first, second) = (Consumer("m1"), Consumer("m2"));
+        first.Heartbeat();
+        first.Reconcile();
+        first.Heartbeat();
+
+        Assert.Empty(second.Heartbeat().Assignment!.TopicPartitions);
+        Assert.Equal([0, 1], Assert.Single(first.Heartbeat().Assignment!.TopicPartitions).Partitions);
+        Assert.Null(second.Heartbeat().Assignment);
+
+        first.Reconcile();
+        first.Heartbeat();
+        Assert.Equal([2, 3], Assert.Single(second.Heartbeat().Assignment!.TopicPartitions).Partitions);
+    }
+
+    [Fact]
+    public void A_hundred_consumers_keep_what_stays_theirs_when_another_comes()
+    {
+        _harness.Cluster = TestCluster.With(("a", 1_000));
+        var consumers = Enumerable.Range(0, 100).Select(index => Consumer($"m{index:000}")).ToList();
+        Settle(consumers);
+        var before = consumers.ToDictionary(consumer => consumer.Id, consumer => consumer.Owned.ToHashSet());
+
+        consumers.Add(Consumer("m100"));
+        var heldAtLeast = consumers.ToDictionary(consumer => consumer.Id, consumer => consumer.Owned.Count);
+        Settle(consumers, () => consumers.ForEach(consumer => heldAtLeast[consumer.Id] = Math.Min(heldAtLeast[consumer.Id], consumer.Owned.Count)));
+
+        Assert.Equal(9, consumers[^1].Owned.Count);
+        Assert.Equal(9, before.Sum(member => member.Value.Except(consumers.Single(consumer => consumer.Id == member.Key).Owned).Count()));
+        Assert.All(consumers.SkipLast(1), consumer => Assert.True(heldAtLeast[consumer.Id] >= 9, $"{consumer.Id} had to stop."));
+    }
+
+    [Fact]
+    public void A_consumer_that_keeps_revoked_partitions_for_too_long_is_removed()
+    {
+        var (first, second) = (Consumer("m1"), Consumer("m2"));
+        first.Heartbeat();
+        first.Reconcile();
+        second.Heartbeat();
+        for (var waited = 0; waited < 29; waited++)
+        {
+            first.Heartbeat();
+            second.Heartbeat();
+            _harness.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal(ErrorCode.None, first.Error);
+        _harness.Advance(TimeSpan.FromSeconds(2));
+        Assert.Equal(ErrorCode.UnknownMemberId, first.Heartbeat().ErrorCode);
+        Assert.Equal(4, second.Heartbeat().Assignment!.TopicPartitions.Sum(topic => topic.Partitions.Count));
+    }
+
+    [Fact]
+    public void A_silent_consumer_loses_its_partitions_after_the_session_of_its_group()
+    {
+        _harness.Cluster = _harness.Cluster.WithGroupSetting("group", "consumer.session.timeout.ms", "50000");
+        Consumer("m1").Heartbeat();
+        _harness.Advance(TimeSpan.FromSeconds(49));
+        Assert.NotEqual(GroupState.Empty, _harness.Group("group").State);
+        _harness.Advance(TimeSpan.FromSeconds(2));
+        Assert.Equal(GroupState.Empty, _harness.Group("group").State);
+    }
+
+    [Fact]
+    public void A_static_consumer_that_went_away_finds_its_share_under_a_new_id()
+    {
+        var (first, second) = (Consumer("m1", "one"), Consumer("m2", "two"));
+        Settle([first, second]);
+        var share = first.Owned.ToHashSet();
+        var epoch = _harness.Group("group").Generation;
+
+        Assert.Equal(-2, first.Leave(epoch: -2).MemberEpoch);
+        first.Restart("m3");
+        first.Heartbeat();
+        first.Reconcile();
+
+        Assert.Equal(share, first.Owned);
+        Assert.Equal(epoch, _harness.Group("group").Generation);
+    }
+
+    [Fact]
+    public void An_instance_id_that_is_in_use_is_not_given_to_another_consumer()
+    {
+        Consumer("m1", "one").Heartbeat();
+        Assert.Equal(ErrorCode.UnreleasedInstanceId, Consumer("m2", "one").Heartbeat().ErrorCode);
+    }
+
+    [Fact]
+    public void A_regular_expression_follows_the_topics_that_come_and_go()
+    {
+        var consumer = Consumer("m1");
+        (consumer.Topics, consumer.Pattern) = ([], "orders-.*");
+        Assert.Empty(consumer.Heartbeat().Assignment!.TopicPartitions);
+
+        _harness.Cluster = _harness.Cluster.WithTopic("orders-1", 3).WithTopic("my-orders-1", 5);
+        _harness.Advance(TimeSpan.FromSeconds(5));
+        Assert.Equal([0, 1, 2], Assert.Single(consumer.Heartbeat().Assignment!.TopicPartitions).Partitions);
+
+        _harness.Cluster = _harness.Cluster.WithoutTopic("orders-1");
+        _harness.Advance(TimeSpan.FromSeconds(5));
+        Assert.Empty(consumer.Heartbeat().Assignment!.TopicPartitions);
+    }
+
+    [Theory]
+    [InlineData("order[[:digit:]]+", "order17")]
+    [InlineData("[a-z-[er]+17", "order17")]
+    [InlineData(@"(?P<kind>\pL+)\d+", "order17")]
+    [InlineData(@"\Qa.b\E.*", "a.b-c")]
+    [InlineData("[]a.b^-]+c", "a.b-c")]
+    [InlineData("[^]x]*7", "order17")]
+    public void Regular_expressions_are_those_of_Kafka(string pattern, string matching)
+    {
+        _harness.Cluster = TestCluster.With(("order17", 1), ("a.b-c", 1), ("axb-c:", 1), ("ORDER", 1));
+        var consumer = Consumer("m1");
+        (consumer.Topics, consumer.Pattern) = ([], pattern);
+        Assert.Equal([TestCluster.IdOf(matching)], consumer.Heartbeat().Assignment!.TopicPartitions.Select(topic => topic.TopicId));
+    }
+
+    [Theory]
+    [InlineData("(")]
+    [InlineData("[")]
+    [InlineData("[[:vowel:]]")]
+    [InlineData(@"(a)\1")]
+    [InlineData("(a{1000}){1000}")]
+    public void A_regular_expression_that_is_wrong_or_costs_too_much_is_refused(string pattern)
+    {
+        var consumer = Consumer("m1");
+        consumer.Pattern = pattern;
+        Assert.Equal(ErrorCode.InvalidRegularExpression, consumer.Heartbeat().ErrorCode);
+    }
+
+    [Fact]
+    public void Named_topics_are_assigned_before_those_of_a_regular_expression()
+    {
+        var consumer = Consumer("m1");
+        consumer.Pattern = "b.*";
+        Assert.Equal(TestCluster.IdOf("a"), Assert.Single(consumer.Heartbeat().Assignment!.TopicPartitions).TopicId);
+        Assert.Equal(2, consumer.Heartbeat().Assignment!.TopicPartitions.Count);
+    }
+
+    [Fact]
+    public void Commits_need_the_epoch_of_the_member()
+    {
+        var consumer = Consumer("m1");
+        consumer.Heartbeat();
+        Assert.Equal(ErrorCode.None, Commit("m1", consumer.Epoch, 9));
+        Assert.Equal(ErrorCode.StaleMemberEpoch, Commit("m1", consumer.Epoch + 1, 9));
+        Assert.Equal(ErrorCode.UnsupportedVersion, Commit("m1", consumer.Epoch + 1, 8));
+        Assert.Equal(ErrorCode.UnknownMemberId, Commit("m2", consumer.Epoch, 9));
+        Assert.Equal(ErrorCode.UnknownMemberId, Commit("", -1, 9));
+        consumer.Leave();
+        Assert.Equal(ErrorCode.None, Commit("", -1, 9));
+    }
+
+    [Fact]
+    public void A_commit_of_an_older_epoch_counts_for_partitions_that_stayed()
+    {
+        _harness.TopicIds["a"] = TestCluster.IdOf("a");
+        var (first, second) = (Consumer("m1"), Consumer("m2"));
+        Settle([first]);
+        var epoch = first.Epoch;
+        Settle([first, second]);
+
+        Assert.True(first.Epoch > epoch);
+        Assert.Equal(ErrorCode.None, Commit("m1", epoch, 9, first.Owned.First().Partition));
+        Assert.Equal(ErrorCode.StaleMemberEpoch, Commit("m1", epoch, 9, second.Owned.First().Partition));
+        Assert.Equal(ErrorCode.StaleMemberEpoch, Commit("m2", epoch, 9, second.Owned.First().Partition));
+    }
+
+    [Fact]
+    public void A_group_is_listed_described_and_deleted_as_what_it_is()
+    {
+        var consumer = Consumer("m1");
+        consumer.Heartbeat();
+        var listed = Assert.Single(_harness.Send(new ListGroupsRequest { TypesFilter = ["consumer"] }, 5).Answer<ListGroupsResponse>().Groups);
+        Assert.Equal(("group", "consumer", "Stable", "consumer"), (listed.GroupId, listed.ProtocolType, listed.GroupState, listed.GroupType));
+
+        var described = Assert.Single(
+            _harness.Send(new ConsumerGroupDescribeRequest { GroupIds = ["group"] }, 1).Answer<ConsumerGroupDescribeResponse>().Groups);
+        Assert.Equal(("Stable", 2, 2, "uniform"), (described.GroupState, described.GroupEpoch, described.AssignmentEpoch, described.AssignorName));
+        Assert.Equal("a", Assert.Single(Assert.Single(described.Members).Assignment.TopicPartitions).TopicName);
+
+        Assert.Equal(ErrorCode.NonEmptyGroup, Delete());
+        consumer.Leave();
+        Assert.Equal(ErrorCode.None, Delete());
+        Assert.Empty(_harness.Live.Snapshot());
+    }
+
+    private ErrorCode Delete() =>
+        Assert.Single(_harness.Send(new DeleteGroupsRequest { GroupsNames = ["group"] }, 2).Answer<DeleteGroupsResponse>().Results).ErrorCode;
+
+    private SimulatedConsumer Consumer(string id, string? instanceId = null) => new(_harness, "group", id, instanceId);
+
+    private void Settle(List<SimulatedConsumer> consumers, Action? afterEachRound = null)
+    {
+        for (var round = 0; round < 10; round++)
+        {
+            foreach (var consumer in consumers)
+            {
+                consumer.Heartbeat();
+                consumer.Reconcile();
+            }
+
+            afterEachRound?.Invoke();
+        }
+
+        Assert.Equal(GroupState.Stable, _harness.Group("group").State);
+    }
+
+    private ErrorCode Commit(string memberId, int epoch, short version, int partition = 0) => Assert.Single(Assert.Single(_harness.Send(new OffsetCommitRequest
+    {
+        GroupId = "group",
+        MemberId = memberId,
+        GenerationIdOrMemberEpoch = epoch,
+        Topics = [new() { Name = "a", Partitions = [new() { PartitionIndex = partition, CommittedOffset = 5 }] }],
+    }, version).Answer<OffsetCommitResponse>().Topics).Partitions).ErrorCode;
+}

@@ -1,0 +1,161 @@
+using Milena.Coordinators.Groups;
+using Milena.Coordinators.Groups.Consumer;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
+
+/// <summary>
+/// Groups change their protocol while members run: a classic consumer goes on in a group of the newer protocol, and stays when that one's members are
+/// gone.
+/// </summary>
+public sealed class MigrationTests
+{
+    private string _classicId = "";
+    private int _generation;
+
+    [Fact]
+    public void A_classic_consumer_whose_id_no_record_can_hold_is_refused()
+    {
+        var harness = Harness(MigrationPolicy.Bidirectional);
+        new SimulatedConsumer(harness, "group", "new").Heartbeat();
+        var joined = harness.Send(new JoinGroupRequest
+        {
+            GroupId = "group",
+            SessionTimeoutMs = 30_000,
+            RebalanceTimeoutMs = 30_000,
+            ProtocolType = "consumer",
+            Protocols = [new() { Name = "range", Metadata = Subscription([]) }],
+        }, 3, clientId: new string('c', short.MaxValue));
+        Assert.Equal(ErrorCode.InvalidRequest, joined.Answer<JoinGroupResponse>().ErrorCode);
+    }
+
+    [Fact]
+    public void A_classic_group_takes_a_consumer_of_the_newer_protocol_in_and_returns_when_it_leaves()
+    {
+        var harness = Harness(MigrationPolicy.Bidirectional);
+        Assert.Equal([0, 1, 2, 3], ClassicJoins(harness, assigns: [0, 1, 2, 3]));
+
+        var consumer = new SimulatedConsumer(harness, "group", "new");
+        Assert.Empty(consumer.Heartbeat().Assignment!.TopicPartitions);
+        Assert.Equal(("consumer", GroupState.Reconciling), (Listed(harness).GroupType, harness.Group("group").State));
+
+        // The classic member learns of it, gives up what it is not to have, and joins again for the rest.
+        Assert.Equal(ErrorCode.RebalanceInProgress, Heartbeat(harness));
+        Assert.Equal([0, 1], ClassicJoins(harness, owned: [0, 1, 2, 3]));
+        Assert.Equal([0, 1], ClassicJoins(harness, owned: [0, 1]));
+        Assert.Equal(ErrorCode.None, Heartbeat(harness));
+        Assert.Equal([2, 3], Assert.Single(consumer.Heartbeat().Assignment!.TopicPartitions).Partitions);
+        Assert.Equal(GroupState.Stable, harness.Group("group").State);
+
+        harness.FailOver();
+        consumer.Leave();
+        Assert.Equal("classic", Listed(harness).GroupType);
+        Assert.Equal(ErrorCode.RebalanceInProgress, Heartbeat(harness));
+        Assert.Equal([0, 1, 2, 3], ClassicJoins(harness, owned: [0, 1], assigns: [0, 1, 2, 3]));
+    }
+
+    [Fact]
+    public void A_group_keeps_its_protocol_and_its_members_where_the_policy_says_so()
+    {
+        var harness = Harness(MigrationPolicy.Disabled);
+        ClassicJoins(harness, assigns: [0, 1, 2, 3]);
+        Assert.Equal(ErrorCode.GroupIdNotFound, new SimulatedConsumer(harness, "group", "new").Heartbeat().ErrorCode);
+        Assert.Equal(ErrorCode.None, Heartbeat(harness));
+    }
+
+    [Fact]
+    public void An_empty_group_serves_either_protocol_and_keeps_its_offsets()
+    {
+        var harness = Harness(MigrationPolicy.Disabled);
+        var consumer = new SimulatedConsumer(harness, "group", "new");
+        consumer.Heartbeat();
+        harness.Send(new OffsetCommitRequest
+        {
+            GroupId = "group",
+            MemberId = "new",
+            GenerationIdOrMemberEpoch = consumer.Epoch,
+            Topics = [new() { Name = "a", Partitions = [new() { PartitionIndex = 1, CommittedOffset = 17 }] }],
+        }, 9);
+        consumer.Leave();
+        ClassicJoins(harness, assigns: [0]);
+        Assert.Contains("a-1 CommittedOffset { Offset = 17", harness.Group("group").Offsets);
+
+        harness.Send(new LeaveGroupRequest { GroupId = "group", Members = [new() { MemberId = _classicId }] }, 5);
+        Assert.Equal(ErrorCode.None, consumer.Heartbeat().ErrorCode);
+        Assert.Contains("a-1 CommittedOffset { Offset = 17", harness.Group("group").Offsets);
+    }
+
+    private static GroupHarness Harness(MigrationPolicy policy) =>
+        new(
+            new GroupSettings
+            {
+                InitialRebalanceDelay = TimeSpan.Zero,
+                Consumer = new() { AssignmentInterval = TimeSpan.Zero, MigrationPolicy = policy }
+            })
+        {
+            Cluster = TestCluster.With(("a", 4)),
+        };
+
+    private static ListGroupsResponse.ListedGroup Listed(GroupHarness harness) =>
+        Assert.Single(harness.Send(new ListGroupsRequest(), 5).Answer<ListGroupsResponse>().Groups);
+
+    private ErrorCode Heartbeat(GroupHarness harness) =>
+        harness.Send(new HeartbeatRequest { GroupId = "group", MemberId = _classicId, GenerationId = _generation }, 4)
+            .Answer<HeartbeatResponse>().ErrorCode;
+
+    /// <summary>A classic consumer joins, for the first time or again, and takes its share.</summary>
+    /// <param name="assigns">What it gives itself where it is the leader.</param>
+    private int[] ClassicJoins(GroupHarness harness, int[]? owned = null, int[]? assigns = null)
+    {
+        JoinGroupResponse Join()
+        {
+            var ticket = harness.Send(new JoinGroupRequest
+            {
+                GroupId = "group",
+                MemberId = _classicId,
+                SessionTimeoutMs = 30_000,
+                RebalanceTimeoutMs = 30_000,
+                ProtocolType = "consumer",
+                Protocols = [new() { Name = "cooperative-sticky", Metadata = Subscription(owned ?? []) }],
+            }, 9);
+            harness.AdvanceUntilAnswered(ticket);
+            return ticket.Answer<JoinGroupResponse>();
+        }
+
+        var joined = Join();
+        if (joined.ErrorCode == ErrorCode.MemberIdRequired)
+        {
+            _classicId = joined.MemberId;
+            joined = Join();
+        }
+
+        Assert.Equal(ErrorCode.None, joined.ErrorCode);
+        _generation = joined.GenerationId;
+        var synced = harness.Send(new SyncGroupRequest
+        {
+            GroupId = "group",
+            MemberId = _classicId,
+            GenerationId = _generation,
+            ProtocolType = "consumer",
+            ProtocolName = "cooperative-sticky",
+            Assignments = joined.Leader == _classicId ? [new() { MemberId = _classicId, Assignment = Assignment(assigns!) }] : [],
+        }, 5).Answer<SyncGroupResponse>();
+        Assert.Equal(ErrorCode.None, synced.ErrorCode);
+        Assert.True(ConsumerProtocolAssignment.TryRead(synced.Assignment[2..], 1, out var assignment));
+        return [.. assignment.AssignedPartitions.SelectMany(topic => topic.Partitions)];
+    }
+
+    private static byte[] Subscription(int[] owned) => [0, 1, .. GroupHarness.Encode(new ConsumerProtocolSubscription
+    {
+        Topics = ["a"],
+        OwnedPartitions = owned.Length == 0 ? [] : [new() { Topic = "a", Partitions = [.. owned] }],
+    }, 1)];
+
+    private static byte[] Assignment(int[] partitions) =>
+        [
+            0,
+            1,
+            .. GroupHarness.Encode(new ConsumerProtocolAssignment { AssignedPartitions = [new() { Topic = "a", Partitions = [.. partitions] }] }, 1)
+        ];
+}

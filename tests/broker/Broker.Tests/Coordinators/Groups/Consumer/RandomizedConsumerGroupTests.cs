@@ -1,0 +1,118 @@
+using Milena.Coordinators.Groups;
+using Milena.Metadata.Image;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
+
+/// <summary>
+/// Consumers that come, go, crash and miss answers by chance, on a seed that a failure names; topics that grow; coordinators that fail over.
+/// </summary>
+/// <remarks>The harness replays each record into a second coordinator, which must agree with the first after each step.</remarks>
+[Trait("Set", "Full")]
+public sealed class RandomizedConsumerGroupTests
+{
+    private const int Steps = 1_500;
+
+    private static readonly string[] TopicNames = ["a", "b", "c"];
+
+    /// <summary>However a group was left, its members have their shares by then: a session lasts 45 s.</summary>
+    private static readonly TimeSpan SettlesWithin = TimeSpan.FromSeconds(90);
+
+    public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(usual: 4, nightly: 200)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Whatever_consumers_do_no_partition_has_two_of_them_and_in_the_end_each_has_one(int seed)
+    {
+        var random = new Random(seed);
+        var harness = new GroupHarness(seed: seed) { Cluster = TestCluster.With(("a", 7), ("b", 3)) };
+        var next = 0;
+        var consumers = Enumerable.Range(0, 2 + (seed % 7)).Select(index => new SimulatedConsumer(harness, "group", $"m{next++}", index % 3 == 1 ? $"static{index}" : null)
+        {
+            Topics = seed % 2 == 0 ? ["a", "b"] : [.. TopicNames.Where(_ => random.Next(2) == 0).DefaultIfEmpty("a")],
+            Assignor = seed % 3 == 0 ? "range" : null,
+        }).ToList();
+        var groupEpoch = 0;
+        for (var step = 0; step < Steps; step++)
+        {
+            var consumer = consumers[random.Next(consumers.Count)];
+            switch (random.Next(100))
+            {
+                case 0:
+                    harness.FailOver();
+                    break;
+                case 1:
+                    consumer.Restart($"m{next++}");
+                    break;
+                case 2 or 3 when consumer.IsMember:
+                    consumer.Leave(consumer.IsStatic && random.Next(2) == 0 ? -2 : -1);
+                    break;
+                case 4 when consumer.IsMember:
+                    consumer.Subscribe([.. TopicNames.Where(_ => random.Next(2) == 0).DefaultIfEmpty("b")]);
+                    break;
+                case 5:
+                    var name = TopicNames[random.Next(TopicNames.Length)];
+                    harness.Cluster = harness.Cluster.WithTopic(name, (harness.Cluster.FindTopic(name)?.Partitions.Length ?? 0) + 1);
+                    break;
+                case < 30:
+                    consumer.Reconcile();
+                    break;
+                case < 33:
+                    consumer.Heartbeat(isAnswerLost: true);
+                    break;
+                default:
+                    consumer.Heartbeat();
+                    break;
+            }
+
+            Check(consumers, harness, ref groupEpoch);
+            KeepAlive(consumers, harness, TimeSpan.FromMilliseconds(random.Next(400)));
+        }
+
+        Settle(consumers, harness, ref groupEpoch);
+        Assert.True(groupEpoch > 10, $"Only {groupEpoch} epochs: the consumers did next to nothing.");
+    }
+
+    /// <summary>Time passes, and consumers that live are heard of in time.</summary>
+    private static void KeepAlive(List<SimulatedConsumer> consumers, GroupHarness harness, TimeSpan time)
+    {
+        harness.Advance(time);
+        foreach (var consumer in consumers.Where(consumer => consumer.IsMember && harness.Now - consumer.LastHeard > TimeSpan.FromSeconds(5)))
+        {
+            consumer.Reconcile();
+            consumer.Heartbeat();
+        }
+    }
+
+    private static void Settle(List<SimulatedConsumer> consumers, GroupHarness harness, ref int groupEpoch)
+    {
+        var until = harness.Now + SettlesWithin;
+        while (!HaveAll(consumers, harness.Cluster) || harness.Group("group").State != GroupState.Stable)
+        {
+            Assert.True(harness.Now < until, $"GroupsGetStable: {harness.Group("group")}");
+            foreach (var consumer in consumers)
+            {
+                consumer.Reconcile();
+                consumer.Heartbeat();
+                Check(consumers, harness, ref groupEpoch);
+            }
+
+            harness.Advance(TimeSpan.FromMilliseconds(200));
+        }
+    }
+
+    private static bool HaveAll(List<SimulatedConsumer> consumers, MetadataImage cluster)
+    {
+        var subscribed = SimulatedConsumer.AllOf(cluster, consumers.SelectMany(consumer => consumer.Topics).Distinct()).ToHashSet();
+        return consumers.TrueForAll(consumer => consumer.IsReconciled) && subscribed.SetEquals(consumers.SelectMany(consumer => consumer.Owned));
+    }
+
+    private static void Check(List<SimulatedConsumer> consumers, GroupHarness harness, ref int groupEpoch)
+    {
+        var owned = consumers.SelectMany(consumer => consumer.Owned).ToList();
+        Assert.True(owned.Count == owned.Distinct().Count(), "OneOwnerPerPartition");
+        var epoch = harness.Live.Snapshot().SingleOrDefault()?.Generation ?? groupEpoch;
+        Assert.True(epoch >= groupEpoch, $"EpochsOnlyGrow: the group had {groupEpoch} and has {epoch}.");
+        groupEpoch = epoch;
+    }
+}

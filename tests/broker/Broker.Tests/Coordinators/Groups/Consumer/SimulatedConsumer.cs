@@ -1,0 +1,145 @@
+using Milena.Coordinators.Groups;
+using Milena.Metadata.Image;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
+
+/// <summary>A consumer as clients build it: it gives partitions up before it takes others, and tells of each change.</summary>
+internal sealed class SimulatedConsumer(GroupHarness harness, string group, string id, string? instanceId = null)
+{
+    private HashSet<(Guid Topic, int Partition)> _target = [];
+    private bool _hasNews;
+    private bool _lostAnswer;
+    private bool _hasSubscribed;
+
+    /// <summary>The highest epoch that the member had under its id: it must not get a lower one.</summary>
+    private int _highest;
+
+    public string Id { get; private set; } = id;
+
+    public bool IsStatic => instanceId is not null;
+
+    public int Epoch { get; private set; }
+
+    public bool IsMember { get; private set; }
+
+    /// <summary>Partitions that the consumer reads.</summary>
+    public HashSet<(Guid Topic, int Partition)> Owned { get; private set; } = [];
+
+    public string[] Topics { get; set; } = ["a"];
+
+    public string? Pattern { get; set; }
+
+    public string? Assignor { get; set; }
+
+    public TimeSpan Interval { get; private set; }
+
+    public DateTimeOffset LastHeard { get; private set; }
+
+    /// <summary>The error of the last heartbeat.</summary>
+    public ErrorCode Error { get; private set; }
+
+    /// <param name="isAnswerLost">The coordinator hears the consumer, and the consumer hears nothing.</param>
+    public ConsumerGroupHeartbeatResponse Heartbeat(bool isAnswerLost = false, bool saysAll = false)
+    {
+        saysAll |= !IsMember || _lostAnswer;
+        var request = new ConsumerGroupHeartbeatRequest
+        {
+            GroupId = group,
+            MemberId = Id,
+            MemberEpoch = IsMember ? Epoch : 0,
+            InstanceId = instanceId,
+            RebalanceTimeoutMs = saysAll ? 30_000 : -1,
+            SubscribedTopicNames = saysAll || _hasSubscribed ? [.. Topics] : null,
+            SubscribedTopicRegex = saysAll || _hasSubscribed ? Pattern ?? "" : null,
+            ServerAssignor = saysAll ? Assignor : null,
+            TopicPartitions = saysAll || _hasNews
+                ?
+                [
+                    .. Owned.GroupBy(one => one.Topic).Select(
+                        topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsStruct
+                        {
+                            TopicId = topic.Key, Partitions = [.. topic.Select(one => one.Partition)]
+                        })
+                ]
+                : null,
+        };
+        var response = harness.Send(request, 1).Answer<ConsumerGroupHeartbeatResponse>();
+        LastHeard = harness.Now;
+        _lostAnswer = isAnswerLost;
+        if (!isAnswerLost)
+        {
+            Take(response);
+        }
+
+        return response;
+    }
+
+    public void Subscribe(params string[] topics)
+    {
+        Topics = topics;
+        _hasSubscribed = IsMember;
+    }
+
+    /// <summary>Stops reading what is to be given up; only then the rest is taken.</summary>
+    public void Reconcile()
+    {
+        if (!IsMember || Owned.SetEquals(_target))
+        {
+            return;
+        }
+
+        var kept = Owned.Where(_target.Contains).ToHashSet();
+        Owned = kept.Count < Owned.Count ? kept : [.. _target];
+        _hasNews = true;
+    }
+
+    public ConsumerGroupHeartbeatResponse Leave(int epoch = -1)
+    {
+        var response = harness.Send(
+            new ConsumerGroupHeartbeatRequest { GroupId = group, MemberId = Id, MemberEpoch = epoch, InstanceId = instanceId }, 1)
+            .Answer<ConsumerGroupHeartbeatResponse>();
+        Forget();
+        return response;
+    }
+
+    /// <summary>The process ends without a word, and another begins.</summary>
+    public void Restart(string newId)
+    {
+        Forget();
+        (Id, _highest) = (newId, 0);
+    }
+
+    private void Forget()
+    {
+        (IsMember, Epoch, _hasNews, _lostAnswer, _hasSubscribed) = (false, 0, false, false, false);
+        (Owned, _target) = ([], []);
+    }
+
+    private void Take(ConsumerGroupHeartbeatResponse response)
+    {
+        Error = response.ErrorCode;
+        if (Error != ErrorCode.None)
+        {
+            // Fenced, or unknown: the consumer drops what it has and joins anew.
+            Forget();
+            return;
+        }
+
+        Assert.True(response.MemberEpoch >= _highest, $"EpochsOnlyGrow: {Id} had {_highest} and gets {response.MemberEpoch}.");
+        (IsMember, Epoch, _highest, _hasNews, _hasSubscribed) = (true, response.MemberEpoch, response.MemberEpoch, false, false);
+        Interval = TimeSpan.FromMilliseconds(response.HeartbeatIntervalMs);
+        if (response.Assignment is { } assignment)
+        {
+            _target = [.. assignment.TopicPartitions.SelectMany(topic => topic.Partitions, (topic, partition) => (topic.TopicId, partition))];
+        }
+    }
+
+    /// <summary>Whether the consumer reads all that it is to read, and no more.</summary>
+    public bool IsReconciled => IsMember && !_hasNews && !_lostAnswer && Owned.SetEquals(_target);
+
+    public static IEnumerable<(Guid Topic, int Partition)> AllOf(MetadataImage cluster, IEnumerable<string> topics) =>
+        topics.Select(cluster.FindTopic).OfType<TopicImage>()
+            .SelectMany(topic => Enumerable.Range(0, topic.Partitions.Length), (topic, partition) => (topic.Id, partition));
+}

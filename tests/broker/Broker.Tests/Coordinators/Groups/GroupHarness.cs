@@ -1,0 +1,294 @@
+using Milena.Coordinators.Groups;
+using Milena.Coordinators.Groups.Offsets;
+using Milena.Coordinators.Runtime;
+using Milena.Metadata.Image;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Coordinators.Groups;
+
+/// <summary>A request on its way: its answer, once there is one.</summary>
+internal sealed class Ticket(int number, IRequestMessage request, short apiKey, short version)
+{
+    public IRequestMessage Request { get; } = request;
+    public int Number { get; } = number;
+    public short ApiKey { get; } = apiKey;
+    public short Version { get; } = version;
+    public IResponseMessage? Response { get; set; }
+
+    public bool IsAnswered => Response is not null;
+
+    public T Answer<T>()
+        where T : class, IResponseMessage => Assert.IsType<T>(Response);
+}
+
+/// <summary>
+/// Drives a coordinator in virtual time. Requests and answers pass through their codecs, a request's bytes are overwritten after the call, and
+/// every record is written to a log and read from there into a second coordinator, which must then agree with the first.
+/// </summary>
+internal sealed class GroupHarness
+{
+    private readonly GroupSettings _settings;
+    private readonly Random _random;
+    private readonly CoordinatorEffects _effects = new();
+    private readonly Dictionary<TimerName, DateTimeOffset> _timers = [];
+    private readonly Dictionary<string, GroupSnapshot> _recorded = [];
+    private readonly RecordedLog _log = new();
+    private readonly List<Ticket> _tickets = [];
+    private readonly List<object> _calls = [];
+    private readonly GroupCoordinator _replica;
+
+    public GroupHarness(GroupSettings? settings = null, int seed = 1)
+    {
+        _settings = settings ?? new GroupSettings();
+        _random = new Random(seed);
+        _replica = New();
+        Live = New();
+        Live.Loaded(Now, _effects);
+        Settle();
+    }
+
+    public GroupCoordinator Live { get; private set; }
+
+    public DateTimeOffset Now { get; private set; } = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    public IReadOnlyList<(byte[] Key, byte[]? Value)> Log => _log.Records;
+
+    public IReadOnlyList<Ticket> Tickets => _tickets;
+
+    public IReadOnlyDictionary<TimerName, DateTimeOffset> Timers => _timers;
+
+    /// <summary>The records of the last step.</summary>
+    public List<CoordinatorRecord> LastRecords { get; } = [];
+
+    /// <summary>How many timers were set or cancelled since the start.</summary>
+    public int TimerCalls { get; private set; }
+
+    public int Failovers { get; private set; }
+
+    /// <summary>The topics that there are: names and ids are filled in from here, as the caller of the coordinator does.</summary>
+    public Dictionary<string, Guid> TopicIds { get; } = [];
+
+    /// <summary>Topics and settings, as the coordinators read them.</summary>
+    public MetadataImage Cluster { get; set; } = MetadataImage.Empty;
+
+    public string ClientSoftwareName { get; init; } = "apache-kafka-java";
+
+    public event Action<Ticket>? Answered;
+
+    /// <param name="producer">In whose transaction the request writes.</param>
+    public Ticket Send(
+        IRequestMessage request, short version, string clientId = "client", string clientHost = "/10.0.0.1", TransactionalProducer? producer = null)
+    {
+        var apiKey = (short)(ApiKey)Enum.Parse(typeof(ApiKey), request.GetType().Name[..^"Request".Length]);
+        var bytes = Encode(request, version);
+        Assert.True(ApiCatalog.TryReadRequest(apiKey, version, bytes, out var decoded), $"{request.GetType().Name} v{version} does not decode.");
+        if (decoded is OffsetFetchRequest fetch && version < OffsetFetchForms.ManyGroupsVersion)
+        {
+            decoded = OffsetFetchForms.ToMany(fetch);
+        }
+
+        Resolve(decoded);
+        var ticket = new Ticket(_tickets.Count, request, apiKey, version);
+        _tickets.Add(ticket);
+        var envelope = new CoordinatorRequest(decoded, version, clientId, clientHost, ticket);
+        Live.Handle(envelope with { Producer = producer, ClientSoftwareName = ClientSoftwareName }, Now, _effects);
+        Array.Fill(bytes, (byte)0xEE);
+        Settle();
+        return ticket;
+    }
+
+    /// <summary>Lets time pass, firing the timers that fall due in their order.</summary>
+    public void Advance(TimeSpan time)
+    {
+        var until = Now + time;
+        while (_timers.Count > 0 && _timers.MinBy(timer => timer.Value) is var (name, due) && due <= until)
+        {
+            Now = due > Now ? due : Now;
+            _timers.Remove(name);
+            Fire(name);
+        }
+
+        Now = until;
+    }
+
+    /// <summary>Lets time pass while all timers are late.</summary>
+    public void AdvanceWithoutTimers(TimeSpan time) => Now += time;
+
+    /// <summary>Lets time pass from timer to timer until all are answered.</summary>
+    public void AdvanceUntilAnswered(params Ticket[] tickets)
+    {
+        while (!tickets.All(ticket => ticket.IsAnswered))
+        {
+            Assert.True(_timers.Count > 0, "Nobody will answer any more.");
+            var next = _timers.Values.Min();
+            Advance(next > Now ? next - Now : TimeSpan.Zero);
+        }
+    }
+
+    public void Fire(TimerName timer)
+    {
+        Live.TimerFired(timer, Now, _effects);
+        Settle();
+    }
+
+    /// <summary>The share coordinators have done what they were asked for so far.</summary>
+    public void FinishCalls()
+    {
+        foreach (var call in _calls.ToList())
+        {
+            _calls.Remove(call);
+            Live.Returned(call, Now, _effects);
+            Settle();
+        }
+    }
+
+    public int DeleteTopics(params DeletedTopic[] topics)
+    {
+        var removed = Live.TopicsDeleted(topics, Now, _effects);
+        Settle();
+        return removed;
+    }
+
+    /// <summary>Another node takes over: it has the log and nothing else.</summary>
+    public void FailOver(GroupSettings? settings = null)
+    {
+        Failovers++;
+        Live.Unload(Now, _effects);
+        Assert.Empty(_effects.Records);
+        Deliver();
+        _timers.Clear();
+        _calls.Clear();
+        _effects.Clear();
+        Live = Replayed(settings);
+        Assert.Equal(_replica.Snapshot(), Live.Snapshot());
+        _recorded.Clear();
+        foreach (var group in Live.Snapshot())
+        {
+            _recorded[group.GroupId] = group;
+        }
+
+        Live.Loaded(Now, _effects);
+        Settle();
+    }
+
+    public GroupCoordinator Replayed(GroupSettings? settings = null)
+    {
+        var coordinator = New(settings);
+        _log.ReplayInto(coordinator);
+        return coordinator;
+    }
+
+    public GroupSnapshot Group(string groupId) => Live.Snapshot().Single(group => group.GroupId == groupId);
+
+    public static byte[] Encode(IMessage message, short version)
+    {
+        using var buffer = new MessageBuffer();
+        var writer = new ProtocolWriter(buffer);
+        message.Write(ref writer, version);
+        return buffer.ToArray();
+    }
+
+    private GroupCoordinator New(GroupSettings? settings = null) => new(settings ?? _settings, NewGuid, () => Cluster);
+
+    private Guid NewGuid()
+    {
+        var bytes = new byte[16];
+        _random.NextBytes(bytes);
+        return new Guid(bytes);
+    }
+
+    private void Resolve(IRequestMessage request)
+    {
+        string NameOf(string name, Guid id) => id == Guid.Empty ? name : TopicIds.Single(topic => topic.Value == id).Key;
+        if (request is OffsetCommitRequest commit)
+        {
+            commit.Topics.ForEach(topic => topic.Name = NameOf(topic.Name, topic.TopicId));
+            commit.Topics.ForEach(topic => topic.TopicId = TopicIds.GetValueOrDefault(topic.Name));
+        }
+        else if (request is OffsetFetchRequest fetch)
+        {
+            foreach (var topic in fetch.Groups.SelectMany(group => group.Topics ?? []))
+            {
+                topic.Name = NameOf(topic.Name, topic.TopicId);
+                topic.TopicId = TopicIds.GetValueOrDefault(topic.Name);
+            }
+        }
+    }
+
+    private void Settle()
+    {
+        LastRecords.Clear();
+        LastRecords.AddRange(_effects.Records);
+        _calls.AddRange(_effects.Calls);
+        if (_effects.Appends)
+        {
+            Record();
+        }
+
+        foreach (var (timer, due) in _effects.Timers)
+        {
+            TimerCalls++;
+            if (due is { } time)
+            {
+                Assert.True(time >= TimeSpan.Zero, $"{timer} is set to the past.");
+                _timers[timer] = Now + time;
+            }
+            else
+            {
+                _timers.Remove(timer);
+            }
+        }
+
+        Deliver();
+        _effects.Clear();
+        Compare();
+    }
+
+    private void Record()
+    {
+        _log.ReplayInto(_replica, from: _log.Append(_effects, Now));
+        Assert.Equal((0, 0), (_replica.UnknownRecords, _replica.MalformedRecords));
+        var groups = LastRecords.Select(record => (record.Key as GroupMetadataKey)?.Group ?? (record.Key as StreamsGroupMetadataKey)?.GroupId);
+        foreach (var groupId in groups.OfType<string>().Distinct())
+        {
+            _recorded.Remove(groupId);
+            if (_replica.Snapshot().FirstOrDefault(group => group.GroupId == groupId) is { } recorded)
+            {
+                _recorded.Add(groupId, recorded);
+            }
+        }
+    }
+
+    private void Deliver()
+    {
+        foreach (var (replyTo, response) in _effects.Replies)
+        {
+            var ticket = Assert.IsType<Ticket>(replyTo);
+            Assert.False(ticket.IsAnswered, $"Request {ticket.Number} is answered twice.");
+            var isOne = response is OffsetFetchResponse && ticket.Version < OffsetFetchForms.ManyGroupsVersion;
+            var bytes = Encode(isOne ? OffsetFetchForms.ToOne(((OffsetFetchResponse)response).Groups.Single()) : response, ticket.Version);
+            Assert.True(ApiCatalog.TryReadResponse(ticket.ApiKey, ticket.Version, bytes, out var decoded), "An answer does not decode.");
+            ticket.Response = decoded;
+            Answered?.Invoke(ticket);
+        }
+    }
+
+    /// <summary>A settled group is what its records say; one that is between generations is recorded as it was before.</summary>
+    private void Compare()
+    {
+        var (live, replayed) = (Live.Snapshot(), _replica.Snapshot());
+        Assert.Equal(live.Select(group => group.GroupId), replayed.Select(group => group.GroupId));
+        foreach (var (ours, theirs) in live.Zip(replayed))
+        {
+            Assert.Equal(ours.Offsets, theirs.Offsets);
+            if (ours.State is not (GroupState.PreparingRebalance or GroupState.CompletingRebalance))
+            {
+                Assert.Equal(ours, theirs);
+            }
+            else if (_recorded.TryGetValue(ours.GroupId, out var recorded))
+            {
+                Assert.Equal(recorded with { Offsets = theirs.Offsets }, theirs);
+            }
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using Milena.Coordinators.Groups.Streams;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Coordinators.Groups.Streams;
+
+/// <summary>A member of the streams group "app", which reports its tasks as Java's client does. Tasks are written as in Kafka Streams: 0_1.</summary>
+internal sealed class StreamThread(GroupHarness harness, string id, string? process = null)
+{
+    public const string Group = "app";
+
+    private bool _mustReport;
+    private int _endpointEpoch = -1;
+
+    public string Id => id;
+
+    public string Process => process ?? id;
+
+    public int Epoch { get; private set; }
+
+    public string[] Active { get; private set; } = [];
+
+    public string[] Standby { get; private set; } = [];
+
+    /// <summary>One subtopology that counts the topic "in" in a store.</summary>
+    public StreamsGroupHeartbeatRequest.TopologyStruct Topology { get; init; } =
+        new() { Subtopologies = [new() { SubtopologyId = "0", SourceTopics = ["in"], StateChangelogTopics = [new() { Name = "log" }] }] };
+
+    public ushort? Port { get; init; }
+
+    public static StreamsStatus[] StatusOf(StreamsGroupHeartbeatResponse response) =>
+        [.. response.Status!.Select(status => (StreamsStatus)status.StatusCode)];
+
+    /// <summary>Joins, or sends the next heartbeat.</summary>
+    /// <param name="isLost">Whether the response does not reach the member.</param>
+    public StreamsGroupHeartbeatResponse Beat(Action<StreamsGroupHeartbeatRequest>? change = null, bool isLost = false)
+    {
+        var request = Request();
+        change?.Invoke(request);
+        var response = harness.Send(request, 0).Answer<StreamsGroupHeartbeatResponse>();
+        _mustReport = isLost || response.ActiveTasks is not null;
+        if (isLost)
+        {
+            return response;
+        }
+
+        if (response.ErrorCode != ErrorCode.None || response.MemberEpoch < 0)
+        {
+            Forget();
+            return response;
+        }
+
+        (Epoch, _endpointEpoch) = (response.MemberEpoch, response.EndpointInformationEpoch);
+        if (response.ActiveTasks is not null)
+        {
+            (Active, Standby) = (Names(response.ActiveTasks), Names(response.StandbyTasks!));
+        }
+
+        return response;
+    }
+
+    public void Leave() => Assert.Equal(ErrorCode.None, Beat(request => request.MemberEpoch = -1).ErrorCode);
+
+    /// <summary>Drops all tasks; the next heartbeat joins.</summary>
+    public void Forget() => (Epoch, Active, Standby) = (0, [], []);
+
+    public StreamsGroupHeartbeatRequest Request()
+    {
+        var request = new StreamsGroupHeartbeatRequest { GroupId = Group, MemberId = id, MemberEpoch = Epoch };
+        request.EndpointInformationEpoch = _endpointEpoch;
+        if (Epoch == 0)
+        {
+            (request.Topology, request.ProcessId, request.RebalanceTimeoutMs) = (Topology, Process, 20_000);
+            request.UserEndpoint = Port is { } port ? new() { Host = "host", Port = port } : null;
+            request.ClientTags = [new() { Key = "zone", Value = "a" }];
+        }
+
+        if (Epoch == 0 || _mustReport)
+        {
+            (request.ActiveTasks, request.StandbyTasks, request.WarmupTasks) = (Ids(Active), Ids(Standby), []);
+        }
+
+        return request;
+    }
+
+    private static string[] Names(List<StreamsGroupHeartbeatResponse.TaskIds> tasks) =>
+        [.. tasks.SelectMany(ids => ids.Partitions.Select(partition => $"{ids.SubtopologyId}_{partition}"))];
+
+    private static List<StreamsGroupHeartbeatRequest.TaskIds> Ids(string[] tasks) =>
+    [
+        .. tasks.Select(task => task.Split('_')).Select(task => new StreamsGroupHeartbeatRequest.TaskIds
+        {
+            SubtopologyId = task[0],
+            Partitions = [int.Parse(task[1], System.Globalization.CultureInfo.InvariantCulture)],
+        }),
+    ];
+}

@@ -1,0 +1,253 @@
+using Milena.Broker.Tests.Coordinators.Groups.Consumer;
+using Milena.Coordinators.Groups;
+using Milena.Coordinators.Groups.Streams;
+using Milena.Coordinators.Runtime;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Coordinators.Groups.Streams;
+
+/// <summary>After every request the harness checks that the group is what its records say.</summary>
+public sealed class StreamsGroupMembershipTests
+{
+    private const string App = StreamThread.Group;
+
+    private static readonly GroupSettings AtOnce = new() { Streams = new() { InitialDelay = new(0, 0, 10_000), AssignmentInterval = new(0, 0, 0) } };
+
+    private readonly GroupHarness _harness = new(AtOnce) { Cluster = TestCluster.With(("in", 4), ("log", 4)) };
+
+    [Fact]
+    public void A_task_goes_to_its_new_owner_only_after_the_former_has_given_it_up()
+    {
+        var (one, two) = (Joined("one"), Joined("two"));
+        Assert.Equal((4, 0), (one.Active.Length, two.Active.Length));
+        one.Beat();
+        Assert.Equal(["0_0", "0_1"], one.Active);
+        _harness.FailOver();
+        two.Beat();
+        Assert.Empty(two.Active);
+        Assert.Equal(GroupState.Reconciling, _harness.Group(App).State);
+        one.Beat();
+        two.Beat();
+        Assert.Equal(["0_2", "0_3"], two.Active);
+        Assert.Equal(GroupState.Stable, _harness.Group(App).State);
+    }
+
+    [Fact]
+    public void A_new_instance_gets_its_share_of_the_stateful_tasks()
+    {
+        StreamThread Thread(string id) => new(_harness, id)
+        {
+            Topology = new()
+            {
+                Subtopologies =
+                [
+                    new() { SubtopologyId = "0", SourceTopics = ["plain"] },
+                    new() { SubtopologyId = "1", SourceTopics = ["in"], StateChangelogTopics = [new() { Name = "log" }] },
+                ],
+            },
+        };
+        _harness.Cluster = _harness.Cluster.WithTopic("plain", 4);
+        var (one, two) = (Thread("one"), Thread("two"));
+        Settle(one);
+        Settle(one, two);
+        Assert.Equal(["0_0", "0_1", "1_0", "1_1"], one.Active);
+        Assert.Equal(["0_2", "0_3", "1_2", "1_3"], two.Active);
+    }
+
+    [Fact]
+    public void The_first_members_wait_for_each_other()
+    {
+        _harness.Cluster = _harness.Cluster.WithGroupSetting(App, "streams.initial.rebalance.delay.ms", "3000");
+        var (one, two) = (new StreamThread(_harness, "one"), new StreamThread(_harness, "two"));
+        Assert.Equal([StreamsStatus.AssignmentDelayed], StreamThread.StatusOf(one.Beat()));
+        _harness.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal(2_000, two.Beat().HeartbeatIntervalMs);
+        _harness.Advance(TimeSpan.FromSeconds(2));
+        Assert.All([one, two], member => Assert.Empty(member.Beat().Status!));
+        Assert.Equal((2, 2), (one.Active.Length, two.Active.Length));
+    }
+
+    [Fact]
+    public void The_tasks_of_a_silent_member_go_to_their_standby_copies()
+    {
+        _harness.Cluster = TestCluster.With(("in", 2), ("log", 2));
+        StreamThread[] members = [Joined("one"), Joined("two"), Joined("three"), Joined("four")];
+        _harness.Cluster = _harness.Cluster.WithGroupSetting(App, "streams.num.standby.replicas", "1");
+        Settle(members);
+        var silent = members.Single(member => member.Active.Contains("0_0"));
+        var copy = members.Single(member => member.Standby.Contains("0_0"));
+        members = [.. members.Where(member => member != silent)];
+        _harness.Advance(TimeSpan.FromSeconds(30));
+        Settle(members);
+        _harness.Advance(TimeSpan.FromSeconds(30));
+        Settle(members);
+        Assert.Equal(["0_0"], copy.Active);
+        Assert.Equal(ErrorCode.UnknownMemberId, silent.Beat().ErrorCode);
+    }
+
+    [Fact]
+    public void A_member_that_keeps_revoked_tasks_is_removed_after_its_rebalance_timeout()
+    {
+        var (one, two) = (Joined("one"), Joined("two"));
+        one.Beat(isLost: true);
+        _harness.FailOver();
+        _harness.Advance(TimeSpan.FromSeconds(20));
+        two.Beat();
+        Assert.Equal(4, two.Active.Length);
+        Assert.Equal(ErrorCode.UnknownMemberId, one.Beat().ErrorCode);
+    }
+
+    [Fact]
+    public void A_member_commits_with_an_older_epoch_only_for_tasks_that_it_had_then()
+    {
+        var (one, two) = (Joined("one"), Joined("two"));
+        Settle(one, two);
+        var older = one.Epoch;
+        two.Leave();
+        one.Beat();
+        _harness.FailOver();
+        var producer = new TransactionalProducer(7, 0);
+        Assert.Equal(ErrorCode.None, Commit("one", one.Epoch, 3));
+        Assert.Equal(ErrorCode.None, Commit("one", older, 0));
+        Assert.Equal(ErrorCode.None, Commit("one", older, 0, producer));
+        Assert.Equal(ErrorCode.StaleMemberEpoch, Commit("one", older, 3));
+        Assert.Equal(ErrorCode.IllegalGeneration, Commit("one", older, 3, producer));
+        Assert.Equal(ErrorCode.StaleMemberEpoch, Commit("one", one.Epoch + 1, 0));
+        Assert.Equal(ErrorCode.UnknownMemberId, Commit("two", older, 3, producer));
+        Assert.Equal(ErrorCode.UnknownMemberId, Commit("", -1, 0));
+    }
+
+    [Fact]
+    public void A_request_to_shut_down_reaches_all_members_and_ends_with_the_last()
+    {
+        var (one, two) = (Joined("one"), Joined("two"));
+        one.Beat(request => (request.MemberEpoch, request.ShutdownApplication) = (-1, true));
+        Assert.Equal([StreamsStatus.ShutdownApplication], StreamThread.StatusOf(two.Beat()));
+        two.Leave();
+        Assert.Empty(one.Beat().Status!);
+    }
+
+    [Fact]
+    public void Members_learn_where_partitions_can_be_queried_when_that_changes()
+    {
+        var (one, two) = (new StreamThread(_harness, "one") { Port = 1 }, new StreamThread(_harness, "two") { Port = 2 });
+        Settle(one, two);
+        _harness.FailOver();
+        Assert.Null(one.Beat().PartitionsByUserEndpoint);
+        two.Leave();
+        var endpoint = Assert.Single(one.Beat().PartitionsByUserEndpoint!);
+        var topic = Assert.Single(endpoint.ActivePartitions);
+        Assert.Equal("1 in 0,1,2,3", $"{endpoint.UserEndpoint.Port} {topic.Topic} {string.Join(',', topic.Partitions)}");
+    }
+
+    [Fact]
+    public void An_empty_group_changes_between_the_classic_and_the_streams_protocol_with_its_offsets()
+    {
+        Assert.Equal(ErrorCode.None, Commit("", -1, 2));
+        var offsets = _harness.Group(App).Offsets;
+        var member = Joined("one");
+        Assert.Equal(("streams", offsets), (_harness.Group(App).ProtocolType, _harness.Group(App).Offsets));
+        Assert.Equal(ErrorCode.InconsistentGroupProtocol, JoinClassic(App).Answer<JoinGroupResponse>().ErrorCode);
+        member.Leave();
+        _harness.AdvanceUntilAnswered(JoinClassic(App));
+        Assert.Equal(("consumer", offsets), (_harness.Group(App).ProtocolType, _harness.Group(App).Offsets));
+        Assert.Equal(ErrorCode.GroupIdNotFound, member.Beat().ErrorCode);
+    }
+
+    [Fact]
+    public void A_classic_consumer_with_the_id_of_a_share_group_is_turned_away()
+    {
+        _harness.Send(new ShareGroupHeartbeatRequest { GroupId = "queue", MemberId = "m", SubscribedTopicNames = ["none"] }, 1);
+        Assert.Equal(ErrorCode.InconsistentGroupProtocol, JoinClassic("queue").Answer<JoinGroupResponse>().ErrorCode);
+    }
+
+    [Fact]
+    public void A_deleted_group_leaves_no_record_that_compaction_would_keep()
+    {
+        ErrorCode Delete() => _harness.Send(new DeleteGroupsRequest { GroupsNames = [App] }, 2).Answer<DeleteGroupsResponse>().Results[0].ErrorCode;
+        var member = Joined("one");
+        Assert.Equal(ErrorCode.NonEmptyGroup, Delete());
+        member.Leave();
+        Assert.Equal(ErrorCode.None, Delete());
+        Assert.All(_harness.Log.GroupBy(record => Convert.ToHexString(record.Key)), records => Assert.Null(records.Last().Value));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void No_task_has_two_owners_whatever_is_lost_and_the_group_ends_balanced(int seed)
+    {
+        var random = new Random(seed);
+        _harness.Cluster = TestCluster.With(("in", 9), ("log", 9)).WithGroupSetting(App, "streams.num.standby.replicas", $"{seed - 1}");
+        var members = Enumerable.Range(0, 6).Select(number => new StreamThread(_harness, $"m{number}", $"p{number % 3}")).ToArray();
+        for (var step = 0; step < 250; step++)
+        {
+            var (member, dice) = (members[random.Next(members.Length)], random.Next(100));
+            if (dice < 2)
+            {
+                _harness.FailOver();
+            }
+            else if (dice < 6)
+            {
+                member.Forget();
+            }
+            else if (dice < 16 && member.Epoch > 0)
+            {
+                member.Beat(request => request.MemberEpoch = -1);
+            }
+            else
+            {
+                member.Beat(isLost: dice > 80);
+            }
+
+            Assert.Distinct(members.SelectMany(one => one.Active));
+            Assert.Distinct(members.SelectMany(one => one.Active.Concat(one.Standby).Select(task => $"{one.Process} {task}")));
+        }
+
+        Settle(members);
+        Assert.All(members, member => Assert.InRange(member.Active.Length, 1, 2));
+        Assert.All(members.GroupBy(member => member.Process), threads => Assert.Equal(3, threads.Sum(member => member.Active.Length)));
+        Assert.Equal(9 * (seed - 1), members.Sum(member => member.Standby.Length));
+    }
+
+    private StreamThread Joined(string id)
+    {
+        var member = new StreamThread(_harness, id);
+        Assert.Equal(ErrorCode.None, member.Beat().ErrorCode);
+        return member;
+    }
+
+    private void Settle(params StreamThread[] members)
+    {
+        for (var round = 0; round < 5; round++)
+        {
+            Array.ForEach(members, member => member.Beat());
+        }
+
+        Assert.Equal(GroupState.Stable, _harness.Group(App).State);
+    }
+
+    private Ticket JoinClassic(string group) => _harness.Send(
+        new JoinGroupRequest
+        {
+            GroupId = group,
+            SessionTimeoutMs = 30_000,
+            RebalanceTimeoutMs = 30_000,
+            ProtocolType = "consumer",
+            Protocols = [new() { Name = "stream" }],
+        },
+        3);
+
+    private ErrorCode Commit(string member, int epoch, int partition, TransactionalProducer? producer = null) => _harness.Send(
+        new OffsetCommitRequest
+        {
+            GroupId = App,
+            MemberId = member,
+            GenerationIdOrMemberEpoch = epoch,
+            Topics = [new() { Name = "in", Partitions = [new() { PartitionIndex = partition, CommittedOffset = 5 }] }],
+        },
+        9,
+        producer: producer).Answer<OffsetCommitResponse>().Topics[0].Partitions[0].ErrorCode;
+}

@@ -1,0 +1,142 @@
+using Milena.Broker.Tests.Coordinators.Groups.Consumer;
+using Milena.Coordinators.Groups;
+using Milena.Coordinators.Groups.Streams;
+using Milena.Coordinators.Runtime;
+using Milena.Model;
+using Milena.Protocol;
+using Subtopology = Milena.Protocol.StreamsGroupHeartbeatRequest.Subtopology;
+
+namespace Milena.Broker.Tests.Coordinators.Groups.Streams;
+
+public sealed class StreamsTopologyTests
+{
+    private static readonly GroupSettings AtOnce = new() { Streams = new() { InitialDelay = new(0, 0, 0), AssignmentInterval = new(0, 0, 0) } };
+
+    private readonly GroupHarness _harness = new(AtOnce) { Cluster = TestCluster.With(("a", 2), ("b", 3)) };
+
+    /// <summary>The topic a is repartitioned and joined with b; the result is repartitioned again and counted.</summary>
+    private static Subtopology[] Join =>
+    [
+        new() { SubtopologyId = "0", SourceTopics = ["a"], RepartitionSinkTopics = ["joined"] },
+        new()
+        {
+            SubtopologyId = "1",
+            SourceTopics = ["b"],
+            RepartitionSourceTopics = [new() { Name = "joined" }],
+            RepartitionSinkTopics = ["grouped"],
+            CopartitionGroups = [new() { SourceTopics = [0], RepartitionSourceTopics = [0] }],
+        },
+        new()
+        {
+            SubtopologyId = "2",
+            RepartitionSourceTopics = [new() { Name = "grouped" }],
+            StateChangelogTopics =
+                [new() { Name = "log", ReplicationFactor = 2, TopicConfigs = [new() { Key = "cleanup.policy", Value = "compact" }] }],
+        },
+    ];
+
+    [Fact]
+    public void Missing_internal_topics_are_asked_for_with_the_sizes_that_joins_need()
+    {
+        var missing = new List<CreateTopicsRequest.CreatableTopic>();
+        new GroupCoordinator(AtOnce, Guid.NewGuid, () => _harness.Cluster).Handle(
+            new CoordinatorRequest(Running("one", Join).Request(), 0, "client", "/10.0.0.1", this) { TopicsToCreate = missing },
+            _harness.Now,
+            new CoordinatorEffects());
+        Assert.Equal(
+            ["joined 3 -1 ", "grouped 3 -1 ", "log 3 2 compact"],
+            missing.Select(topic => $"{topic.Name} {topic.NumPartitions} {topic.ReplicationFactor} {topic.Configs.SingleOrDefault()?.Value}"));
+    }
+
+    [Fact]
+    public void Tasks_are_assigned_only_while_all_topics_are_there_and_have_the_right_sizes()
+    {
+        var member = Running("one", Join);
+        _harness.Cluster = TestCluster.With(("a", 2));
+        AssertObstacle(member, StreamsStatus.MissingSourceTopics, "The topology reads topics that do not exist: b. Create them.");
+        _harness.Cluster = _harness.Cluster.WithTopic("b", 3);
+        AssertObstacle(member, StreamsStatus.MissingInternalTopics, "Waiting for the creation of internal topics: grouped, joined, log");
+        _harness.Cluster = _harness.Cluster.WithTopic("joined", 3).WithTopic("grouped", 3).WithTopic("log", 3);
+        Assert.Empty(member.Beat().Status!);
+        Assert.Equal(["0_0", "0_1", "1_0", "1_1", "1_2", "2_0", "2_1", "2_2"], member.Active);
+        _harness.Cluster = _harness.Cluster.WithTopic("log", 4);
+        AssertObstacle(
+            member, StreamsStatus.IncorrectlyPartitionedTopics,
+                "The internal topic log has 4 partitions, and the topology needs 3. Reset the application.");
+    }
+
+    [Fact]
+    public void Source_topics_that_are_joined_must_have_equally_many_partitions() => AssertObstacle(
+        Running("one", new Subtopology { SubtopologyId = "0", SourceTopics = ["a", "b"], CopartitionGroups = [new() { SourceTopics = [0, 1] }] }),
+        StreamsStatus.IncorrectlyPartitionedTopics,
+        "Topics that are read together need equal partition counts, and these differ: a=2, b=3.");
+
+    [Fact]
+    public void A_topology_that_no_cluster_could_run_is_refused_and_leaves_no_group()
+    {
+        Subtopology[][] wrong =
+        [
+            [new() { SubtopologyId = "0" }],
+            [Reading("a"), Reading("b")],
+            [Reading("__consumer_offsets")],
+            [Reading("a/b")],
+            [new() { SubtopologyId = "0", SourceTopics = ["a"], CopartitionGroups = [new() { SourceTopics = [1] }] }],
+            [new() { SubtopologyId = "0", SourceTopics = ["a"], StateChangelogTopics = [new() { Name = "log", Partitions = 2 }] }],
+            [new() { SubtopologyId = "0", RepartitionSourceTopics = [new() { Name = "loop" }], RepartitionSinkTopics = ["loop"] }],
+            [.. Enumerable.Range(0, 2_001).Select(number => new Subtopology { SubtopologyId = $"{number}", SourceTopics = ["a"] })],
+        ];
+        Assert.All(wrong, parts => Assert.Equal(ErrorCode.StreamsInvalidTopology, Running("one", parts).Beat().ErrorCode));
+        Assert.Empty(_harness.Log);
+    }
+
+    [Fact]
+    public void A_topology_or_an_assignment_that_would_not_fit_into_a_batch_is_refused()
+    {
+        var harness = new GroupHarness(AtOnce with { MaxBatchBytes = 4_000 }) { Cluster = TestCluster.With(("a", 500)) };
+        var large = new Subtopology { SubtopologyId = new string('x', 2_000), SourceTopics = ["a"] };
+        Assert.Equal(ErrorCode.InvalidRequest, new StreamThread(harness, "one") { Topology = new() { Subtopologies = [large] } }.Beat().ErrorCode);
+        Assert.Equal(
+            ErrorCode.UnknownServerError,
+            new StreamThread(harness, "one") { Topology = new() { Subtopologies = [Reading("a")] } }.Beat().ErrorCode);
+    }
+
+    [Fact]
+    public void More_tasks_than_a_batch_can_list_are_refused_before_they_are_divided()
+    {
+        _harness.Cluster = TestCluster.With(("a", 500));
+        var parts = Enumerable.Range(0, 1_000).Select(number => new Subtopology { SubtopologyId = $"{number}", SourceTopics = ["a"] });
+        Assert.Contains("has 500000 tasks", Running("one", [.. parts]).Beat().ErrorMessage, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_topology_changes_only_while_the_group_is_empty()
+    {
+        var (former, changed) = (Running("one", Reading("a")), Running("two", Reading("b")));
+        former.Beat();
+        _harness.FailOver();
+        Assert.Equal(ErrorCode.InvalidRequest, changed.Beat().ErrorCode);
+        former.Leave();
+        changed.Beat();
+        Assert.Equal(["0_0", "0_1", "0_2"], changed.Active);
+    }
+
+    [Fact]
+    public void A_member_with_an_older_topology_is_told_that_it_is_behind()
+    {
+        new StreamThread(_harness, "one") { Topology = new() { Epoch = 1, Subtopologies = [Reading("a")] } }.Beat();
+        Assert.Equal([StreamsStatus.StaleTopology], StreamThread.StatusOf(Running("two", Reading("b")).Beat()));
+    }
+
+    private static Subtopology Reading(string topic) => new() { SubtopologyId = "0", SourceTopics = [topic] };
+
+    private StreamThread Running(string id, params Subtopology[] parts) => new(_harness, id) { Topology = new() { Subtopologies = [.. parts] } };
+
+    private void AssertObstacle(StreamThread member, StreamsStatus code, string detail)
+    {
+        var response = member.Beat();
+        var status = Assert.Single(response.Status!);
+        Assert.Equal((code, detail, 5_000), ((StreamsStatus)status.StatusCode, status.StatusDetail, response.HeartbeatIntervalMs));
+        Assert.Empty(member.Active);
+        Assert.Equal(GroupState.NotReady, _harness.Group(StreamThread.Group).State);
+    }
+}

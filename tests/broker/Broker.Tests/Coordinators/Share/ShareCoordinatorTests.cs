@@ -1,0 +1,208 @@
+using Milena.Broker.Tests.Coordinators.Groups;
+using Milena.Coordinators.Runtime;
+using Milena.Coordinators.Share;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Coordinators.Share;
+
+public sealed class ShareCoordinatorTests
+{
+    private static readonly Guid Topic = new("0a0b0c0d-0102-0304-0506-0708090a0b0c");
+
+    private readonly RecordedLog _log = new();
+    private readonly CoordinatorEffects _effects = new();
+    private readonly ShareSettings _settings = new() { UpdatesPerSnapshot = 3 };
+    private readonly DateTimeOffset _now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    private ShareCoordinator _coordinator;
+
+    public ShareCoordinatorTests() => _coordinator = new ShareCoordinator(_settings);
+
+    [Fact]
+    public void A_state_that_a_group_has_begun_is_not_begun_anew_by_a_request_that_comes_late()
+    {
+        Assert.Equal(ErrorCode.None, Initialize(stateEpoch: 1, startOffset: -1));
+        Assert.Equal(ErrorCode.None, Write(leaderEpoch: 0, 100).ErrorCode);
+        Assert.Equal(ErrorCode.None, Initialize(stateEpoch: 1, startOffset: -1));
+        Assert.Equal((1, 100), Summary());
+    }
+
+    [Fact]
+    public void States_are_made_written_read_and_deleted()
+    {
+        Assert.Equal(ErrorCode.InvalidRequest, Write(leaderEpoch: 0, 5).ErrorCode);
+        Assert.Equal((0, -1), Summary());
+        Assert.Equal(ErrorCode.None, Initialize(stateEpoch: 1, startOffset: 5));
+        for (var round = 0; round < 10; round++)
+        {
+            Assert.Equal(
+                ErrorCode.None, Write(leaderEpoch: 2, 5 + round, new StateBatch(7 + round, 9 + round, DeliveryStates.Acknowledged, 1)).ErrorCode);
+        }
+
+        var read = Read(leaderEpoch: 3);
+        Assert.Equal((ErrorCode.None, 1, 14), (read.ErrorCode, read.StateEpoch, read.StartOffset));
+        var batch = Assert.Single(read.StateBatches);
+        Assert.Equal(
+            new StateBatch(14, 18, DeliveryStates.Acknowledged, 1),
+            new(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
+        Assert.Equal((1, 14), Summary());
+        // The next leader has read the state: the former one is too late.
+        Assert.Equal(ErrorCode.FencedLeaderEpoch, Write(leaderEpoch: 2, 15).ErrorCode);
+        Assert.Equal(ErrorCode.FencedLeaderEpoch, Read(leaderEpoch: 2).ErrorCode);
+        Assert.Equal(ErrorCode.FencedStateEpoch, Initialize(stateEpoch: 0, startOffset: 0));
+        Ask<DeleteShareGroupStateResponse>(
+            new DeleteShareGroupStateRequest { GroupId = "g", Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0 }] }] });
+        Assert.Equal((0, -1), Summary());
+    }
+
+    [Fact]
+    public void The_log_is_shortened_to_what_its_states_need()
+    {
+        Initialize(stateEpoch: 0, startOffset: 0);
+        for (var offset = 0; offset < 1_100; offset++)
+        {
+            Write(leaderEpoch: 0, offset);
+        }
+
+        _coordinator.TimerFired(new TimerName("share-prune", ""), _now, _effects);
+        var call = Assert.IsType<PruneShareLog>(Assert.Single(_effects.Calls));
+        Settle();
+        call.LogEnd = _log.Records.Count;
+        _coordinator.Returned(call, _now, _effects);
+        Assert.Equal(call.LogEnd, Assert.IsType<PruneShareLog>(Assert.Single(_effects.Calls)).Before);
+        Settle();
+        var rest = new ShareCoordinator(_settings);
+        _log.ReplayInto(rest, call.LogEnd);
+        Assert.Equal(_coordinator.Snapshot(), rest.Snapshot());
+    }
+
+    public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 30, nightly: 2_000)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Merged_batches_say_of_each_offset_what_was_written_last(int seed)
+    {
+        var random = new Random(seed);
+        var (merged, expected, start) = (new List<StateBatch>(), new Dictionary<long, (sbyte, short)>(), 0L);
+        for (var round = 0; round < 200; round++)
+        {
+            var newer = new List<StateBatch>();
+            start += random.Next(4);
+            for (var offset = start + random.Next(10); newer.Count < random.Next(6); offset = newer[^1].Last + 1 + random.Next(5))
+            {
+                newer.Add(
+                    new(
+                        offset,
+                        offset + random.Next(8),
+                        random.Next(2) == 0 ? DeliveryStates.Available : DeliveryStates.Archived,
+                        (short)random.Next(3)));
+            }
+
+            merged = StateBatches.Merge(merged, newer, start);
+            foreach (var batch in newer)
+            {
+                for (var offset = batch.First; offset <= batch.Last; offset++)
+                {
+                    expected[offset] = (batch.State, batch.DeliveryCount);
+                }
+            }
+
+            Assert.True(StateBatches.AreInOrder(merged));
+            var actual = merged.SelectMany(
+                batch =>
+                    Enumerable.Range(0, (int)(batch.Last - batch.First) + 1)
+                        .Select(index => (batch.First + index, (batch.State, batch.DeliveryCount))));
+            Assert.Equal(expected.Where(one => one.Key >= start).OrderBy(one => one.Key).Select(one => (one.Key, one.Value)), actual);
+        }
+    }
+
+    [Fact]
+    public void The_key_of_a_share_partition_is_read_back()
+    {
+        var id = new SharePartitionId("a:group", Topic, 12);
+        Assert.True(SharePartitionId.TryParse(id.CoordinatorKey, out var read));
+        Assert.Equal(id, read);
+        Assert.False(SharePartitionId.TryParse("group:1", out _));
+    }
+
+    private ErrorCode Initialize(int stateEpoch, long startOffset) => Ask<InitializeShareGroupStateResponse>(new InitializeShareGroupStateRequest
+    {
+        GroupId = "g",
+        Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0, StateEpoch = stateEpoch, StartOffset = startOffset }] }],
+    }).Results[0].Partitions[0].ErrorCode;
+
+    private WriteShareGroupStateResponse.PartitionResult Write(int leaderEpoch, long startOffset, params StateBatch[] batches) => Ask<WriteShareGroupStateResponse>(new WriteShareGroupStateRequest
+    {
+        GroupId = "g",
+        Topics =
+        [
+            new()
+            {
+                TopicId = Topic,
+                Partitions =
+                [
+                    new()
+                    {
+                        Partition = 0,
+                        StateEpoch = 1,
+                        LeaderEpoch = leaderEpoch,
+                        StartOffset = startOffset,
+                        StateBatches =
+                        [
+                            .. batches.Select(
+                                batch => new WriteShareGroupStateRequest.StateBatch
+                                {
+                                    FirstOffset = batch.First,
+                                    LastOffset = batch.Last,
+                                    DeliveryState = batch.State,
+                                    DeliveryCount = batch.DeliveryCount
+                                })
+                        ],
+                    },
+                ],
+            },
+        ],
+    }).Results[0].Partitions[0];
+
+    private ReadShareGroupStateResponse.PartitionResult Read(int leaderEpoch) => Ask<ReadShareGroupStateResponse>(new ReadShareGroupStateRequest
+    {
+        GroupId = "g",
+        Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0, LeaderEpoch = leaderEpoch }] }],
+    }).Results[0].Partitions[0];
+
+    private (int StateEpoch, long StartOffset) Summary()
+    {
+        var summary = Ask<ReadShareGroupStateSummaryResponse>(new ReadShareGroupStateSummaryRequest
+        {
+            GroupId = "g",
+            Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0 }] }],
+        }).Results[0].Partitions[0];
+        return (summary.StateEpoch, summary.StartOffset);
+    }
+
+    /// <summary>Each answer is what another coordinator gives that has read the log.</summary>
+    private TResponse Ask<TResponse>(IRequestMessage request)
+        where TResponse : IResponseMessage
+    {
+        _coordinator.Handle(new CoordinatorRequest(request, 1, "", "", new object()), _now, _effects);
+        var response = Assert.Single(_effects.Replies).Response;
+        Settle();
+        var successor = new ShareCoordinator(_settings);
+        _log.ReplayInto(successor);
+        Assert.Equal(0, successor.MalformedRecords);
+        Assert.Equal(_coordinator.Snapshot(), successor.Snapshot());
+        _coordinator = _log.Records.Count % 5 == 0 ? successor : _coordinator;
+        return (TResponse)response;
+    }
+
+    private void Settle()
+    {
+        if (_effects.Appends)
+        {
+            _log.Append(_effects.Records, _now);
+        }
+
+        _effects.Clear();
+    }
+}

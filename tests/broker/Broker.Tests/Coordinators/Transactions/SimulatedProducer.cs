@@ -1,0 +1,126 @@
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Coordinators.Transactions;
+
+/// <summary>A transactional producer as clients are: it repeats what was not answered, and gives up when it is fenced.</summary>
+/// <param name="bumps">Whether it speaks the second version of the protocol, with an epoch for each transaction.</param>
+internal sealed class SimulatedProducer(TransactionHarness coordinator, string transactionalId, bool bumps)
+{
+    private const int TimeoutMs = 60_000;
+
+    private long _producerId = -1;
+    private short _epoch = -1;
+
+    public bool IsFenced { get; private set; }
+
+    public (long ProducerId, short Epoch) Identity => (_producerId, _epoch);
+
+    /// <summary>The latest transaction, as the test knows it.</summary>
+    public object Transaction { get; private set; } = new();
+
+    public void Initiate()
+    {
+        var request = new InitProducerIdRequest { TransactionalId = transactionalId, TransactionTimeoutMs = TimeoutMs };
+        var answer = Repeat(() => coordinator.Ask<InitProducerIdResponse>(request, 4), response => response.ErrorCode);
+        Assert.Equal(ErrorCode.None, answer.ErrorCode);
+        (_producerId, _epoch) = (answer.ProducerId, answer.ProducerEpoch);
+        Transaction = new();
+    }
+
+    /// <summary>Gives up its transaction without a word, and goes on with a new epoch (KIP-360).</summary>
+    public void GoOn()
+    {
+        if (IsFenced)
+        {
+            return;
+        }
+
+        var request = new InitProducerIdRequest
+        {
+            TransactionalId = transactionalId,
+            TransactionTimeoutMs = TimeoutMs,
+            ProducerId = _producerId,
+            ProducerEpoch = _epoch
+        };
+        var answer = Repeat(() => coordinator.Ask<InitProducerIdResponse>(request, 4), response => response.ErrorCode);
+        IsFenced = answer.ErrorCode == ErrorCode.ProducerFenced;
+        if (!IsFenced)
+        {
+            Assert.Equal(ErrorCode.None, answer.ErrorCode);
+            Assert.InRange(answer.ProducerEpoch, 0, short.MaxValue - 1);
+            Assert.NotEqual(Identity, (answer.ProducerId, answer.ProducerEpoch));
+            (_producerId, _epoch) = (answer.ProducerId, answer.ProducerEpoch);
+            Transaction = new();
+        }
+    }
+
+    /// <returns>Whether the record is written.</returns>
+    public bool Write(string topic, int partition)
+    {
+        if (IsFenced)
+        {
+            return false;
+        }
+
+        var request = new AddPartitionsToTxnRequest
+        {
+            Transactions =
+            [
+                new()
+                {
+                    TransactionalId = transactionalId,
+                    ProducerId = _producerId,
+                    ProducerEpoch = _epoch,
+                    Topics = [new() { Name = topic, Partitions = [partition] }]
+                }
+            ],
+        };
+        var answer = Repeat(
+            () => coordinator.Ask<AddPartitionsToTxnResponse>(request, (short)(bumps ? 5 : 3)),
+            response => response.ResultsByTransaction[0].TopicResults[0].ResultsByPartition[0].PartitionErrorCode);
+        var error = answer.ResultsByTransaction[0].TopicResults[0].ResultsByPartition[0].PartitionErrorCode;
+        IsFenced = error is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerIdMapping;
+        Assert.True(IsFenced || error == ErrorCode.None, $"{error}");
+        return !IsFenced && coordinator.Partitions.Produce(new(topic, partition), _producerId, _epoch, Transaction);
+    }
+
+    /// <returns>What the coordinator says in the end.</returns>
+    public ErrorCode End(bool commit)
+    {
+        if (IsFenced)
+        {
+            return ErrorCode.ProducerFenced;
+        }
+
+        var request = new EndTxnRequest { TransactionalId = transactionalId, ProducerId = _producerId, ProducerEpoch = _epoch, Committed = commit };
+        var answer = Repeat(() => coordinator.Ask<EndTxnResponse>(request, (short)(bumps ? 5 : 4)), response => response.ErrorCode);
+        IsFenced = answer.ErrorCode is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerIdMapping;
+        if (answer.ErrorCode == ErrorCode.None)
+        {
+            if (bumps)
+            {
+                Assert.True(answer.ProducerId != _producerId || answer.ProducerEpoch == _epoch + 1, "Each transaction has an epoch of its own.");
+                (_producerId, _epoch) = (answer.ProducerId, answer.ProducerEpoch);
+            }
+
+            Transaction = new();
+        }
+
+        return answer.ErrorCode;
+    }
+
+    private TResponse Repeat<TResponse>(Func<TResponse?> ask, Func<TResponse, ErrorCode> errorOf)
+        where TResponse : class, IResponseMessage
+    {
+        while (true)
+        {
+            if (ask() is { } response && errorOf(response) != ErrorCode.ConcurrentTransactions)
+            {
+                return response;
+            }
+
+            coordinator.DeliverMarkers();
+        }
+    }
+}

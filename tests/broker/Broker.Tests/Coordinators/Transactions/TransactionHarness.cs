@@ -1,0 +1,179 @@
+using Milena.Broker.Tests.Coordinators.Groups;
+using Milena.Coordinators.Runtime;
+using Milena.Coordinators.Transactions;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Coordinators.Transactions;
+
+/// <summary>What becomes of a record whose coordinator dies while it writes it.</summary>
+public enum Crash
+{
+    None,
+
+    /// <summary>It is not in the log.</summary>
+    Lost,
+
+    /// <summary>It is in the log, and the client hears nothing.</summary>
+    Unanswered,
+}
+
+/// <summary>
+/// Drives a transaction coordinator in virtual time, with partitions that take its markers. Every record is written to a log and read from there into
+/// a second coordinator, which must then agree with the first. After a crash another coordinator has the log and nothing else.
+/// </summary>
+internal sealed class TransactionHarness
+{
+    private readonly TransactionSettings _settings;
+    private readonly CoordinatorEffects _effects = new();
+    private readonly Dictionary<TimerName, DateTimeOffset> _timers = [];
+    private readonly RecordedLog _log = new();
+    private readonly List<WriteMarkers> _calls = [];
+    private readonly TransactionCoordinator _replica;
+    private long _nextProducerId = 1000;
+
+    /// <summary>The only request that is on its way.</summary>
+    private Answer _asked = new();
+
+    public TransactionHarness(TransactionSettings? settings = null)
+    {
+        _settings = settings ?? new TransactionSettings();
+        _replica = new TransactionCoordinator(_settings);
+        Live = new TransactionCoordinator(_settings);
+        Live.Loaded(Now, _effects);
+        Settle();
+    }
+
+    public TransactionCoordinator Live { get; private set; }
+
+    public DateTimeOffset Now { get; private set; } = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    public SimulatedPartitions Partitions { get; } = new();
+
+    /// <summary>Asked at each write.</summary>
+    public Func<Crash> NextCrash { get; set; } = () => Crash.None;
+
+    /// <summary>Whether partitions hear of the end of their transaction at once, and not only with <see cref="DeliverMarkers"/>.</summary>
+    public bool DeliversAtOnce { get; set; } = true;
+
+    public int Writes { get; private set; }
+
+    public int Crashes { get; private set; }
+
+    /// <returns>The answer; null where the coordinator died before it gave one.</returns>
+    public TResponse? Ask<TResponse>(IRequestMessage request, short version)
+        where TResponse : class, IResponseMessage
+    {
+        var answer = _asked = new Answer();
+        Live.Handle(new CoordinatorRequest(request, version, "", "", answer) { SpareProducerId = _nextProducerId++ }, Now, _effects);
+        Settle();
+        while (!answer.IsGiven && !answer.IsLost)
+        {
+            if (_calls.Count > 0)
+            {
+                DeliverMarkers();
+            }
+            else
+            {
+                Assert.True(_timers.Count > 0, "Nothing will answer any more.");
+                Advance(_timers.Values.Min() - Now);
+            }
+        }
+
+        return (TResponse?)answer.Response;
+    }
+
+    /// <summary>Lets the partitions hear of what has ended so far.</summary>
+    public void DeliverMarkers()
+    {
+        while (_calls.Count > 0)
+        {
+            var call = _calls[0];
+            _calls.RemoveAt(0);
+            Partitions.Write(call);
+            Live.Returned(call, Now, _effects);
+            Settle();
+        }
+    }
+
+    public void Advance(TimeSpan time)
+    {
+        var until = Now + time;
+        while (_timers.Count > 0 && _timers.MinBy(timer => timer.Value) is var (name, due) && due <= until)
+        {
+            Now = due > Now ? due : Now;
+            _timers.Remove(name);
+            Live.TimerFired(name, Now, _effects);
+            Settle();
+        }
+
+        Now = until;
+    }
+
+    /// <summary>Another broker takes over.</summary>
+    public void FailOver()
+    {
+        Crashes++;
+        _asked.IsLost = true;
+        _timers.Clear();
+        _calls.Clear();
+        _effects.Clear();
+        Live = new TransactionCoordinator(_settings);
+        _log.ReplayInto(Live);
+        Assert.Equal(_replica.Snapshot(), Live.Snapshot());
+        Live.Loaded(Now, _effects);
+        Settle();
+    }
+
+    private sealed class Answer
+    {
+        public IResponseMessage? Response { get; set; }
+
+        public bool IsGiven => Response is not null;
+
+        public bool IsLost { get; set; }
+    }
+
+    private void Settle()
+    {
+        if (_effects.Appends)
+        {
+            Writes++;
+            var crash = NextCrash();
+            if (crash != Crash.Lost)
+            {
+                _log.ReplayInto(_replica, from: _log.Append(_effects, Now));
+                Assert.Equal(0, _replica.MalformedRecords);
+            }
+
+            if (crash != Crash.None)
+            {
+                FailOver();
+                return;
+            }
+        }
+
+        foreach (var (timer, due) in _effects.Timers)
+        {
+            _timers.Remove(timer);
+            if (due is { } time)
+            {
+                _timers.Add(timer, Now + time);
+            }
+        }
+
+        foreach (var (replyTo, response) in _effects.Replies)
+        {
+            var answer = (Answer)replyTo;
+            Assert.False(answer.IsGiven, "A request is answered twice.");
+            answer.Response = response;
+        }
+
+        _calls.AddRange(_effects.Calls.Cast<WriteMarkers>());
+        _effects.Clear();
+        Assert.Equal(_replica.Snapshot(), Live.Snapshot());
+        if (DeliversAtOnce)
+        {
+            DeliverMarkers();
+        }
+    }
+}

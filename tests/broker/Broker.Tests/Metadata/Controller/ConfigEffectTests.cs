@@ -1,0 +1,73 @@
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Settings;
+
+namespace Milena.Broker.Tests.Metadata.Controller;
+
+public sealed class ConfigEffectTests
+{
+    private const string Unclean = "unclean.leader.election.enable";
+    private const string ListenerLimit = "listener.name.apps.max.connections";
+
+    private static readonly ConfigResource Orders = ConfigResource.Topic("orders");
+
+    [Theory]
+    [InlineData(true, "true", 2)]
+    [InlineData(false, "true", 2)]
+    [InlineData(true, "false", PartitionRegistration.NoLeader)]
+    public void Allowing_unclean_elections_elects_a_leader_for_a_partition_without_one(bool isOfTopic, string value, int leader)
+    {
+        var partition = Images.Partition(Images.Orders, 0, 1, 2);
+        partition.Leader = PartitionRegistration.NoLeader;
+        partition.Isr = [1];
+        var image = Images.Of(Images.Broker(1, fenced: true), Images.Broker(2), Images.Topic("orders", Images.Orders), partition);
+        var after = Set(image, isOfTopic ? Orders : ConfigResource.AllBrokers, Unclean, value).Image;
+        Assert.Equal(leader, after.FindTopic("orders")!.Partitions[0].Leader);
+    }
+
+    [Theory]
+    [InlineData("share.renew.acknowledge.enable", "FALSE", "false")]
+    [InlineData("errors.deadletterqueue.copy.record.enable", " True", "true")]
+    [InlineData("consumer.session.timeout.ms", " +50000 ", "50000")]
+    public void A_value_is_stored_in_the_spelling_that_its_readers_expect(string name, string given, string stored)
+    {
+        var group = new ConfigResource(ConfigResourceType.Group, "readers");
+        Assert.Equal(stored, Set(MetadataImage.Empty, group, name, given).Image.ConfigOf(group)[name]);
+    }
+
+    [Fact]
+    public void A_name_that_earlier_versions_do_not_know_is_set_for_all_brokers_only_after_their_upgrade()
+    {
+        var upgraded = Images.Broker(1);
+        upgraded.Features = [new() { Name = AlterConfigsDecision.ListenerLimitsFeature, MaxSupportedVersion = 1 }];
+        var mixed = Images.Of(upgraded, Images.Broker(2));
+        Assert.Equal(ErrorCode.InvalidConfig, Set(mixed, ConfigResource.AllBrokers, ListenerLimit, "5").Error);
+        Assert.Equal(ErrorCode.None, Set(mixed, ConfigResource.Broker(2), ListenerLimit, "5").Error);
+        Assert.Equal(ErrorCode.None, Set(Images.Of(upgraded), ConfigResource.AllBrokers, ListenerLimit, "5").Error);
+    }
+
+    [Theory]
+    [InlineData(TopicNames.ConsumerOffsets, "min.insync.replicas", "1", "2")]
+    [InlineData(TopicNames.ConsumerOffsets, "min.insync.replicas", "3", "3")]
+    [InlineData(TopicNames.TransactionState, "transaction.state.log.min.isr", "3", "3")]
+    [InlineData(TopicNames.ShareGroupState, "share.coordinator.state.topic.min.isr", "3", "3")]
+    public void An_internal_topic_that_has_grown_gets_the_configured_minimum_of_replicas(string topic, string setting, string value, string expected)
+    {
+        var image = Images.WithBrokers((1, null), (2, null), (3, null))
+            .Apply(Images.Topic(topic, Images.Orders), Images.Partition(Images.Orders, 0, 1, 2, 3));
+        var records = InternalTopics.Tend(image, Decisions.Context(new StaticSettings([new(setting, value)])));
+        Assert.Equal(expected, Assert.IsType<ConfigRecord>(Assert.Single(records)).Value);
+    }
+
+    private static (ErrorCode Error, MetadataImage Image) Set(MetadataImage image, ConfigResource target, string name, string value)
+    {
+        var request = new IncrementalAlterConfigsRequest
+        {
+            Resources = [new() { ResourceType = (sbyte)target.Type, ResourceName = target.Name, Configs = [new() { Name = name, Value = value }] }],
+        };
+        var decision = AlterConfigsDecision.Decide(image, request, Decisions.Context());
+        return (((IncrementalAlterConfigsResponse)decision.Response).Responses[0].ErrorCode, image.Apply([.. decision.Records]));
+    }
+}

@@ -1,0 +1,86 @@
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
+using Milena.Metadata.Snapshots;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Wire;
+
+namespace Milena.Broker.Tests.Metadata.Controller;
+
+public sealed class MirrorStateTests
+{
+    private readonly ControllerContext _context = Decisions.Context();
+    private MetadataImage _image = Images.Of(Upgraded(1));
+
+    private MirroredTopic Orders => _image.Mirrors.Topics.Values.Single();
+
+    [Fact]
+    public void No_mirror_starts_while_a_broker_runs_a_version_without_mirrors()
+    {
+        _image = _image.Apply(Images.Broker(2, fenced: true));
+        Assert.Equal(ErrorCode.UnsupportedVersion, Start());
+        _image = _image.Apply(Upgraded(2));
+        Assert.Equal(ErrorCode.None, Start());
+    }
+
+    [Fact]
+    public void A_steward_that_has_seen_an_older_state_changes_nothing_and_a_forced_switch_never_goes_back()
+    {
+        StartWithTopic(partitions: 1);
+        Assert.Equal(ErrorCode.InvalidRequest, Move(Orders, MirrorState.Switched));
+        Ask(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }] });
+        var seen = Orders;
+        Ask(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }], IsFinal = true });
+        Assert.Equal(ErrorCode.InvalidUpdateVersion, Move(seen, MirrorState.Following));
+        Assert.Equal(ErrorCode.InvalidRequest, Move(Orders, MirrorState.Following));
+        Assert.Equal((MirrorState.Sealing, true), (Orders.State, Orders.IsReadOnly));
+    }
+
+    [Fact]
+    public void The_offsets_of_a_switch_must_cover_all_partitions_and_are_found_again_in_a_snapshot()
+    {
+        const int Partitions = 2500;
+        StartWithTopic(Partitions);
+        Ask(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }], IsFinal = true });
+        List<long> ends = [.. Enumerable.Range(0, Partitions).Select(index => long.MaxValue - index)];
+        Assert.Equal(ErrorCode.InvalidUpdateVersion, Move(Orders, MirrorState.Switched, ends[1..]));
+        Assert.Equal(ErrorCode.None, Move(Orders, MirrorState.Switched, ends));
+        Ask(MirrorAction.Pause, new());
+
+        // Encoding fails for a value that is too long.
+        Assert.NotEmpty(_image.Describe());
+        _image = Images.Of([.. ImageRecords.Of(_image)]);
+        Assert.Equal(("orders", MirrorState.Switched, true), (Orders.Name, Orders.State, Orders.IsPaused));
+        Assert.Equal(ends, Orders.SwitchOffsets);
+        Ask(MirrorAction.Stop, new());
+        Assert.True(_image.Mirrors is { IsEmpty: true, Topics.IsEmpty: true } && _image.FindTopic("orders") is not null);
+    }
+
+    private static RegisterBrokerRecord Upgraded(int id)
+    {
+        var broker = Images.Broker(id, epoch: 10);
+        broker.Features = [new() { Name = MirrorsImage.Feature, MaxSupportedVersion = 1 }];
+        return broker;
+    }
+
+    private ErrorCode Start() => Ask(
+        MirrorAction.Start,
+        new() { Settings = [new() { Name = "bootstrap.servers", Value = "source:9092" }, new() { Name = "topics", Value = "*" }] });
+
+    private void StartWithTopic(int partitions)
+    {
+        Start();
+        Assert.Equal(ErrorCode.None, Ask(MirrorAction.AddTopics, new() { Topics = [new() { Name = "orders", Partitions = partitions }] }));
+    }
+
+    private ErrorCode Move(MirroredTopic seen, MirrorState to, List<long>? ends = null) => Ask(
+        MirrorAction.Move, new() { State = (sbyte)to, Topics = [new() { TopicId = seen.Id, Epoch = seen.Epoch, SwitchOffsets = ends ?? [] }] });
+
+    private ErrorCode Ask(MirrorAction action, AlterMirrorRequest request)
+    {
+        (request.Mirror, request.Action) = ("old", (sbyte)action);
+        var decision = MirrorDecisions.Decide(_image, request, _context);
+        _image = _image.Apply([.. decision.Records]);
+        return ((AlterMirrorResponse)decision.Response).ErrorCode;
+    }
+}

@@ -1,0 +1,202 @@
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
+using Milena.Metadata.Snapshots;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Security.Authentication;
+using Milena.Security.Quotas;
+
+namespace Milena.Broker.Tests.Metadata.Controller;
+
+public sealed class UserAclAndQuotaTests
+{
+    private static readonly byte[] Salt = [1, 2, 3];
+
+    [Fact]
+    public void A_user_is_added_with_the_credential_of_its_password_and_found_again_in_a_snapshot()
+    {
+        var image = After(AlterUserScramCredentialsDecision.Decide(MetadataImage.Empty, new() { Upsertions = [User("alice", ScramHash.Sha512)] }));
+        var restored = Images.Of([.. ImageRecords.Of(image)]);
+        var credential = restored.Access.Users["alice"][ScramHash.Sha512];
+        Assert.Equal((true, false), (credential!.IsOf(ScramHash.Sha512, "secret"), credential.IsOf(ScramHash.Sha512, "other")));
+        Assert.Null(restored.Access.Users["alice"][ScramHash.Sha256]);
+        image = image.Apply(
+            [.. AlterUserScramCredentialsDecision.Decide(image, new() { Deletions = [new() { Name = "alice", Mechanism = 2 }] }).Records]);
+        Assert.Empty(image.Access.Users);
+    }
+
+    [Fact]
+    public void Wrong_credentials_are_refused_one_by_one()
+    {
+        var decision = AlterUserScramCredentialsDecision.Decide(MetadataImage.Empty, new()
+        {
+            Deletions = [new() { Name = "nobody", Mechanism = 1 }, new() { Name = "twice", Mechanism = 1 }],
+            Upsertions =
+            [
+                User("good"), User("twice"), User(""), User("few", iterations: 4095), User("many", iterations: 16385),
+                new() { Name = "hash", Mechanism = 3, Iterations = 4096, Salt = Salt },
+                new() { Name = "short", Mechanism = 1, Iterations = 4096, Salt = Salt, SaltedPassword = new byte[31] },
+            ],
+        });
+        var errors = ((AlterUserScramCredentialsResponse)decision.Response).Results.ToDictionary(result => result.User, result => result.ErrorCode);
+        Assert.Equal(
+            new Dictionary<string, ErrorCode>
+            {
+                ["nobody"] = ErrorCode.ResourceNotFound,
+                ["twice"] = ErrorCode.DuplicateResource,
+                ["good"] = ErrorCode.None,
+                [""] = ErrorCode.UnacceptableCredential,
+                ["few"] = ErrorCode.UnacceptableCredential,
+                ["many"] = ErrorCode.UnacceptableCredential,
+                ["hash"] = ErrorCode.UnsupportedSaslMechanism,
+                ["short"] = ErrorCode.UnacceptableCredential,
+            },
+            errors);
+        Assert.Equal("good", Assert.IsType<UserScramCredentialRecord>(Assert.Single(decision.Records)).Name);
+    }
+
+    [Fact]
+    public void A_rule_is_kept_once_however_often_it_is_added()
+    {
+        var request = new CreateAclsRequest { Creations = [Rule("orders"), Rule("orders"), Rule("")] };
+        var decision = CreateAclsDecision.Decide(MetadataImage.Empty, request, Decisions.Context());
+        Assert.Equal(
+            [ErrorCode.None, ErrorCode.None, ErrorCode.InvalidRequest],
+            ((CreateAclsResponse)decision.Response).Results.Select(result => result.ErrorCode));
+        var image = After(decision);
+        Assert.Single(image.Access.Rules);
+        Assert.Empty(CreateAclsDecision.Decide(image, request, Decisions.Context()).Records);
+    }
+
+    [Fact]
+    public void Rules_are_removed_by_filters_that_may_overlap()
+    {
+        var image = After(
+            CreateAclsDecision.Decide(
+                MetadataImage.Empty,
+                new() { Creations = [Rule("orders"), Rule("ord", pattern: 4), Rule("*"), Rule("payments")] },
+                Decisions.Context()));
+        var decision = DeleteAclsDecision.Decide(image, new()
+        {
+            Filters =
+            [
+                new()
+                {
+                    ResourceTypeFilter = 2, ResourceNameFilter = "orders", PatternTypeFilter = 2, PrincipalFilter = null, HostFilter = null,
+                    Operation = 1, PermissionType = 1
+                },
+                new()
+                {
+                    ResourceTypeFilter = 1, ResourceNameFilter = "orders", PatternTypeFilter = 3, PrincipalFilter = null, HostFilter = null,
+                    Operation = 1, PermissionType = 1
+                },
+                new()
+                {
+                    ResourceTypeFilter = 99, PatternTypeFilter = 3, PrincipalFilter = null, HostFilter = null, Operation = 1, PermissionType = 1
+                },
+            ],
+        });
+        var results = ((DeleteAclsResponse)decision.Response).FilterResults;
+        Assert.Equal(
+            [(ErrorCode.None, 3), (ErrorCode.None, 1), (ErrorCode.InvalidRequest, 0)],
+            results.Select(result => (result.ErrorCode, result.MatchingAcls.Count)));
+        Assert.Equal("payments", Assert.Single(image.Apply([.. decision.Records]).Access.Rules.Values).ResourceName);
+    }
+
+    [Fact]
+    public void Quotas_are_set_removed_and_kept_in_a_snapshot()
+    {
+        var image = After(
+            Alter(MetadataImage.Empty, ("user", "alice"), Set(QuotaKeys.ProducerByteRate, 1000), Set(QuotaKeys.RequestPercentage, 12.5)));
+        image = image.Apply([.. Alter(image, ("user", null), Set(QuotaKeys.ConsumerByteRate, 5)).Records]);
+        Assert.Empty(Alter(image, ("user", null), Set(QuotaKeys.ConsumerByteRate, 5)).Records);
+        image = Images.Of([.. ImageRecords.Of(image)]);
+        Assert.Equal([1000, 12.5], image.Access.Quotas[new(new("alice"), null, null)].Values);
+        image = image.Apply(
+            [.. Alter(image, ("user", null), new AlterClientQuotasRequest.OpData { Key = QuotaKeys.ConsumerByteRate, Remove = true }).Records]);
+        Assert.Single(image.Access.Quotas);
+    }
+
+    [Theory]
+    [InlineData("user", "", QuotaKeys.ProducerByteRate, 5)]
+    [InlineData("group", "a", QuotaKeys.ProducerByteRate, 5)]
+    [InlineData("user", "a", "byte_rate", 5)]
+    [InlineData("user", "a", QuotaKeys.ConnectionCreationRate, 5)]
+    [InlineData("user", "a", QuotaKeys.ProducerByteRate, 0.5)]
+    [InlineData("user", "a", QuotaKeys.ProducerByteRate, -1)]
+    [InlineData("user", "a", QuotaKeys.RequestPercentage, double.NaN)]
+    [InlineData("ip", "somewhere", QuotaKeys.ConnectionCreationRate, 5)]
+    public void A_quota_that_makes_no_sense_is_refused(string type, string name, string key, double value)
+    {
+        var decision = Alter(MetadataImage.Empty, (type, name), Set(key, value));
+        Assert.Equal(ErrorCode.InvalidRequest, ((AlterClientQuotasResponse)decision.Response).Entries.Single().ErrorCode);
+        Assert.Empty(decision.Records);
+    }
+
+    [Fact]
+    public void All_are_refused_while_a_broker_runs_a_version_that_cannot_read_them()
+    {
+        // The oldest release registers this one feature of those that there are now.
+        var image = Images.Of(Images.Broker(1), Images.Broker(2));
+        IRequestMessage[] requests =
+        [
+            new AlterUserScramCredentialsRequest { Upsertions = [User("alice")] },
+            new CreateAclsRequest { Creations = [Rule("orders")] },
+            new DeleteAclsRequest { Filters = [new()] },
+            new AlterClientQuotasRequest { Entries = [new() { Entity = [new() { EntityType = "user", EntityName = "alice" }] }] },
+        ];
+        var refused = requests.Select(request => EarlierVersions.Refuse(image, request)!).ToList();
+        Assert.All(refused, decision => Assert.Empty(decision.Records));
+        Assert.Equal(ErrorCode.UnsupportedVersion, ((AlterUserScramCredentialsResponse)refused[0].Response).Results.Single().ErrorCode);
+        Assert.Equal(ErrorCode.UnsupportedVersion, ((CreateAclsResponse)refused[1].Response).Results.Single().ErrorCode);
+        Assert.Equal(ErrorCode.UnsupportedVersion, ((DeleteAclsResponse)refused[2].Response).FilterResults.Single().ErrorCode);
+        Assert.Equal(ErrorCode.UnsupportedVersion, ((AlterClientQuotasResponse)refused[3].Response).Entries.Single().ErrorCode);
+
+        image = image.Apply(Upgraded(1));
+        Assert.All(requests, request => Assert.NotNull(EarlierVersions.Refuse(image, request)));
+        image = image.Apply(Upgraded(2));
+        Assert.All(requests, request => Assert.Null(EarlierVersions.Refuse(image, request)));
+
+        static RegisterBrokerRecord Upgraded(int id)
+        {
+            var broker = Images.Broker(id, epoch: 10);
+            broker.Features =
+            [
+                .. Features.Supported.Select(
+                    feature => new RegisterBrokerRecord.BrokerFeature
+                    {
+                        Name = feature.Name, MinSupportedVersion = feature.Min, MaxSupportedVersion = feature.Max
+                    })
+            ];
+            return broker;
+        }
+    }
+
+    private static MetadataImage After(Decision decision) => MetadataImage.Empty.Apply([.. decision.Records]);
+
+    private static AlterClientQuotasRequest.OpData Set(string key, double value) => new() { Key = key, Value = value };
+
+    private static Decision Alter(MetadataImage image, (string Type, string? Name) entity, params AlterClientQuotasRequest.OpData[] changes) => AlterClientQuotasDecision.Decide(
+        image, new() { Entries = [new() { Entity = [new() { EntityType = entity.Type, EntityName = entity.Name }], Ops = [.. changes] }] });
+
+    private static AlterUserScramCredentialsRequest.ScramCredentialUpsertion User(
+        string name, ScramHash hash = ScramHash.Sha256, int iterations = 4096) => new()
+        {
+            Name = name,
+            Mechanism = (sbyte)hash,
+            Iterations = iterations,
+            Salt = Salt,
+            SaltedPassword = ScramCredential.SaltedPassword(hash, "secret", Salt, iterations),
+        };
+
+    private static CreateAclsRequest.AclCreation Rule(string topic, sbyte pattern = 3) => new()
+    {
+        ResourceType = 2,
+        ResourceName = topic,
+        ResourcePatternType = pattern,
+        Principal = "User:alice",
+        Host = "*",
+        Operation = 3,
+        PermissionType = 3,
+    };
+}

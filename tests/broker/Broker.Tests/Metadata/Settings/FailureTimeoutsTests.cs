@@ -1,0 +1,76 @@
+using Milena.Metadata.Quorum;
+using Milena.Settings;
+
+namespace Milena.Broker.Tests.Metadata.Settings;
+
+public sealed class FailureTimeoutsTests
+{
+    private const string Session = "broker.session.timeout.ms";
+    private const string Fetch = "controller.quorum.fetch.timeout.ms";
+    private const string Election = "controller.quorum.election.timeout.ms";
+
+    private static readonly string[] Names =
+    [
+        Session, Fetch, Election, "broker.heartbeat.interval.ms", "controller.quorum.request.timeout.ms", "controller.quorum.retry.backoff.ms",
+        "controller.quorum.election.backoff.max.ms",
+    ];
+
+    [Fact]
+    public void Without_settings_the_timeouts_are_the_built_in_ones()
+    {
+        var timeouts = FailureTimeouts.Default;
+        var second = TimeSpan.FromSeconds(1);
+        Assert.Equal(new QuorumSettings(), QuorumSettings.From(timeouts));
+        Assert.Equal((second * 1.5, second, second), (timeouts.Session, timeouts.QuorumSilence, timeouts.ControllerContact));
+        Assert.Equal((second, second), (timeouts.ForSilence(second), timeouts.ForResponse(second)));
+        Assert.Empty(timeouts.Corrections);
+    }
+
+    [Fact]
+    public void Kafkas_defaults_are_taken_as_they_are()
+    {
+        var timeouts = new FailureTimeouts(new StaticSettings(Names.ToDictionary(name => name, StaticSettings.Defaults.GetString)));
+        var expected = new QuorumSettings
+        {
+            ElectionTimeoutMs = 1000,
+            FetchTimeoutMs = 2000,
+            ElectionBackoffMaxMs = 1000,
+            RequestTimeoutMs = 2000,
+            RetryBackoffMs = 20,
+        };
+        Assert.Equal(expected, QuorumSettings.From(timeouts));
+        Assert.Equal((TimeSpan.FromSeconds(9), TimeSpan.FromSeconds(2)), (timeouts.Session, timeouts.HeartbeatInterval));
+        Assert.Empty(timeouts.Corrections);
+    }
+
+    [Fact]
+    public void A_session_that_ends_before_the_quorums_timeouts_is_lengthened_and_reported()
+    {
+        var timeouts = new FailureTimeouts(new StaticSettings(new Dictionary<string, string> { [Fetch] = "20000", [Session] = "9000" }));
+        Assert.StartsWith($"{Session} is 32000 instead of 9000", Assert.Single(timeouts.Corrections), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void With_any_lengthened_values_a_broker_that_is_cut_off_stops_before_it_is_fenced()
+    {
+        int[] values = [int.MinValue, 0, 1, 499, 501, 1001, 1501, 2000, 9000, 60_000, 3_600_000, int.MaxValue];
+        var random = new Random(1);
+        for (var round = 0; round < 5000; round++)
+        {
+            var given = Names.Where(_ => random.Next(2) == 0).ToDictionary(name => name, _ => values[random.Next(values.Length)]);
+            var timeouts = new FailureTimeouts(new StaticSettings(given.ToDictionary(pair => pair.Key, pair => $"{pair.Value}")));
+            var quorum = QuorumSettings.From(timeouts);
+            var sessionMs = timeouts.Session.TotalMilliseconds;
+            var what = string.Join(' ', given);
+            Assert.True(sessionMs >= Math.Clamp(given.GetValueOrDefault(Session), 1500, 3_600_000), what);
+            Assert.True(timeouts.ControllerContact >= timeouts.QuorumElection * 2, what);
+            Assert.True(quorum.RetryBackoffMs * 4 <= quorum.FetchTimeoutMs && quorum.CheckQuorumTimeoutMs > quorum.FetchTimeoutMs, what);
+            if (timeouts.Session != FailureTimeouts.Default.Session || quorum.FetchTimeoutMs > 1000 || quorum.ElectionTimeoutMs > 500)
+            {
+                // The quorum's leader is the last to notice a cut. A follower's last request may be a whole wait old at the cut.
+                var stopsMs = quorum.CheckQuorumTimeoutMs + timeouts.ControllerContact.TotalMilliseconds;
+                Assert.True(stopsMs + quorum.FetchMaxWaitMs < Math.Min(sessionMs, timeouts.QuorumSilence.TotalMilliseconds), what);
+            }
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using Milena.Settings;
+
+namespace Milena.Broker.Tests.Metadata.Settings;
+
+/// <summary>
+/// No setting is ignored in silence. Each is listed as without effect, or has a line in <c>SettingEffects.table</c> that names the code that gives
+/// its effect. A broker setting that is the default of a topic setting has the effect of that one.
+/// </summary>
+public sealed class SettingEffectTests
+{
+    private static readonly string Root = FindRoot();
+
+    private static readonly ILookup<string, string> Sources = Read("src/broker", "src/foundation", "src/Node");
+    private static readonly ILookup<string, string> Tests = Read("tests/broker", "tests/cluster");
+
+    private static readonly string[][] Effects = [.. File.ReadLines(Path.Combine(Root, "tests/broker/Broker.Tests/Metadata/Settings/SettingEffects.table"))
+        .Where(line => !line.StartsWith('#'))
+        .Select(line => line.Split(" | "))];
+
+    [Fact]
+    public void Each_setting_has_either_an_effect_or_is_listed_as_having_none()
+    {
+        var defaultsOfTopics = SettingTable.Topic.All.SelectMany(setting => setting.BrokerSynonyms);
+        var expected = Qualified("broker", SettingTable.Broker).Except(defaultsOfTopics.Select(name => $"broker {name}"))
+            .Concat(Qualified("topic", SettingTable.Topic))
+            .Concat(Qualified("group", SettingTable.Group))
+            .Concat(Qualified("client-metrics", SettingTable.ClientMetrics));
+        var explained = Effects.Select(effect => effect[0]).Concat(SettingsWithoutEffect.All.Select(name => $"broker {name}"));
+        Assert.Equal(expected.Order(StringComparer.Ordinal), explained.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void The_code_that_gives_an_effect_exists() => Assert.Empty(Effects
+        .Where(effect => !Sources[effect[1]].Concat(Tests[effect[1]])
+            .Any(source => source.Contains(effect.ElementAtOrDefault(2) ?? $"\"{effect[0].Split(' ')[1]}\"", StringComparison.Ordinal)))
+        .Select(effect => string.Join(" | ", effect)));
+
+    [Fact]
+    public void Each_setting_with_an_effect_is_read()
+    {
+        // The names of these three are put together from the codec.
+        string[] composed = ["compression.gzip.level", "compression.lz4.level", "compression.zstd.level"];
+        Assert.DoesNotContain(Effects.Select(effect => effect[0].Split(' ')[1]).Except(composed), name => !IsRead(name));
+    }
+
+    [Fact]
+    public void No_setting_without_effect_is_read()
+    {
+        // A node checks only that these do not name several controllers.
+        string[] checkedAtStart = ["controller.quorum.voters", "controller.quorum.bootstrap.servers"];
+        Assert.DoesNotContain(SettingsWithoutEffect.All.Except(checkedAtStart), IsRead);
+    }
+
+    /// <summary>The files that only list names do not count.</summary>
+    private static bool IsRead(string name) => Sources
+        .Where(file => file.Key is not ("DynamicBrokerSettings.cs" or "BrokerSettingRules.cs" or "ListenerSettings.cs"))
+        .Where(file => file.Key is not ("IdleSettings.cs" or "SettingsWithoutEffect.cs"))
+        .Any(file => file.Any(source => source.Contains($"\"{name}\"", StringComparison.Ordinal)));
+
+    private static IEnumerable<string> Qualified(string kind, SettingTable table) => table.All.Select(setting => $"{kind} {setting.Name}");
+
+    /// <summary>The texts of all source files, by file name.</summary>
+    private static ILookup<string, string> Read(params string[] folders) => folders
+        .SelectMany(folder => Directory.EnumerateFiles(Path.Combine(Root, folder), "*.cs", SearchOption.AllDirectories))
+        .Where(file => !file.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal))
+        .ToLookup(file => Path.GetFileName(file), File.ReadAllText);
+
+    private static string FindRoot()
+    {
+        var root = new DirectoryInfo(AppContext.BaseDirectory);
+        while (!File.Exists(Path.Combine(root.FullName, "Cluster.sln")))
+        {
+            root = root.Parent ?? throw new DirectoryNotFoundException($"No Cluster.sln above {AppContext.BaseDirectory}.");
+        }
+
+        return root.FullName;
+    }
+}

@@ -1,0 +1,28 @@
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Network;
+
+/// <summary>Runs while no other test does: what is measured is the memory of the whole process.</summary>
+[CollectionDefinition(nameof(FrameSizeAllocationTests), DisableParallelization = true)]
+[Collection(nameof(FrameSizeAllocationTests))]
+public sealed class FrameSizeAllocationTests
+{
+    [Fact]
+    public async Task A_large_size_that_is_only_announced_costs_little_memory()
+    {
+        await using var server = await Server.StartAsync();
+        var before = GC.GetTotalAllocatedBytes(precise: true);
+        for (var i = 0; i < 10; i++)
+        {
+            using var greedy = server.Connect();
+            greedy.Send([.. RawClient.Size(90 << 20), 0, 3, 0, 12]);
+        }
+
+        using var other = server.Connect();
+        other.Send(ApiKey.ApiVersions, 0, 5, new ApiVersionsRequest());
+        Assert.Equal(5, await other.ReadCorrelationIdAsync());
+        // Connections are accepted in their order, so all others have been, and have ended.
+        await server.RoomAsync(1);
+        Assert.InRange(GC.GetTotalAllocatedBytes(precise: true) - before, 0, 64 << 20);
+    }
+}

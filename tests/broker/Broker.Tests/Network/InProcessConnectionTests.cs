@@ -1,0 +1,158 @@
+using System.Runtime.InteropServices;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Network;
+using Milena.Protocol;
+using Milena.Storage;
+using Milena.Support;
+using Milena.Wire;
+
+namespace Milena.Broker.Tests.Network;
+
+/// <summary>Clients in the node's own process.</summary>
+public sealed class InProcessConnectionTests : IAsyncLifetime
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    private readonly ParkingDispatcher _node = new();
+    private readonly InProcessListener _listener;
+    private IBrokerConnection _connection = null!;
+
+    public InProcessConnectionTests() =>
+        _listener = new InProcessListener("TEST", "localhost", 9092, _node, new DiskThreads("test", most: 2).RunAsync, NullLogger.Instance);
+
+    public async Task InitializeAsync()
+    {
+        _listener.Open();
+        _connection = await ConnectAsync();
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _connection.DisposeAsync();
+        _listener.Dispose();
+    }
+
+    [Fact]
+    public async Task A_request_waits_for_the_answers_to_those_before_it_where_they_may_not_overlap()
+    {
+        var heartbeat = AskAsync<HeartbeatResponse>(ApiKey.Heartbeat, new HeartbeatRequest());
+        var commit = AskAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, new OffsetCommitRequest());
+        var second = AskAsync<HeartbeatResponse>(ApiKey.Heartbeat, new HeartbeatRequest());
+        Assert.Equal(1, _node.Count);
+        _node.Answer(1, new HeartbeatResponse());
+        await heartbeat;
+        await _node.ArrivalsAsync(3, Patience);
+        Assert.Equal(0, _node[2].UnansweredBefore);
+        Assert.Equal(1, _node[3].UnansweredBefore);
+        _node.Answer(3, new HeartbeatResponse());
+        await second;
+        _node.Answer(2, new OffsetCommitResponse());
+        await commit;
+    }
+
+    [Theory]
+    [InlineData(ApiKey.Fetch)]
+    [InlineData(ApiKey.JoinGroup)]
+    public async Task What_waits_for_others_holds_nothing_up(ApiKey waiting)
+    {
+        var parked = _connection.AskAsync<FetchResponse>(waiting, new FetchRequest(), Patience, default);
+        var commit = AskAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, new OffsetCommitRequest());
+        Assert.Equal(1, _node[2].UnansweredBefore);
+        _node.Answer(2, new OffsetCommitResponse());
+        await commit;
+        Assert.False(parked.IsCompleted);
+        _node.Answer(1, new FetchResponse());
+        await parked;
+    }
+
+    [Fact]
+    public async Task Batches_are_handed_over_and_are_as_they_were_when_they_come_back()
+    {
+        var batch = Batches.Plain();
+        var was = batch.ToArray();
+        var request = new ProduceRequest { TopicData = [new() { Name = "orders", PartitionData = [new() { Records = new Records(batch) }] }] };
+        var produce = AskAsync<ProduceResponse>(ApiKey.Produce, request);
+        var taken = MemoryMarshal.AsMemory(((ProduceRequest)_node[1].Request).TopicData[0].PartitionData[0].Records.Memory);
+        Assert.True(MemoryMarshal.TryGetArray<byte>(taken, out var array) && ReferenceEquals(batch, array.Array));
+        // As a log that appends it at offset 7, or so.
+        taken.Span[..61].Fill(7);
+        _node.Answer(1, new ProduceResponse());
+        await produce;
+        Assert.Equal(was, batch);
+    }
+
+    [Fact]
+    public async Task Fetched_records_are_read_from_their_file()
+    {
+        using var log = new LogOnDisk(batches: 50, batchBytes: 5000, segmentBytes: 1 << 20);
+        var fetch = AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest());
+        _node.Answer(
+            1,
+            new FetchResponse
+            {
+                Responses =
+                [
+                    new() { Partitions = [new() { Records = new Records(log.Read(0)) }, new(), new() { Records = new Records(log.Read(60)) }] }
+                ]
+            });
+        using var answer = await fetch;
+        var partitions = answer.Message.Responses[0].Partitions;
+        Assert.Equal(log.BytesOf(0), partitions[0].Records.Memory.ToArray());
+        Assert.True(partitions[1].Records.IsEmpty);
+        Assert.Equal(log.BytesOf(60), partitions[2].Records.Memory.ToArray());
+    }
+
+    [Fact]
+    public async Task A_late_answer_is_a_timeout_and_lets_go_of_its_file()
+    {
+        await Assert.ThrowsAsync<TimeoutException>(
+            () => _connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), TimeSpan.FromMilliseconds(1), default));
+        Assert.False(_connection.IsClosed);
+        var records = new Disposed();
+        _node.Answer(1, new FetchResponse { Responses = [new() { Partitions = [new() { Records = new Records(records) }] }] });
+        await records.Task.WaitAsync(Patience);
+    }
+
+    [Fact]
+    public async Task A_node_that_stops_fails_what_is_under_way_and_takes_nobody_any_more()
+    {
+        var heartbeat = AskAsync<HeartbeatResponse>(ApiKey.Heartbeat, new HeartbeatRequest());
+        var waiting = AskAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, new OffsetCommitRequest());
+        var told = _connection.TellAsync(ApiKey.Produce, new ProduceRequest(), default);
+        _listener.Dispose();
+        await Assert.ThrowsAsync<IOException>(() => heartbeat);
+        await Assert.ThrowsAsync<IOException>(() => waiting);
+        await Assert.ThrowsAsync<IOException>(() => told.WaitAsync(Patience));
+        Assert.True(_connection.IsClosed);
+        await Assert.ThrowsAsync<IOException>(() => AskAsync<HeartbeatResponse>(ApiKey.Heartbeat, new HeartbeatRequest()));
+        await Assert.ThrowsAsync<IOException>(ConnectAsync);
+    }
+
+    [Fact]
+    public async Task After_a_request_that_fails_another_connection_is_needed_and_the_others_under_way_go_on()
+    {
+        var fetch = AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest());
+        var produce = _connection.TellAsync(ApiKey.Produce, new ProduceRequest { Acks = 0 }, default);
+        _node.Fail(2, new CloseConnectionException("produce was refused"));
+        Assert.Contains(
+            "produce was refused", (await Assert.ThrowsAsync<IOException>(() => produce.WaitAsync(Patience))).Message, StringComparison.Ordinal);
+        Assert.True(_connection.IsClosed);
+        _node.Answer(1, new FetchResponse());
+        await fetch;
+    }
+
+    private Task<IBrokerConnection> ConnectAsync() => new InProcessCarrier(_listener).ConnectAsync("localhost", 9092, "test", Patience, default);
+
+    private Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request)
+        where T : IResponseMessage => _connection.AskAsync<T>(key, request, Patience, default);
+
+    /// <summary>Records whose reader is done with them when the task completes.</summary>
+    private sealed class Disposed : TaskCompletionSource, IRecordsSource
+    {
+        public int Length => 1;
+
+        public int Read(int position, Span<byte> destination) => 1;
+
+        public void Dispose() => TrySetResult();
+    }
+}

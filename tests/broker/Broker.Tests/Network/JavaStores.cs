@@ -1,0 +1,58 @@
+using System.Buffers.Binary;
+using System.Formats.Asn1;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+
+namespace Milena.Broker.Tests.Network;
+
+/// <summary>Writes key stores in Java's format JKS, as its keytool did: one key with its certificate.</summary>
+internal static class JavaStores
+{
+    public static byte[] Write(X509Certificate2 certificate, string password)
+    {
+        var secret = Encoding.BigEndianUnicode.GetBytes(password);
+        byte[] store =
+        [
+            0xFE, 0xED, 0xFE, 0xED, .. Number(2), .. Number(1), .. Number(1), 0, 1, (byte)'a', .. new byte[8],
+            .. WithLength(Protect(certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKey(), secret)), .. Number(1), 0, 5, .. "X.509"u8,
+            .. WithLength(certificate.RawData),
+        ];
+        return [.. store, .. SHA1.HashData([.. secret, .. "Mighty Aphrodite"u8, .. store])];
+    }
+
+    private static byte[] Protect(byte[] key, byte[] secret)
+    {
+        var salt = RandomNumberGenerator.GetBytes(20);
+        var hidden = (byte[])key.Clone();
+        var hash = salt;
+        for (var i = 0; i < hidden.Length; i++)
+        {
+            hash = i % 20 == 0 ? SHA1.HashData([.. secret, .. hash]) : hash;
+            hidden[i] ^= hash[i % 20];
+        }
+
+        var writer = new AsnWriter(AsnEncodingRules.DER);
+        using (writer.PushSequence())
+        {
+            using (writer.PushSequence())
+            {
+                writer.WriteObjectIdentifier("1.3.6.1.4.1.42.2.17.1.1");
+                writer.WriteNull();
+            }
+
+            writer.WriteOctetString([.. salt, .. hidden, .. SHA1.HashData([.. secret, .. key])]);
+        }
+
+        return writer.Encode();
+    }
+
+    private static byte[] WithLength(byte[] bytes) => [.. Number(bytes.Length), .. bytes];
+
+    private static byte[] Number(int value)
+    {
+        var bytes = new byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32BigEndian(bytes, value);
+        return bytes;
+    }
+}

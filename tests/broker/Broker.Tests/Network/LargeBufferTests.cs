@@ -1,0 +1,41 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Network;
+
+public sealed class LargeBufferTests
+{
+    [Fact]
+    public async Task The_memory_of_a_large_request_is_free_for_other_uses_when_it_is_answered()
+    {
+        await using var server = await Server.StartAsync();
+        using var client = server.Connect();
+        var request = new ProduceRequest { TopicData = [new() { Name = "t", PartitionData = [new() { Records = new Records(new byte[9 << 20]) }] }] };
+        client.Send(ApiKey.Produce, version: 9, correlationId: 1, request);
+        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        var buffer = TakeBuffer((ProduceRequest)server.Dispatcher[1].Request);
+
+        server.Dispatcher.Answer(1, new ProduceResponse());
+        await client.ReadCorrelationIdAsync();
+        Wait.Until(() => server.Budget.Held == 0, RawClient.Patience, () => "the request is done with");
+
+        // Less patience than usual: .NET's shared pool too lets go of an array, after half a minute or more.
+        Wait.Until(() => IsCollected(buffer), TimeSpan.FromSeconds(10), () => "the garbage collector takes the buffer");
+    }
+
+    private static bool IsCollected(WeakReference buffer)
+    {
+        GC.Collect();
+        return !buffer.IsAlive;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static WeakReference TakeBuffer(ProduceRequest request)
+    {
+        Assert.True(MemoryMarshal.TryGetArray<byte>(request.TopicData[0].PartitionData[0].Records.Memory, out var bytes));
+        request.TopicData.Clear();
+        return new WeakReference(bytes.Array);
+    }
+}

@@ -1,0 +1,145 @@
+using Milena.Network;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Network;
+
+/// <summary>What requests in work may take together, and what one client can do to the others with it.</summary>
+public sealed class MemoryBudgetTests
+{
+    private const short ProduceVersion = 9;
+    private const int MiB = 1 << 20;
+
+    private static readonly byte[] Produce = RawClient.Frame(ApiKey.Produce, ProduceVersion, 1, Of(new byte[3 * MiB]));
+
+    [Fact]
+    public async Task Requests_that_are_only_announced_stop_nobody()
+    {
+        await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = 64 * MiB });
+        var clients = Enumerable.Range(0, 6).Select(_ => server.Connect()).ToList();
+        clients.ForEach(client => client.Send((byte[])[.. RawClient.Size(20 * MiB), 0, 0, 0, (byte)ProduceVersion, 0, 0, 0, 1]));
+        Wait.Until(() => server.Budget.Held >= clients.Count * 4096, RawClient.Patience, () => "all have been heard");
+        using var honest = server.Connect();
+        honest.Send(Produce);
+        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        clients.ForEach(client => client.Dispose());
+        server.Dispatcher.Answer(1, new ProduceResponse());
+        Assert.Equal(1, await honest.ReadCorrelationIdAsync());
+        await server.RoomAsync(1);
+        Wait.Until(() => server.Budget.Held == 0, RawClient.Patience, () => $"nothing is held, and not {server.Budget.Held} bytes");
+    }
+
+    [Fact]
+    public async Task Slow_uploads_count_with_what_has_arrived_of_them()
+    {
+        await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = 16 * MiB });
+        var slow = Enumerable.Range(0, 20).Select(_ => server.Connect()).ToList();
+        slow.ForEach(client => client.Send(Produce[..100_000]));
+        using var quick = server.Connect();
+        quick.Send(Produce);
+        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        server.Dispatcher.Answer(1, new ProduceResponse());
+        Assert.Equal(1, await quick.ReadCorrelationIdAsync());
+        slow.ForEach(client => client.Dispose());
+    }
+
+    [Fact]
+    public async Task Uploads_that_fill_the_memory_together_all_come_to_an_end()
+    {
+        await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = 4 * MiB });
+        var uploads = Enumerable.Range(0, 5)
+            .Select(id => (Client: server.Connect(), Bytes: RawClient.Frame(ApiKey.Produce, ProduceVersion, id, Of(new byte[3 * MiB])))).ToList();
+        // What the server does not read yet may be more than the system keeps for a connection: then sending waits.
+        var halves = uploads.ConvertAll(upload => Task.Run(() => upload.Client.Send(upload.Bytes[..(MiB + (MiB / 2))])));
+        Wait.Until(() => server.Budget.Held >= 4 * MiB, RawClient.Patience, () => "the memory is full");
+        var rest = uploads.Zip(halves, async (upload, half) =>
+        {
+            await half;
+            await Task.Run(() => upload.Client.Send(upload.Bytes[(MiB + (MiB / 2))..]));
+        }).ToList();
+        var answered = new HashSet<int>();
+        while (answered.Count < uploads.Count)
+        {
+            await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+            Assert.InRange(server.Budget.Held, 1, (4 * MiB) + Produce.Length);
+            var arrived = Enumerable.Range(0, uploads.Count).First(id => server.Dispatcher.HasParked(id) && !answered.Contains(id));
+            answered.Add(arrived);
+            server.Dispatcher.Answer(arrived, new ProduceResponse());
+        }
+
+        await Task.WhenAll(rest);
+        foreach (var (client, _) in uploads)
+        {
+            await client.ReadCorrelationIdAsync();
+            client.Dispose();
+        }
+    }
+
+    [Fact]
+    public async Task A_client_that_leaves_a_request_unfinished_is_closed_when_others_wait_for_its_memory()
+    {
+        await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = 4 * MiB, MaxIdle = Timeout.InfiniteTimeSpan });
+        using var withholding = server.Connect();
+        withholding.Send([.. RawClient.Size(6 * MiB), .. Produce[sizeof(int)..], .. new byte[MiB + (MiB / 2)]]);
+        Wait.Until(() => server.Budget.Held >= 4 * MiB, RawClient.Patience, () => "the memory is full");
+        server.Time.Advance(TimeSpan.FromMinutes(1));
+        using var other = server.Connect();
+        other.Send(Produce);
+        Wait.Until(() => server.Budget.IsShort, RawClient.Patience, () => "the second request waits");
+        await server.PassUntilAsync(withholding.ClosedAsync("eleven seconds in which nothing came"), TimeSpan.FromSeconds(11));
+        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        server.Dispatcher.Answer(1, new ProduceResponse());
+        Assert.Equal(1, await other.ReadCorrelationIdAsync());
+    }
+
+    [Fact]
+    public async Task Fetches_and_heartbeats_do_not_wait_for_the_memory_that_producers_fill()
+    {
+        await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = Produce.Length });
+        using var first = server.Connect();
+        using var second = server.Connect();
+        first.Send(Produce);
+        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        second.Send(RawClient.Frame(ApiKey.Produce, ProduceVersion, 2, Of(new byte[MiB])));
+        Wait.Until(() => server.Budget.IsShort, RawClient.Patience, () => "the second producer waits");
+
+        using var follower = server.Connect();
+        follower.Send(ApiKey.Fetch, 12, 3, new FetchRequest());
+        // With this one a follower ends the wait of its own fetch.
+        follower.Send(ApiKey.Produce, ProduceVersion, 4, new ProduceRequest { Acks = 0 });
+        follower.Send(ApiKey.Heartbeat, 4, 5, new HeartbeatRequest { GroupId = "g", MemberId = "m" });
+        await server.Dispatcher.ArrivalsAsync(3, RawClient.Patience);
+        server.Dispatcher.Answer(1, new ProduceResponse());
+        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        for (var id = 2; id <= 5; id++)
+        {
+            server.Dispatcher.Answer(id, id == 4 ? null : new ProduceResponse());
+        }
+
+        Assert.Equal(2, await second.ReadCorrelationIdAsync());
+    }
+
+    [Fact]
+    public async Task Bytes_are_given_back_when_all_who_need_them_have_let_go_though_the_answer_is_awaited()
+    {
+        await using var server = await Server.StartAsync();
+        using var client = server.Connect();
+        client.Send(Produce);
+        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        var context = server.Dispatcher[1].Context;
+        using (context.HoldBytes())
+        {
+            context.LetGoOfBytes();
+            context.LetGoOfBytes();
+            Assert.Equal(Produce.Length - sizeof(int), server.Budget.Held);
+        }
+
+        Assert.Equal(0, server.Budget.Held);
+        server.Dispatcher.Answer(1, new ProduceResponse());
+        Assert.Equal(1, await client.ReadCorrelationIdAsync());
+        Assert.Equal(0, server.Budget.Held);
+    }
+
+    private static ProduceRequest Of(byte[] records) =>
+        new() { TopicData = [new() { Name = "orders", PartitionData = [new() { Records = new Records(records) }] }] };
+}

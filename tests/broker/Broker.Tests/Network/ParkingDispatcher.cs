@@ -1,0 +1,77 @@
+using System.Collections.Concurrent;
+using Milena.Network;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Network;
+
+/// <summary>
+/// Parks every request until the test answers it; ApiVersions and logins are answered at once. All but offset commits may overlap with any other.
+/// </summary>
+internal sealed class ParkingDispatcher : IRequestDispatcher
+{
+    private readonly ConcurrentDictionary<int, Parked> _parked = new();
+    private readonly SemaphoreSlim _arrived = new(0);
+
+    /// <param name="UnansweredBefore">Requests that had come and were not answered when this one came.</param>
+    public sealed record Parked(
+        RequestContext Context, IRequestMessage Request, TaskCompletionSource<IResponseMessage?> Answer, int UnansweredBefore);
+
+    public int Count => _parked.Count;
+
+    public bool Serves(short apiKey, short apiVersion) =>
+        ApiCatalog.Find(apiKey) is { } api && apiVersion >= api.MinVersion && apiVersion <= api.MaxVersion;
+
+    public bool MayOverlap(short earlierApiKey, short laterApiKey) => (ApiKey)laterApiKey != ApiKey.OffsetCommit;
+
+    public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
+    {
+        if (request is ApiVersionsRequest)
+        {
+            return ValueTask.FromResult<IResponseMessage?>(new ApiVersionsResponse());
+        }
+
+        // As the broker's handlers do.
+        if (request is SaslHandshakeRequest handshake)
+        {
+            return ValueTask.FromResult<IResponseMessage?>(context.Connection.Login!.Begin(context, handshake));
+        }
+
+        if (request is SaslAuthenticateRequest authenticate)
+        {
+            return ContinueAsync(context, authenticate);
+        }
+
+        var parked = new Parked(
+            context,
+            request,
+            new TaskCompletionSource<IResponseMessage?>(TaskCreationOptions.RunContinuationsAsynchronously),
+            _parked.Values.Count(earlier => !earlier.Answer.Task.IsCompleted));
+        _parked[context.CorrelationId] = parked;
+        _arrived.Release();
+        return new ValueTask<IResponseMessage?>(parked.Answer.Task);
+    }
+
+    private static async ValueTask<IResponseMessage?> ContinueAsync(RequestContext context, SaslAuthenticateRequest request) =>
+        await context.Connection.Login!.ContinueAsync(context, request.AuthBytes);
+
+    public IResponseMessage UnsupportedApiVersions() =>
+        new ApiVersionsResponse { ErrorCode = Model.ErrorCode.UnsupportedVersion, ApiKeys = [new() { ApiKey = 18, MaxVersion = 4 }] };
+
+    /// <summary>Waits until that many more requests have come.</summary>
+    public async Task ArrivalsAsync(int count, TimeSpan patience)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            Assert.True(await _arrived.WaitAsync(patience), $"request {i + 1} of {count} did not come within {patience}");
+        }
+    }
+
+    public bool HasParked(int correlationId) => _parked.ContainsKey(correlationId);
+
+    public Parked this[int correlationId] => _parked[correlationId];
+
+    /// <summary>Answers the request that came with this correlation id; null means that it wants no answer.</summary>
+    public void Answer(int correlationId, IResponseMessage? response) => _parked[correlationId].Answer.SetResult(response);
+
+    public void Fail(int correlationId, Exception cause) => _parked[correlationId].Answer.SetException(cause);
+}

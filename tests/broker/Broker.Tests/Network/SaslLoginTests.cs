@@ -1,0 +1,204 @@
+using System.Text;
+using Milena.Model;
+using Milena.Network;
+using Milena.Protocol;
+using Milena.Security;
+using Milena.Security.Authentication;
+using Milena.Support;
+using Milena.Wire;
+
+namespace Milena.Broker.Tests.Network;
+
+public sealed class SaslLoginTests
+{
+    private const short MetadataVersion = 12;
+
+    private static readonly MetadataRequest AnyRequest = new() { Topics = [] };
+
+    private readonly KeptLogs _logs = new();
+
+    [Fact]
+    public async Task A_client_is_known_after_its_login()
+    {
+        await using var server = await StartAsync();
+        using var client = server.Connect();
+        client.Send(ApiKey.ApiVersions, 3, 1, BrokerVersions.Question());
+        Assert.Equal(1, await client.ReadCorrelationIdAsync());
+        Assert.Equal(ErrorCode.None, (await LogInAsync(client, 2, "alice", "secret")).ErrorCode);
+        client.Send(ApiKey.Metadata, MetadataVersion, 4, AnyRequest);
+        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        Assert.Equal(Principal.User("alice"), server.Dispatcher[4].Context.Connection.Principal);
+        server.Dispatcher.Answer(4, new MetadataResponse());
+        Assert.Equal(4, await client.ReadCorrelationIdAsync());
+    }
+
+    [Fact]
+    public async Task No_other_request_is_taken_before_the_login()
+    {
+        await using var server = await StartAsync();
+        using var client = server.Connect();
+        client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
+        await client.ClosedAsync("a request without a login");
+        Assert.Equal(0, server.Dispatcher.Count);
+        Assert.Contains(_logs.Messages, line => line.Contains("asks for Metadata without having logged in", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_failed_login_is_answered_late_and_tells_nothing_about_users()
+    {
+        await using var server = await StartAsync();
+        var answers = new List<string?>();
+        foreach (var user in new[] { "alice", "nobody" })
+        {
+            using var client = server.Connect();
+            var begun = server.Time.GetUtcNow();
+            var login = LogInAsync(client, 1, user, "wrong");
+            while (!login.IsCompleted)
+            {
+                server.Time.Advance(TimeSpan.FromMilliseconds(1));
+                await Task.WhenAny(login, Task.Delay(1));
+            }
+
+            Assert.True(server.Time.GetUtcNow() - begun >= TimeSpan.FromMilliseconds(100));
+            Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await login).ErrorCode);
+            answers.Add((await login).ErrorMessage);
+            await client.ClosedAsync("a failed login");
+            Assert.Contains(_logs.Messages, line => line.Contains($"unknown user '{user}'", StringComparison.Ordinal));
+        }
+
+        Assert.Single(answers.Distinct());
+    }
+
+    [Fact]
+    public async Task A_connection_is_good_for_one_wrong_password()
+    {
+        var passwords = new CountedPasswords();
+        var login = new LoginSettings([new OfferedMechanism(new PlainMechanism(passwords), default)]) { FailureDelay = TimeSpan.Zero };
+        await using var server = await Server.StartAsync(new NetworkSettings { Login = login }, logs: _logs);
+        using var client = server.Connect();
+        byte[] attempt =
+        [
+            .. RawClient.Frame(ApiKey.SaslHandshake, 1, 1, new SaslHandshakeRequest { Mechanism = "PLAIN" }),
+            .. RawClient.Frame(ApiKey.SaslAuthenticate, 2, 2, new SaslAuthenticateRequest { AuthBytes = MessageOf("alice", "guess") }),
+        ];
+        client.Send([.. attempt, .. attempt, .. attempt]);
+        Assert.Equal(1, await client.ReadCorrelationIdAsync());
+        Assert.Equal(2, await client.ReadCorrelationIdAsync());
+        await client.ClosedAsync("a failed login");
+        await server.RoomAsync(0);
+        Assert.Equal(1, passwords.Count);
+    }
+
+    [Fact]
+    public async Task A_session_ends_unless_the_client_logs_in_again()
+    {
+        await using var server = await StartAsync(session: TimeSpan.FromSeconds(60));
+        using var client = server.Connect();
+        Assert.Equal(60_000, (await LogInAsync(client, 1, "alice", "secret")).SessionLifetimeMs);
+        server.Time.Advance(TimeSpan.FromSeconds(50));
+        Assert.Equal(60_000, (await LogInAsync(client, 3, "alice", "secret")).SessionLifetimeMs);
+        server.Time.Advance(TimeSpan.FromSeconds(50));
+        client.Send(ApiKey.Metadata, MetadataVersion, 5, AnyRequest);
+        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        server.Dispatcher.Answer(5, new MetadataResponse());
+        Assert.Equal(5, await client.ReadCorrelationIdAsync());
+        server.Time.Advance(TimeSpan.FromSeconds(10));
+        client.Send(ApiKey.Metadata, MetadataVersion, 6, AnyRequest);
+        await client.ClosedAsync("a request after the session's end");
+        Assert.Contains(_logs.Messages, line => line.Contains("its login has expired", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task An_old_client_sends_its_messages_without_headers()
+    {
+        await using var server = await StartAsync();
+        using var client = server.Connect();
+        client.Send(ApiKey.SaslHandshake, 0, 1, new SaslHandshakeRequest { Mechanism = "PLAIN" });
+        Assert.Equal(1, await client.ReadCorrelationIdAsync());
+        var message = MessageOf("alice", "secret");
+        client.Send([.. RawClient.Size(message.Length), .. message]);
+        Assert.Empty(await client.ReadFrameAsync());
+        client.Send(ApiKey.ApiVersions, 3, 2, BrokerVersions.Question());
+        Assert.Equal(2, await client.ReadCorrelationIdAsync());
+    }
+
+    [Fact]
+    public async Task Requests_before_the_login_are_small()
+    {
+        await using var server = await StartAsync();
+        using var client = server.Connect();
+        client.Send([.. RawClient.Size(512 * 1024), .. new byte[] { 0, 36, 0, 2 }]);
+        using var other = server.Connect();
+        other.Send(RawClient.Size((512 * 1024) + 1));
+        await other.ClosedAsync("more than a login needs");
+        Assert.True(Wait.TryUntil(() => server.Budget.Held > 0, RawClient.Patience), "the first request has not begun");
+        Assert.InRange(server.Budget.Held, 1, 8 * 1024);
+    }
+
+    [Fact]
+    public async Task Whatever_comes_before_a_login_costs_only_its_connection()
+    {
+        const int Connections = 300;
+        await using var server = await StartAsync(delay: TimeSpan.Zero);
+        var random = new Random(20);
+        byte[][] seeds =
+        [
+            RawClient.Frame(ApiKey.ApiVersions, 3, 1, BrokerVersions.Question()),
+            RawClient.Frame(ApiKey.SaslHandshake, 1, 2, new SaslHandshakeRequest { Mechanism = "PLAIN" }),
+            RawClient.Frame(ApiKey.SaslHandshake, 0, 2, new SaslHandshakeRequest { Mechanism = "PLAIN" }),
+            RawClient.Frame(ApiKey.SaslAuthenticate, 2, 3, new SaslAuthenticateRequest { AuthBytes = MessageOf("alice", "wrong") }),
+        ];
+        for (var i = 0; i < Connections; i++)
+        {
+            using var client = server.Connect();
+            var sent = Enumerable.Range(0, 4).SelectMany(_ => seeds[random.Next(seeds.Length)]).ToArray();
+            for (var damage = random.Next(4); damage > 0; damage--)
+            {
+                sent[random.Next(sent.Length)] = (byte)random.Next(256);
+            }
+
+            client.Send(sent);
+        }
+
+        // Connections are accepted in their order: when this one is served, all others have been.
+        using (var last = server.Connect())
+        {
+            Assert.Equal(ErrorCode.None, (await LogInAsync(last, 1, "alice", "secret")).ErrorCode);
+        }
+
+        await server.RoomAsync(0);
+        Assert.Equal(0, server.Budget.Held);
+        Assert.Equal(0, server.Dispatcher.Count);
+        Assert.DoesNotContain(
+            _logs.Messages,
+            line => line.EndsWith("failed", StringComparison.Ordinal) || line.EndsWith("failed; its connection is closed", StringComparison.Ordinal));
+    }
+
+    private static byte[] MessageOf(string user, string password) => Encoding.UTF8.GetBytes($"\0{user}\0{password}");
+
+    private static async Task<SaslAuthenticateResponse> LogInAsync(RawClient client, int id, string user, string password)
+    {
+        client.Send(ApiKey.SaslHandshake, 1, id, new SaslHandshakeRequest { Mechanism = "PLAIN" });
+        Assert.Equal(id, await client.ReadCorrelationIdAsync());
+        client.Send(ApiKey.SaslAuthenticate, 2, id + 1, new SaslAuthenticateRequest { AuthBytes = MessageOf(user, password) });
+        return Frames.Decode<SaslAuthenticateResponse>(ApiKey.SaslAuthenticate, 2, id + 1, await client.ReadFrameAsync());
+    }
+
+    /// <summary>None is right.</summary>
+    private sealed class CountedPasswords : IPasswords
+    {
+        private int _count;
+
+        public int Count => Volatile.Read(ref _count);
+
+        public ValueTask<bool> IsRightAsync(string user, string password, CancellationToken cancellation = default) =>
+            new(Interlocked.Increment(ref _count) < 0);
+    }
+
+    private async Task<Server> StartAsync(TimeSpan session = default, TimeSpan? delay = null)
+    {
+        var plain = new PlainMechanism(new ConfiguredPasswords([new("alice", "secret")]));
+        var login = new LoginSettings([new OfferedMechanism(plain, session)]) { FailureDelay = delay ?? TimeSpan.FromMilliseconds(100) };
+        return await Server.StartAsync(new NetworkSettings { Login = login }, logs: _logs);
+    }
+}

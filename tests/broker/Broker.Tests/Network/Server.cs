@@ -1,0 +1,125 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+using Milena.Network;
+using Milena.Storage;
+using Milena.Wire;
+
+namespace Milena.Broker.Tests.Network;
+
+/// <summary>A listener on a free port of the loopback, with a clock of its own.</summary>
+internal sealed class Server : IAsyncDisposable
+{
+    private readonly KafkaListener _listener;
+
+    private Server(KafkaListener listener, FakeTimeProvider time, ConnectionQuota quota, ByteBudget budget, ParkingDispatcher dispatcher) =>
+        (_listener, Time, Quota, Budget, Dispatcher) = (listener, time, quota, budget, dispatcher);
+
+    public FakeTimeProvider Time { get; }
+
+    public ConnectionQuota Quota { get; }
+
+    /// <summary>Bytes of requests in work, of all connections.</summary>
+    public ByteBudget Budget { get; }
+
+    public ParkingDispatcher Dispatcher { get; }
+
+    /// <param name="settings">
+    /// The usual ones where nothing is said, but that no connection is closed as idle: its clock runs faster than what clients do.
+    /// </param>
+    public static Task<Server> StartAsync(
+        NetworkSettings? settings = null, ConnectionLimits? limits = null, ILoggerFactory? logs = null, bool open = true) =>
+        StartAsync(_ => settings ?? new NetworkSettings { MaxIdle = Timeout.InfiniteTimeSpan }, logs, limits, open);
+
+    /// <param name="settingsOf">Makes the settings, with the server's clock.</param>
+    public static async Task<Server> StartAsync(
+        Func<TimeProvider, NetworkSettings> settingsOf, ILoggerFactory? logs, ConnectionLimits? limits = null, bool open = true)
+    {
+        var time = new FakeTimeProvider(DateTimeOffset.UnixEpoch.AddYears(50));
+        var settings = settingsOf(time);
+        var quota = new ConnectionQuota(time);
+        quota.Change(limits ?? ConnectionLimits.None);
+        var budget = new ByteBudget(settings.MaxInFlightBytes);
+        var dispatcher = new ParkingDispatcher();
+        var listener = await KafkaListener.BindAsync(
+            "TEST", new IPEndPoint(IPAddress.Loopback, 0), dispatcher, settings, quota, budget, new DiskThreads("test", most: 2).RunAsync, time,
+            logs ?? NullLoggerFactory.Instance);
+        if (open)
+        {
+            listener.Open();
+        }
+
+        return new Server(listener, time, quota, budget, dispatcher);
+    }
+
+    /// <summary>Begins to accept, where it was not told to at its start.</summary>
+    public void Open() => _listener.Open();
+
+    /// <summary>As <see cref="Connect"/>, without a thread that waits.</summary>
+    public async Task<RawClient> ConnectAsync()
+    {
+        var client = new TcpClient { NoDelay = true, SendTimeout = (int)RawClient.Patience.TotalMilliseconds };
+        await client.ConnectAsync(_listener.EndPoint).WaitAsync(RawClient.Patience);
+        return new RawClient(client);
+    }
+
+    /// <summary>Sets up TLS as Milena's own client does.</summary>
+    /// <exception cref="IOException">One side does not accept the other.</exception>
+    public async Task<RawClient> ConnectAsync(TlsOptions options)
+    {
+        var client = new TcpClient { NoDelay = true, SendTimeout = (int)RawClient.Patience.TotalMilliseconds };
+        await client.ConnectAsync(_listener.EndPoint).WaitAsync(RawClient.Patience);
+        return new RawClient(
+            client,
+            await ClientTls.OpenAsync(client.GetStream(), "localhost", new CertificateStores(options, TimeProvider.System), CancellationToken.None)
+                .WaitAsync(RawClient.Patience));
+    }
+
+    public RawClient Connect()
+    {
+        var client = new TcpClient { NoDelay = true, SendTimeout = (int)RawClient.Patience.TotalMilliseconds };
+        client.Connect(_listener.EndPoint);
+        return new RawClient(client);
+    }
+
+    /// <summary>Waits until no more connections are left: the server learns of a closed one a moment after its client has closed it.</summary>
+    public async Task RoomAsync(int connections)
+    {
+        using var patience = new CancellationTokenSource(RawClient.Patience);
+        while (Quota.Total > connections)
+        {
+            Assert.False(patience.IsCancellationRequested, $"{Quota.Total} connections are still counted");
+            await Task.Delay(1);
+        }
+    }
+
+    /// <summary>Lets time pass until something has happened: the server may not have begun to count when the first step is over.</summary>
+    public async Task PassUntilAsync(Task happened, TimeSpan step)
+    {
+        while (!happened.IsCompleted)
+        {
+            Time.Advance(step);
+            await Task.WhenAny(happened, Task.Delay(5));
+        }
+
+        await happened;
+    }
+
+    /// <summary>A failed test leaves requests without an answer, and the server waits for them by its own clock, which nothing moves then.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        var stopped = _listener.DisposeAsync().AsTask();
+        if (await Task.WhenAny(stopped, Task.Delay(RawClient.Patience)) != stopped)
+        {
+            while (!stopped.IsCompleted)
+            {
+                Time.Advance(TimeSpan.FromSeconds(1));
+                await Task.Yield();
+            }
+        }
+
+        await stopped;
+    }
+}

@@ -1,0 +1,209 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.Extensions.Logging;
+using Milena.Network;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Wire;
+
+namespace Milena.Broker.Tests.Network;
+
+[Trait("Set", "Full")]
+public sealed class TlsTests : IDisposable
+{
+    private const short MetadataVersion = 12;
+    private const short FetchVersion = 11;
+
+    private static readonly MetadataRequest AnyRequest = new() { Topics = [] };
+
+    private readonly TestCertificates _certificates = new();
+    private readonly KeptLogs _logs = new();
+
+    private TlsOptions Trusting => new() { TrustStoreFile = _certificates.Authority };
+
+    public void Dispose() => _certificates.Dispose();
+
+    [Fact]
+    public async Task Records_of_any_size_arrive_whole()
+    {
+        using var log = new LogOnDisk(batches: 200, batchBytes: 30_000, segmentBytes: 1_000_000);
+        await using var server = await StartAsync();
+        using var client = await server.ConnectAsync(Trusting);
+        (long Offset, int MaxBytes)[] parts = [(0, int.MaxValue), (5, 100), (60, 128 * 1024), (150, 700_001), (398, 1)];
+        client.Send(ApiKey.Fetch, FetchVersion, 7, new FetchRequest());
+        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        server.Dispatcher.Answer(7, LogOnDisk.Answer([.. parts.Select(part => new Watched(log.Read(part.Offset, part.MaxBytes), showsFile: true))]));
+        var frame = await client.ReadFrameAsync();
+        Assert.True(ApiCatalog.TryReadResponse((short)ApiKey.Fetch, FetchVersion, frame.AsMemory(sizeof(int)), out var answer));
+        Assert.Equal(
+            parts.Select(part => log.BytesOf(part.Offset, part.MaxBytes)),
+            ((FetchResponse)answer).Responses[0].Partitions.Select(partition => partition.Records.Memory.ToArray()));
+    }
+
+    [Fact]
+    public async Task Large_and_small_requests_arrive_whole()
+    {
+        await using var server = await StartAsync();
+        using var client = await server.ConnectAsync(Trusting);
+        var random = new Random(4);
+        for (var id = 1; id <= 8; id++)
+        {
+            var sent = new byte[id % 2 == 0 ? 3_000_000 : 10];
+            random.NextBytes(sent);
+            client.Send(ApiKey.JoinGroup, 5, id, Joining(sent));
+            await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+            Assert.Equal(sent, ((JoinGroupRequest)server.Dispatcher[id].Request).Protocols[0].Metadata.ToArray());
+            server.Dispatcher.Answer(id, new JoinGroupResponse());
+            Assert.Equal(id, await client.ReadCorrelationIdAsync());
+        }
+    }
+
+    [Fact]
+    public async Task A_client_without_tls_is_named_in_the_log()
+    {
+        await using var server = await StartAsync();
+        using var client = server.Connect();
+        client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
+        await client.ClosedAsync("a plain request to a listener with TLS");
+        await server.RoomAsync(0);
+        Assert.Contains(_logs.Messages, line => line.Contains("speaks without TLS", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_client_with_tls_is_named_where_there_is_none()
+    {
+        await using var server = await Server.StartAsync(logs: _logs);
+        var refusal = await Assert.ThrowsAsync<IOException>(() => server.ConnectAsync(Trusting));
+        Assert.Contains("may have no TLS there", refusal.Message, StringComparison.Ordinal);
+        await server.RoomAsync(0);
+        Assert.Contains(_logs.Messages, line => line.Contains("begins with TLS", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("none", "shows no certificate")]
+    [InlineData("expired", "has expired on")]
+    [InlineData("future", "is not valid before")]
+    [InlineData("foreign", "is not trusted here")]
+    [InlineData("forged", "is not")]
+    [InlineData("unnamed", "no rule in ssl.principal.mapping.rules")]
+    public async Task A_wrong_certificate_of_a_client_is_explained_in_the_log(string kind, string reason)
+    {
+        // One of the same name, whose signatures do not fit the key that is trusted.
+        using var other = new TestCertificates(kind == "forged" ? "Test CA" : "Another CA");
+        var file = kind switch
+        {
+            "none" => null,
+            "expired" => _certificates.IssueFile("expired.pem", "CN=alice", DateTimeOffset.UtcNow.AddYears(-1).AddDays(-3)),
+            "future" => _certificates.IssueFile("future.pem", "CN=alice", DateTimeOffset.UtcNow.AddDays(3)),
+            "unnamed" => _certificates.IssueFile("unnamed.pem", "O=Acme"),
+            _ => other.IssueFile("other.pem", "CN=alice"),
+        };
+        await using var server = await StartAsync(ClientCertificates.Required, "RULE:^CN=([a-z]+).*$/$1/");
+        await Assert.ThrowsAnyAsync<IOException>(async () =>
+        {
+            // With TLS 1.3 the client hears of it with its first answer.
+            using var client = await server.ConnectAsync(Trusting with { KeyStoreFile = file });
+            client.Send(ApiKey.ApiVersions, 3, 1, BrokerVersions.Question());
+            await client.ReadFrameAsync();
+        });
+        await server.RoomAsync(0);
+        Assert.Contains(_logs.Messages, line => line.Contains(reason, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_certificate_makes_the_user()
+    {
+        await using var server = await StartAsync(ClientCertificates.Requested, "RULE:^CN=(.*?),O=Acme$/$1/L,DEFAULT");
+        Assert.Equal("User:alice", await PrincipalAsync(server, 1, _certificates.IssueFile("alice.pem", "CN=ALICE, O=Acme")));
+        Assert.Equal(
+            "User:CN=Bob,OU=\\#1\\, Sales,C=SE",
+            await PrincipalAsync(server, 2, _certificates.IssueFile("bob.pem", "CN=Bob, OU=\"#1, Sales\", C=SE")));
+        Assert.Equal("User:ANONYMOUS", await PrincipalAsync(server, 3, null));
+    }
+
+    [Fact]
+    public async Task A_changed_file_counts_for_new_connections()
+    {
+        await using var server = await StartAsync();
+        using var before = await server.ConnectAsync(Trusting);
+        using var newer = new TestCertificates("Newer CA");
+        File.Copy(newer.IssueFile("server.pem", "CN=localhost"), Path.Combine(_certificates.Folder, "server.pem"), overwrite: true);
+        server.Time.Advance(TimeSpan.FromSeconds(1));
+        using var after = await server.ConnectAsync(new TlsOptions { TrustStoreFile = newer.Authority });
+        await Assert.ThrowsAsync<IOException>(() => server.ConnectAsync(Trusting));
+        File.WriteAllText(Path.Combine(_certificates.Folder, "server.pem"), "half a fi");
+        server.Time.Advance(TimeSpan.FromSeconds(1));
+        using var still = await server.ConnectAsync(new TlsOptions { TrustStoreFile = newer.Authority });
+        foreach (var client in new[] { before, after, still })
+        {
+            client.Send(ApiKey.ApiVersions, 3, 1, BrokerVersions.Question());
+            Assert.Equal(1, await client.ReadCorrelationIdAsync());
+        }
+    }
+
+    [Fact]
+    public async Task A_client_that_does_not_go_on_is_closed()
+    {
+        await using var server = await StartAsync();
+        using var client = server.Connect();
+        client.Send(22, 3, 1);
+        await server.PassUntilAsync(client.ClosedAsync("half a greeting"), TimeSpan.FromSeconds(32));
+    }
+
+    [Theory]
+    [InlineData("jks")]
+    [InlineData("pkcs12")]
+    [InlineData("pem")]
+    public void Stores_of_every_kind_are_read(string kind)
+    {
+        using var certificate = _certificates.Issue("CN=store");
+        var file = Path.Combine(_certificates.Folder, "store");
+        File.WriteAllBytes(file, kind switch
+        {
+            "jks" => JavaStores.Write(certificate, TestCertificates.Password),
+            "pkcs12" => certificate.Export(X509ContentType.Pkcs12, TestCertificates.Password),
+            _ => System.Text.Encoding.ASCII.GetBytes(
+                certificate.GetECDsaPrivateKey()!.ExportEncryptedPkcs8PrivateKeyPem(
+                    TestCertificates.Password, new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000))
+                    + "\n" + certificate.ExportCertificatePem()),
+        });
+        var right = new TlsOptions
+        {
+            KeyStoreFile = file,
+            KeyStorePassword = TestCertificates.Password,
+            TrustStoreFile = kind == "pem" ? _certificates.Authority : file,
+            TrustStorePassword = TestCertificates.Password
+        };
+        var loaded = new CertificateStores(right, TimeProvider.System).Current;
+        Assert.Equal(certificate.RawData, loaded.Identity!.TargetCertificate.RawData);
+        Assert.True(loaded.Identity.TargetCertificate.HasPrivateKey);
+        Assert.Single(loaded.Trusted!);
+        var refusal = Assert.Throws<FormatException>(() => new CertificateStores(right with { KeyStorePassword = "wrong" }, TimeProvider.System));
+        Assert.Contains("password", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains(file, refusal.Message, StringComparison.Ordinal);
+    }
+
+    private static JoinGroupRequest Joining(byte[] metadata) =>
+        new() { GroupId = "g", MemberId = "m", ProtocolType = "consumer", Protocols = [new() { Name = "range", Metadata = metadata }] };
+
+    private async Task<string> PrincipalAsync(Server server, int id, string? file)
+    {
+        using var client = await server.ConnectAsync(Trusting with { KeyStoreFile = file });
+        client.Send(ApiKey.Metadata, MetadataVersion, id, AnyRequest);
+        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        server.Dispatcher.Answer(id, new MetadataResponse());
+        return server.Dispatcher[id].Context.Connection.Principal.ToString();
+    }
+
+    private async Task<Server> StartAsync(ClientCertificates clients = ClientCertificates.None, string rules = "DEFAULT")
+    {
+        var options = Trusting with { KeyStoreFile = _certificates.IssueFile("server.pem", "CN=localhost") };
+        return await Server.StartAsync(
+            time => new NetworkSettings
+            {
+                Tls = new ServerTls(
+                    options, clients, new PrincipalMapping(rules), time, change => _logs.CreateLogger("").LogWarning("{Change}", change))
+            },
+            _logs);
+    }
+}

@@ -1,0 +1,80 @@
+using Milena.Metadata.Quorum;
+
+namespace Milena.Broker.Tests.Quorum;
+
+/// <summary>Three replicas with real disks and ports, of which one is damaged.</summary>
+public sealed class QuorumRepairTests : IAsyncLifetime
+{
+    private readonly string _root = Directory.CreateTempSubdirectory("milena-repair-").FullName;
+    private readonly QuorumNode[] _nodes;
+    private readonly VoterSet _voters;
+
+    public QuorumRepairTests()
+    {
+        _nodes = [.. Enumerable.Range(1, 3).Select(id => new QuorumNode(id, _root))];
+        _voters = VoterSet.Of(_nodes.Select(node => node.Voter));
+    }
+
+    public Task InitializeAsync()
+    {
+        Array.ForEach(_nodes, node => node.Start(_voters));
+        return Task.CompletedTask;
+    }
+
+    public async Task DisposeAsync()
+    {
+        foreach (var node in _nodes)
+        {
+            await node.DisposeAsync();
+        }
+
+        Directory.Delete(_root, recursive: true);
+    }
+
+    [Fact]
+    public async Task A_voter_that_lost_its_folder_elects_no_lagging_voter_and_copies_the_log_when_the_intact_one_returns()
+    {
+        var (leader, damaged, lagging) = await CommitWithoutOneAsync();
+        await damaged.StopAsync();
+        await leader.KillAsync();
+        Directory.Delete(FolderOf(damaged), recursive: true);
+        damaged.Start(_voters);
+        lagging.Start(_voters);
+        await QuorumNode.Until(() => lagging.Log!.Status.Role != QuorumRole.Unattached, "the lagging voter to ask for votes");
+        await QuorumNode.Until(() => lagging.Log!.Status.Role is QuorumRole.Unattached or QuorumRole.Leader, "its election to end");
+        Assert.Null(lagging.Log!.Status.LeaderId);
+        leader.Start(_voters);
+        await QuorumNode.Until(() => _nodes.All(node => node.Topics.SequenceEqual(["first", "second"])), "both topics at every replica");
+    }
+
+    [Fact]
+    public async Task A_leader_that_finds_damage_while_it_serves_stops_and_is_repaired_by_the_next_leader()
+    {
+        var (leader, _, lagging) = await CommitWithoutOneAsync();
+        var segment = Directory.GetFiles(FolderOf(leader), "*.log").Single();
+        using (var file = new FileStream(segment, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete))
+        {
+            file.Seek(-10, SeekOrigin.End);
+            file.Write("0123456789"u8);
+        }
+
+        lagging.Start(_voters);
+        await QuorumNode.Until(() => leader.Log!.Failure is not null, "the leader to find the damage");
+        Assert.IsType<MetadataDamagedException>(leader.Log!.Failure);
+        await leader.StopAsync();
+        leader.Start(_voters);
+        await QuorumNode.Until(() => _nodes.All(node => node.Topics.SequenceEqual(["first", "second"])), "both topics at every replica");
+    }
+
+    private async Task<(QuorumNode Leader, QuorumNode Follower, QuorumNode Lagging)> CommitWithoutOneAsync()
+    {
+        var leader = await QuorumNode.LeaderAsync(_nodes);
+        var followers = _nodes.Where(node => node != leader).ToList();
+        await leader.AppendAsync("first");
+        await followers[1].StopAsync();
+        await leader.AppendAsync("second");
+        return (leader, followers[0], followers[1]);
+    }
+
+    private string FolderOf(QuorumNode node) => Path.Combine(_root, $"node-{node.Id}", "__cluster_metadata-0");
+}

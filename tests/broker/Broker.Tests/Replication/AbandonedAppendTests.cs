@@ -1,0 +1,55 @@
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>
+/// A batch is in its leader's log and waits for the followers when that replica stops leading. Clients send a batch again, also without
+/// retries, when the code says that it was not written.
+/// </summary>
+public sealed class AbandonedAppendTests
+{
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+
+    [Theory]
+    [InlineData("another broker leads")]
+    [InlineData("its disk fails")]
+    [InlineData("it is assigned elsewhere")]
+    public async Task The_producer_hears_that_the_batch_may_be_written_when(string what)
+    {
+        await using var cluster = TestCluster.Start(settings: ("replica.lag.time.max.ms", "600000"));
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.SyncedAsync(Orders);
+        cluster.Network.Isolate(1, [TestNetwork.Controller, 2, 3]);
+        var (node, replica) = (cluster.Nodes[1], cluster.Nodes[1].Find(Orders)!);
+        var waiting = ProduceAsync(node, replica.Id.TopicId);
+        await TestCluster.UntilAsync("the batch is appended", () => replica.Log.LogEndOffset == 2);
+        switch (what)
+        {
+            case "another broker leads":
+                cluster.Controller.Elect(Orders, 2);
+                break;
+            case "its disk fails":
+                cluster.DiskOf(1).FailIn(TestNode.PathOf(1));
+                break;
+            default:
+                cluster.Controller.BeginReassignment(Orders, [2, 3]);
+                break;
+        }
+
+        Assert.Equal(ErrorCode.NotEnoughReplicasAfterAppend, await waiting);
+        Assert.Contains(await ProduceAsync(node, replica.Id.TopicId), (ErrorCode[])[ErrorCode.NotLeaderOrFollower, ErrorCode.KafkaStorageError]);
+    }
+
+    private static async Task<ErrorCode> ProduceAsync(TestNode node, Guid topicId)
+    {
+        var request = new ProduceRequest
+        {
+            Acks = -1,
+            TimeoutMs = 600_000,
+            TopicData = [new() { TopicId = topicId, PartitionData = [new() { Index = 0, Records = new Records(Batches.Plain()) }] }],
+        };
+        return ((ProduceResponse)await node.AskAsync(ApiKey.Produce, request)).Responses[0].PartitionResponses[0].ErrorCode;
+    }
+}

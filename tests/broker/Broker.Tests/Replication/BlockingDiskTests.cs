@@ -1,0 +1,119 @@
+using System.Collections.Concurrent;
+using Milena.Model;
+using Milena.Replication;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>
+/// The threads that everything in a node runs on do not wait for its disks when partitions are made and deleted: others would take the node for gone.
+/// </summary>
+[Trait("Set", "Full")]
+public sealed class BlockingDiskTests
+{
+    private const int Partitions = 5;
+
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+
+    private readonly ConcurrentQueue<string> _waited = new();
+
+    [Fact]
+    public async Task Topics_come_and_go_on_threads_of_their_own()
+    {
+        await using var cluster = TestCluster.Start(Partitions);
+        foreach (var id in TestCluster.Ids)
+        {
+            cluster.DiskOf(id).Fault = Note;
+        }
+
+        cluster.Controller.CreateTopic("payments", Partitions, TestCluster.Ids);
+        foreach (var partition in Enumerable.Range(0, Partitions).Select(index => new TopicPartition("payments", index)))
+        {
+            await cluster.AppendAsync(partition, Batches.Plain());
+            await cluster.SyncedAsync(partition);
+        }
+
+        cluster.Controller.DeleteTopic("payments");
+        await TestCluster.UntilAsync(
+            "the topic is gone from all disks", () => TestCluster.Ids.All(id => !cluster.DiskOf(id).AllFiles.Any(path => path.Contains("payments"))));
+        Assert.Empty(_waited);
+    }
+
+    /// <param name="steps">How many times its making has met broker 1's disk by then.</param>
+    [Theory]
+    [MemberData(nameof(Steps))]
+    public async Task A_topic_that_is_deleted_while_it_is_made_leaves_nothing(int steps)
+    {
+        await using var cluster = TestCluster.Start();
+        var met = 0;
+        cluster.DiskOf(1).Fault = (_, path) =>
+        {
+            if (path.Contains("brief"))
+            {
+                Interlocked.Increment(ref met);
+            }
+        };
+        cluster.Controller.CreateTopic("brief", Partitions, TestCluster.Ids);
+        await TestCluster.UntilAsync("it is being made", () => Volatile.Read(ref met) >= steps);
+        cluster.Controller.DeleteTopic("brief");
+        cluster.Controller.CreateTopic("brief", 1, TestCluster.Ids);
+        await cluster.SyncedAsync(new TopicPartition("brief", 0));
+        await TestCluster.UntilAsync(
+            "one partition of it is left on each disk",
+            () => TestCluster.Ids.All(id => FoldersOf(cluster, id).Count() == 1 && cluster.Nodes[id].Host.Directory.Count == 2),
+            () =>
+                string.Join(
+                    "; ",
+                    TestCluster.Ids.Select(id => $"{cluster.Nodes[id].Host.Directory.Count} replicas, {string.Join(", ", FoldersOf(cluster, id))}")));
+    }
+
+    [Fact]
+    public async Task A_follower_truncates_its_log_while_the_flush_of_another_one_waits_for_the_disk()
+    {
+        var slow = new TopicPartition("slow", 0);
+        await using var cluster = await TestCluster.WithUncommittedAsync();
+        var node = cluster.Nodes[1];
+        cluster.Controller.CreateTopic(slow.Topic, partitions: 1, replicas: [1]);
+        cluster.Controller.Configure(slow.Topic, "flush.messages", "1");
+        await TestCluster.UntilAsync(
+            "broker 1 leads the other topic", () => node.Find(slow) is { Leadership.IsLeader: true, Log.Settings.FlushMessages: 1 });
+        using var flushes = new ManualResetEventSlim();
+        using var goesOn = new ManualResetEventSlim();
+        cluster.DiskOf(1).Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Sync && path.Contains(slow.ToString(), StringComparison.Ordinal))
+            {
+                flushes.Set();
+                goesOn.Wait(CancellationToken.None);
+            }
+        };
+        try
+        {
+            await node.AppendAsync(slow, Batches.Plain(), acks: 0);
+            await TestCluster.UntilAsync("the other log is flushed", () => flushes.IsSet);
+            cluster.Network.HealAll();
+            cluster.Controller.Elect(Orders, 2);
+            await cluster.SyncedAsync(Orders);
+            Assert.Equal(1, node.Find(Orders)!.Log.LogEndOffset);
+        }
+        finally
+        {
+            goesOn.Set();
+        }
+    }
+
+    public static TheoryData<int> Steps() => [1, 2, 3, 5, 8, 13, 21, 34];
+
+    private static IEnumerable<string?> FoldersOf(TestCluster cluster, int id) =>
+        cluster.DiskOf(id).AllFiles.Select(Path.GetDirectoryName).Where(folder => folder!.Contains("brief")).Distinct();
+
+    /// <remarks>Who appends the first batch of an epoch notes where it starts, which waits for no disk.</remarks>
+    private void Note(DiskOperation operation, string path)
+    {
+        if (operation is DiskOperation.Sync or DiskOperation.Move or DiskOperation.Delete && !path.Contains("leader-epoch-checkpoint")
+            && Thread.CurrentThread.IsThreadPoolThread)
+        {
+            _waited.Enqueue($"{operation} {path}");
+        }
+    }
+}

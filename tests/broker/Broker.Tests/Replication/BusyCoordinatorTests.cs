@@ -1,0 +1,135 @@
+using Akka.Actor;
+using Milena.Broker.Groups;
+using Milena.Coordinators.Groups;
+using Milena.Coordinators.Runtime;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Security;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>
+/// What members hear while their coordinator reads its log, or cannot write to it: of some errors Java's consumers know nothing, and throw them out
+/// of poll().
+/// </summary>
+public sealed class BusyCoordinatorTests : IAsyncDisposable
+{
+    private static readonly TopicPartition Offsets = new(TopicNames.ConsumerOffsets, 0);
+
+    private readonly ActorSystem _system = ActorSystem.Create("groups");
+    private readonly CoordinatorDirectory _directory = new();
+    private readonly ManualResetEventSlim _mayLoad = new();
+
+    [Fact]
+    public async Task While_it_loads_members_join_again_and_go_on()
+    {
+        await using var cluster = TestCluster.Start();
+        var dispatcher = await RunAsync(cluster, () =>
+        {
+            _mayLoad.Wait();
+            return NewCoordinator();
+        });
+        try
+        {
+            var synced = await AskAsync<SyncGroupResponse>(
+                dispatcher,
+                ApiKey.SyncGroup,
+                5,
+                new SyncGroupRequest { GroupId = "g", MemberId = "m", GenerationId = 1, ProtocolType = "consumer", ProtocolName = "range" });
+            Assert.Equal(ErrorCode.RebalanceInProgress, synced.ErrorCode);
+            var beat = await AskAsync<HeartbeatResponse>(
+                dispatcher, ApiKey.Heartbeat, 4, new HeartbeatRequest { GroupId = "g", MemberId = "m", GenerationId = 1 });
+            Assert.Equal(ErrorCode.None, beat.ErrorCode);
+        }
+        finally
+        {
+            _mayLoad.Set();
+        }
+    }
+
+    [Fact]
+    public async Task Offsets_that_are_asked_for_behind_a_commit_that_fails_are_asked_for_again()
+    {
+        await using var cluster = TestCluster.Start(settings: ("replica.lag.time.max.ms", "1000"));
+        var dispatcher = await RunAsync(cluster, NewCoordinator);
+        await TestCluster.UntilAsync(
+            "the coordinator has loaded",
+            async () => (await _directory.AskAsync(Offsets, new ListGroupsRequest(), 5, "", "")).Error == ErrorCode.None);
+        cluster.Network.Isolate(1, [2, 3]);
+        var committed = AskAsync<OffsetCommitResponse>(dispatcher, ApiKey.OffsetCommit, 9, new OffsetCommitRequest
+        {
+            GroupId = "g",
+            Topics = [new() { Name = TestCluster.Topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = 1 }] }],
+        });
+        var fetched = AskAsync<OffsetFetchResponse>(dispatcher, ApiKey.OffsetFetch, 9, new OffsetFetchRequest { Groups = [new() { GroupId = "g" }] });
+        Assert.Equal(ErrorCode.CoordinatorNotAvailable, (await committed).Topics.Single().Partitions.Single().ErrorCode);
+        Assert.Equal(ErrorCode.NotCoordinator, (await fetched).Groups.Single().ErrorCode);
+    }
+
+    /// <remarks>
+    /// The producer's transactions have one epoch. Without a marker to come, the offsets would stay pending, and members that ask for stable ones
+    /// wait for ever.
+    /// </remarks>
+    [Fact]
+    public async Task Offsets_that_come_after_the_end_of_their_transaction_are_refused()
+    {
+        await using var cluster = TestCluster.Start();
+        await RunAsync(cluster, NewCoordinator);
+        await TestCluster.UntilAsync(
+            "the coordinator has loaded",
+            async () => (await _directory.AskAsync(Offsets, new ListGroupsRequest(), 5, "", "")).Error == ErrorCode.None);
+        var producer = new TransactionalProducer(7, 0);
+        var first = Entry();
+        Assert.Equal(ErrorCode.None, await CommitAsync(first));
+        var ending = _directory.AskAsync(
+            Offsets,
+            new WriteTxnMarkersRequest { Markers = [new() { ProducerId = producer.Id, ProducerEpoch = producer.Epoch, TransactionResult = true }] },
+            1,
+            "",
+            "");
+        // Once while the marker is on its way into the log, and once behind it.
+        Assert.Equal(ErrorCode.CoordinatorLoadInProgress, await CommitAsync(first));
+        Assert.Equal(ErrorCode.None, (await ending).Error);
+        Assert.Equal(ErrorCode.CoordinatorLoadInProgress, await CommitAsync(first));
+        Assert.Equal(ErrorCode.None, await CommitAsync(Entry()));
+
+        long Entry() => cluster.Nodes[1].Find(Offsets)!.Log.TransactionOf(producer.Id, producer.Epoch).Entry;
+
+        async Task<ErrorCode> CommitAsync(long entry)
+        {
+            var request = new OffsetCommitRequest
+            {
+                GroupId = "g",
+                GenerationIdOrMemberEpoch = -1,
+                Topics = [new() { Name = TestCluster.Topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = 1 }] }],
+            };
+            var answer = await _directory.AskAsync(
+                Offsets, new CoordinatorRequest(request, 3, "", "", ReplyTo: null!) { Producer = producer, Entry = entry });
+            return answer.Response is OffsetCommitResponse committed ? committed.Topics.Single().Partitions.Single().ErrorCode : answer.Error;
+        }
+    }
+
+    public async ValueTask DisposeAsync() => await _system.Terminate();
+
+    private static GroupCoordinator NewCoordinator() => new(new GroupSettings(), Guid.NewGuid);
+
+    private static async Task<TResponse> AskAsync<TResponse>(RequestDispatcher dispatcher, ApiKey key, short version, IRequestMessage request)
+        where TResponse : class, IResponseMessage =>
+        (TResponse)(await dispatcher.DispatchAsync(TestNode.RequestOf(key, version), request).AsTask().WaitAsync(TimeSpan.FromMinutes(1)))!;
+
+    /// <summary>Runs the only group coordinator, on broker 1.</summary>
+    private async Task<RequestDispatcher> RunAsync(TestCluster cluster, Func<ICoordinator> create)
+    {
+        cluster.Controller.CreateTopic(Offsets.Topic, 1, TestCluster.Ids);
+        var node = cluster.Nodes[1];
+        await TestCluster.UntilAsync("broker 1 leads the offsets topic", () => node.Find(Offsets)?.Leadership.IsLeader is true);
+        var replica = node.Find(Offsets)!;
+        var kind = new CoordinatorActor.Kind(Offsets.Topic, create, CompressionCodec.None, node.Host.Contact, TimeProvider.System);
+        _system.ActorOf(CoordinatorActor.Props(kind, replica, replica.Leadership.Epoch, _directory));
+        await TestCluster.UntilAsync("the coordinator runs", () => _directory.All.Count > 0);
+        var routing = new GroupRouting(node.Context, _directory);
+        return new RequestDispatcher(
+            [.. MembershipHandlers.All(routing), new OffsetCommitHandler(node.Context, routing), new OffsetFetchHandler(node.Context, routing)],
+            AllowEverything.Instance);
+    }
+}

@@ -1,0 +1,86 @@
+using Akka.Actor;
+using Milena.Broker.Groups;
+using Milena.Coordinators.Groups;
+using Milena.Coordinators.Runtime;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Security;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>
+/// The group coordinators of a test cluster's brokers, run and asked as a node does it. There is one partition of the offsets topic, so each group
+/// belongs to its leader.
+/// </summary>
+internal sealed class TestGroups : IAsyncDisposable
+{
+    public static readonly TopicPartition Offsets = new(TopicNames.ConsumerOffsets, 0);
+
+    private readonly ActorSystem _system = ActorSystem.Create("groups");
+    private readonly Dictionary<int, RequestDispatcher> _dispatchers = [];
+    private readonly TestCluster _cluster;
+
+    public TestGroups(TestCluster cluster)
+    {
+        _cluster = cluster;
+        cluster.Controller.CreateTopic(Offsets.Topic, 1, TestCluster.Ids);
+        foreach (var (id, node) in cluster.Nodes)
+        {
+            var coordinators = new CoordinatorDirectory();
+            var routing = new GroupRouting(node.Context, coordinators);
+            _dispatchers[id] = new RequestDispatcher(
+            [
+                new OffsetCommitHandler(node.Context, routing),
+                new OffsetFetchHandler(node.Context, routing),
+                new OffsetDeleteHandler(node.Context, routing),
+                new DeleteGroupsHandler(routing),
+                new ListGroupsHandler(routing),
+            ],
+            AllowEverything.Instance);
+            var kind = new CoordinatorActor.Kind(
+                Offsets.Topic, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid), CompressionCodec.None, node.Host.Contact,
+                TimeProvider.System);
+            _system.ActorOf(CoordinatorManager.Props(kind, node.Host.Directory, coordinators));
+        }
+    }
+
+    /// <summary>Commits an offset of partition 0 or another.</summary>
+    public async Task CommitAsync(string group, string topic, int partition, long offset)
+    {
+        var request = new OffsetCommitRequest
+        {
+            GroupId = group,
+            Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset }] }],
+        };
+        await AskAsync<OffsetCommitResponse>(
+            ApiKey.OffsetCommit, request, version: 9, response => response.Topics.Single().Partitions.Single().ErrorCode);
+    }
+
+    /// <summary>What a group has committed for a partition, -1 for nothing.</summary>
+    public async Task<long> FetchAsync(string group, string topic, int partition)
+    {
+        var request = new OffsetFetchRequest
+        {
+            Groups = [new() { GroupId = group, Topics = [new() { Name = topic, PartitionIndexes = [partition] }] }]
+        };
+        var response = await AskAsync<OffsetFetchResponse>(ApiKey.OffsetFetch, request, version: 9, response => response.Groups.Single().ErrorCode);
+        return response.Groups.Single().Topics.Single().Partitions.Single().CommittedOffset;
+    }
+
+    /// <summary>Asks the broker that leads the offsets topic, again as long as it does not coordinate yet, as a client does.</summary>
+    public async Task<TResponse> AskAsync<TResponse>(ApiKey key, IRequestMessage request, short version, Func<TResponse, ErrorCode> errorOf)
+        where TResponse : class, IResponseMessage
+    {
+        TResponse? response = null;
+        await TestCluster.UntilAsync($"{request.GetType().Name} is answered", async () =>
+        {
+            var leader = _cluster.Controller.Find(Offsets).Leader;
+            response = (TResponse)(await _dispatchers[leader].DispatchAsync(TestNode.RequestOf(key, version), request))!;
+            return errorOf(response) is not (ErrorCode.NotCoordinator or ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable);
+        });
+        Assert.Equal(ErrorCode.None, errorOf(response!));
+        return response!;
+    }
+
+    public async ValueTask DisposeAsync() => await _system.Terminate();
+}

@@ -1,0 +1,125 @@
+using System.Text;
+using Milena.Model;
+using Milena.Storage;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>A compacted partition whose brokers run their cleaners without a pause, and keep tombstones no longer than they must.</summary>
+public sealed class CompactedReplicaTests
+{
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_deleted_key_stays_deleted_on_a_broker_that_was_away_until_its_tombstone_had_gone(bool leaderRestarts)
+    {
+        await using var cluster = Start();
+        await cluster.AppendAsync(Orders, Batch("alice", "here"));
+        await cluster.AppendAsync(Orders, Batch("bob", "here"));
+        await cluster.SyncedAsync(Orders);
+        await StopAsync(cluster, 3, losesPower: false);
+        await cluster.AppendAsync(Orders, Batch("alice", null));
+        await WriteUntilForgottenAsync(cluster, "alice", brokers: [1, 2]);
+        foreach (var id in leaderRestarts ? (int[])[1, 2] : [])
+        {
+            await StopAsync(cluster, id, losesPower: true);
+            cluster.StartNode(id);
+            await TestCluster.UntilAsync($"broker {id} is in sync", () => cluster.Controller.Find(Orders).Isr.Contains(id));
+        }
+
+        cluster.StartNode(3);
+        await cluster.SyncedAsync(Orders);
+        Assert.Equal(["bob", "filler"], StateOf(cluster.Nodes[3].Find(Orders)!.Log).Keys);
+    }
+
+    [Fact]
+    public async Task A_new_replica_copies_a_log_whose_tombstones_have_gone()
+    {
+        await using var cluster = Start();
+        cluster.Controller.CreateTopic("single", 1, [1]);
+        var single = new TopicPartition("single", 0);
+        await cluster.AppendAsync(single, Batch("alice", "here"));
+        await cluster.AppendAsync(single, Batch("bob", "here"));
+        await cluster.AppendAsync(single, Batch("alice", null));
+        await WriteUntilForgottenAsync(cluster, "alice", brokers: [1], single);
+        cluster.Controller.Reassign(single, TestCluster.Ids);
+        await cluster.SyncedAsync(single);
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(["bob", "filler"], StateOf(node.Find(single)!.Log).Keys));
+    }
+
+    [Fact]
+    public async Task A_follower_gets_a_record_back_that_it_had_removed_for_one_that_an_unclean_election_takes_away()
+    {
+        await using var cluster = Start();
+        await cluster.AppendAsync(Orders, Batch("alice", "old"));
+        await cluster.AppendAsync(Orders, Batch("bob", "here"));
+        await cluster.SyncedAsync(Orders);
+        cluster.Network.Isolate(3, [1, 2]);
+        var newer = await cluster.AppendAsync(Orders, Batch("alice", "new"));
+        await TestCluster.UntilAsync("the old record is removed", async () =>
+        {
+            await cluster.AppendAsync(Orders, Batch("filler", "any"));
+            return cluster.Nodes.Values.Count(node => node.Find(Orders)!.Log.CleanedOffset > newer.BaseOffset) == 2;
+        });
+        cluster.Controller.Elect(Orders, 3, unclean: true);
+        cluster.Network.HealAll();
+        await cluster.SyncedAsync(Orders);
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal([("alice", "old"), ("bob", "here")], Read(node.Find(Orders)!.Log)));
+    }
+
+    internal static TestCluster Start(int seed = 1) => TestCluster.Start(seed: seed, settings:
+    [
+        ("log.cleanup.policy", "compact"), ("log.cleaner.delete.retention.ms", "0"), ("log.cleaner.min.cleanable.ratio", "0"),
+        ("log.cleaner.backoff.ms", "5"), ("log.segment.delete.delay.ms", "0"), ("replica.lag.time.max.ms", "1000"),
+    ]);
+
+    /// <summary>Five of them fill a segment.</summary>
+    internal static byte[] Batch(string key, string? value)
+    {
+        using var builder = new RecordBatchBuilder();
+        var padded = value is null ? null : Encoding.ASCII.GetBytes(value.PadRight(700));
+        builder.Add(Support.ManualTime.DefaultNowMs, Encoding.ASCII.GetBytes(key), padded);
+        return builder.Build();
+    }
+
+    /// <summary>The keys that have a value, as a reader of the whole log finds them.</summary>
+    internal static SortedDictionary<string, string> StateOf(Log log)
+    {
+        var state = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (key, value) in Read(log))
+        {
+            if (value is null)
+            {
+                state.Remove(key);
+            }
+            else
+            {
+                state[key] = value;
+            }
+        }
+
+        return state;
+    }
+
+    internal static async Task StopAsync(TestCluster cluster, int broker, bool losesPower)
+    {
+        await cluster.CrashAsync(broker, losesPower);
+        cluster.Controller.Fence(broker);
+    }
+
+    private static List<(string Key, string? Value)> Read(Log log)
+    {
+        var records = new List<(string, string?)>();
+        LogReplay.Run(log, log.LogStartOffset, log.LogEndOffset, (in RecordBatchHeader _, in RecordView record) =>
+            records.Add((Encoding.ASCII.GetString(record.Key), record.HasValue ? Encoding.ASCII.GetString(record.Value).TrimEnd() : null)));
+        return records;
+    }
+
+    private static Task WriteUntilForgottenAsync(TestCluster cluster, string key, int[] brokers, TopicPartition? partition = null) =>
+        TestCluster.UntilAsync($"nothing is left of {key}", async () =>
+        {
+            await cluster.AppendAsync(partition ?? Orders, Batch("filler", "any"));
+            return brokers.All(id => Read(cluster.Nodes[id].Find(partition ?? Orders)!.Log).TrueForAll(record => record.Key != key));
+        });
+}

@@ -1,0 +1,145 @@
+using Akka.Actor;
+using Milena.Coordinators.Groups;
+using Milena.Coordinators.Runtime;
+using Milena.Coordinators.Transactions;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>A machine's clock was ahead, and is set right while a coordinator runs: what has begun since is not old.</summary>
+public sealed class CoordinatorClockTests : IAsyncDisposable
+{
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+
+    private readonly ActorSystem _system = ActorSystem.Create("coordinators");
+    private readonly CoordinatorDirectory _directory = new();
+    private readonly AlarmClock _clock = new();
+
+    [Fact]
+    public async Task A_transaction_that_has_begun_since_goes_on()
+    {
+        await using var cluster = TestCluster.Start();
+        await RunAsync(cluster, () => new TransactionCoordinator(new TransactionSettings()), new ListTransactionsRequest(), 0);
+        _clock.SetBack(TimeSpan.FromHours(1));
+        var begun = await AskAsync<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = "t", TransactionTimeoutMs = 60_000 }, 4);
+        await AskAsync<AddPartitionsToTxnResponse>(
+            new AddPartitionsToTxnRequest
+            {
+                Transactions =
+                [
+                    new()
+                    {
+                        TransactionalId = "t",
+                        ProducerId = begun.ProducerId,
+                        ProducerEpoch = begun.ProducerEpoch,
+                        Topics = [new() { Name = Orders.Topic, Partitions = [0] }]
+                    }
+                ],
+            },
+            3);
+        _clock.Ring();
+        var described = await AskAsync<DescribeTransactionsResponse>(new DescribeTransactionsRequest { TransactionalIds = ["t"] }, 0);
+        Assert.Equal("Ongoing", described.TransactionStates.Single().TransactionState);
+    }
+
+    [Fact]
+    public async Task An_offset_that_was_committed_since_stays()
+    {
+        await using var cluster = TestCluster.Start();
+        await RunAsync(cluster, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid), new ListGroupsRequest(), 5);
+        _clock.SetBack(TimeSpan.FromDays(8));
+        await AskAsync<OffsetCommitResponse>(
+            new OffsetCommitRequest
+            {
+                GroupId = "g",
+                Topics = [new() { Name = Orders.Topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = 5 }] }]
+            },
+            9);
+        _clock.Ring();
+        var fetched = await AskAsync<OffsetFetchResponse>(
+            new OffsetFetchRequest { Groups = [new() { GroupId = "g", Topics = [new() { Name = Orders.Topic, PartitionIndexes = [0] }] }] }, 9);
+        Assert.Equal(5, fetched.Groups.Single().Topics.Single().Partitions.Single().CommittedOffset);
+    }
+
+    public async ValueTask DisposeAsync() => await _system.Terminate();
+
+    /// <summary>Runs a coordinator on broker 1, until it answers: then its timers are set.</summary>
+    private async Task RunAsync(TestCluster cluster, Func<ICoordinator> create, IRequestMessage question, short version)
+    {
+        var node = cluster.Nodes[1];
+        await TestCluster.UntilAsync("broker 1 leads", () => node.Find(Orders)?.Leadership.IsLeader is true);
+        var replica = node.Find(Orders)!;
+        var kind = new CoordinatorActor.Kind(Orders.Topic, create, CompressionCodec.None, node.Host.Contact, _clock);
+        _system.ActorOf(CoordinatorActor.Props(kind, replica, replica.Leadership.Epoch, _directory));
+        await TestCluster.UntilAsync(
+            "the coordinator answers", async () => (await _directory.AskAsync(Orders, question, version, "", "")).Error == ErrorCode.None);
+    }
+
+    private async Task<TResponse> AskAsync<TResponse>(IRequestMessage request, short version)
+        where TResponse : class, IResponseMessage
+    {
+        var asked = new CoordinatorRequest(request, version, "", "", ReplyTo: null!) { SpareProducerId = 1000 };
+        var answer = await _directory.AskAsync(Orders, asked).WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal(ErrorCode.None, answer.Error);
+        return (TResponse)answer.Response!;
+    }
+
+    /// <summary>Its timers go off when the test says so.</summary>
+    private sealed class AlarmClock : TimeProvider
+    {
+        private readonly Lock _lock = new();
+        private readonly List<Alarm> _alarms = [];
+        private long _nowTicks = new DateTimeOffset(2026, 1, 31, 0, 0, 0, TimeSpan.Zero).UtcTicks;
+
+        public void SetBack(TimeSpan time) => Interlocked.Add(ref _nowTicks, -time.Ticks);
+
+        public void Ring()
+        {
+            Alarm[] alarms;
+            lock (_lock)
+            {
+                alarms = [.. _alarms];
+            }
+
+            foreach (var alarm in alarms)
+            {
+                alarm.Ring();
+            }
+        }
+
+        public override DateTimeOffset GetUtcNow() => new(Interlocked.Read(ref _nowTicks), TimeSpan.Zero);
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            var alarm = new Alarm(this, () => callback(state));
+            lock (_lock)
+            {
+                _alarms.Add(alarm);
+            }
+
+            return alarm;
+        }
+
+        private sealed class Alarm(AlarmClock clock, Action ring) : ITimer
+        {
+            public void Ring() => ring();
+
+            public bool Change(TimeSpan dueTime, TimeSpan period) => true;
+
+            public void Dispose()
+            {
+                lock (clock._lock)
+                {
+                    clock._alarms.Remove(this);
+                }
+            }
+
+            public ValueTask DisposeAsync()
+            {
+                Dispose();
+                return ValueTask.CompletedTask;
+            }
+        }
+    }
+}

@@ -1,0 +1,183 @@
+using Akka.Actor;
+using Milena.Broker.Groups;
+using Milena.Broker.Transactions;
+using Milena.Coordinators.Runtime;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Replication;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>What a coordinator tells whose broker has just come to lead.</summary>
+[Trait("Set", "Full")]
+public sealed class CoordinatorLoadTests : IAsyncDisposable
+{
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+    private readonly ActorSystem _system = ActorSystem.Create("coordinators");
+    private readonly CoordinatorDirectory _directory = new();
+    private readonly ManualResetEventSlim _handled = new(initialState: true);
+    private readonly TaskCompletionSource _handling = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private int _replayed;
+
+    [Fact]
+    public async Task A_coordinator_says_nothing_before_all_that_it_knows_is_committed()
+    {
+        await using var cluster = await TestCluster.WithUncommittedAsync();
+        Run(cluster.Nodes[1]);
+        // More than enough for it to have read two records.
+        for (var round = 0; round < 200; round++)
+        {
+            Assert.Equal(ErrorCode.CoordinatorLoadInProgress, (await AskAsync()).Error);
+            await cluster.Nodes[1].BarrierAsync(Orders);
+        }
+
+        Assert.Equal(0, Volatile.Read(ref _replayed));
+        cluster.Network.HealAll();
+        await TestCluster.UntilAsync("the coordinator answers", async () => (await AskAsync()).Error == ErrorCode.None);
+        Assert.Equal((2, 2), (_replayed, cluster.Nodes[1].Find(Orders)!.HighWatermark));
+    }
+
+    [Fact]
+    public async Task What_happens_while_it_loads_is_done_when_it_has_loaded()
+    {
+        await using var cluster = await TestCluster.WithUncommittedAsync();
+        var replayedBefore = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Run(cluster.Nodes[1]).Tell(new CoordinatorActor.Apply((_, _, _) => replayedBefore.TrySetResult(Volatile.Read(ref _replayed))));
+        Assert.Equal(ErrorCode.CoordinatorLoadInProgress, (await AskAsync()).Error);
+        cluster.Network.HealAll();
+        Assert.Equal(2, await replayedBefore.Task.WaitAsync(TimeSpan.FromMinutes(1)));
+    }
+
+    [Fact]
+    public async Task A_coordinator_that_waits_for_a_leader_that_is_deposed_stays_silent()
+    {
+        await using var cluster = await TestCluster.WithUncommittedAsync();
+        var node = cluster.Nodes[1];
+        var committed = node.Find(Orders)!.WhenCommittedAsync(2, leaderEpoch: 1);
+        Run(node);
+        cluster.Controller.Elect(Orders, 2);
+        Assert.False(await committed.WaitAsync(TimeSpan.FromMinutes(1)));
+        Assert.Equal((ErrorCode.CoordinatorLoadInProgress, 0), ((await AskAsync()).Error, _replayed));
+    }
+
+    [Fact]
+    public async Task One_that_hears_nothing_of_the_quorum_lets_nobody_wait_for_it()
+    {
+        await using var cluster = await TestCluster.WithUncommittedAsync();
+        Run(cluster.Nodes[1]);
+        Assert.Equal(ErrorCode.CoordinatorLoadInProgress, (await AskAsync()).Error);
+        cluster.Nodes[1].Host.Contact.Saw(hearsLeader: false);
+        await TestCluster.UntilAsync("members are sent away", async () => (await AskAsync()).Error == ErrorCode.NotCoordinator);
+    }
+
+    [Fact]
+    public async Task A_broker_that_hears_nothing_of_the_quorum_does_not_name_itself()
+    {
+        await using var cluster = TestCluster.Start();
+        cluster.Controller.CreateTopic(TopicNames.ConsumerOffsets, 1, TestCluster.Ids);
+        await TestCluster.UntilAsync(
+            "all know the topic", () => cluster.Nodes.Values.All(node => node.Metadata.Current.FindTopic(TopicNames.ConsumerOffsets) is not null));
+        Assert.Equal((ErrorCode.None, 1), await FindAsync(cluster.Nodes[1]));
+        cluster.Nodes[1].Host.Contact.Saw(hearsLeader: false);
+        await TestCluster.UntilAsync("it names nobody", async () => await FindAsync(cluster.Nodes[1]) == (ErrorCode.CoordinatorNotAvailable, -1));
+        Assert.Equal((ErrorCode.None, 1), await FindAsync(cluster.Nodes[2]));
+    }
+
+    [Fact]
+    public async Task Who_asks_while_a_coordinator_ends_is_told_that_it_is_none()
+    {
+        await using var cluster = TestCluster.Start();
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.SyncedAsync(Orders);
+        _system.ActorOf(DeadLetterAnswers.Props());
+        var actor = Run(cluster.Nodes[1], leaderEpoch: 0);
+        await TestCluster.UntilAsync("the coordinator answers", async () => (await AskAsync()).Error == ErrorCode.None);
+        _handled.Reset();
+        var first = AskAsync();
+        await _handling.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        actor.Tell(PoisonPill.Instance);
+        var second = AskAsync();
+        _handled.Set();
+        Assert.Equal(ErrorCode.None, (await first.WaitAsync(TimeSpan.FromMinutes(1))).Error);
+        Assert.Equal(ErrorCode.NotCoordinator, (await second.WaitAsync(TimeSpan.FromMinutes(1))).Error);
+    }
+
+    [Fact]
+    public async Task A_request_that_makes_it_throw_is_answered_and_so_are_those_that_it_had_parked()
+    {
+        await using var cluster = TestCluster.Start();
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.SyncedAsync(Orders);
+        Run(cluster.Nodes[1], leaderEpoch: 0);
+        await TestCluster.UntilAsync("the coordinator answers", async () => (await AskAsync()).Error == ErrorCode.None);
+        var parked = _directory.AskAsync(Orders, new JoinGroupRequest(), 9, "client", "host");
+        var fatal = _directory.AskAsync(Orders, new LeaveGroupRequest(), 5, "client", "host");
+        Assert.Equal(ErrorCode.UnknownServerError, (await fatal.WaitAsync(TimeSpan.FromMinutes(1))).Error);
+        Assert.Equal(ErrorCode.CoordinatorNotAvailable, (await parked.WaitAsync(TimeSpan.FromMinutes(1))).Error);
+        await TestCluster.UntilAsync("the coordinator answers again", async () => (await AskAsync()).Error == ErrorCode.None);
+    }
+
+    public async ValueTask DisposeAsync() => await _system.Terminate();
+
+    private IActorRef Run(TestNode node, int leaderEpoch = 1) => _system.ActorOf(CoordinatorActor.Props(
+        new CoordinatorActor.Kind(TestCluster.Topic, () => new Echo(this), CompressionCodec.None, node.Host.Contact, TimeProvider.System),
+        node.Find(Orders)!, leaderEpoch, _directory));
+
+    private async Task<(ErrorCode Error, int Coordinator)> FindAsync(TestNode asked)
+    {
+        var handler = new FindCoordinatorHandler(
+            asked.Context, new GroupRouting(asked.Context, _directory), new TransactionRouting(asked.Context, _directory),
+            new TopicAutoCreation(asked.Context));
+        var response = (FindCoordinatorResponse)(
+            await handler.HandleAsync(TestNode.RequestOf(ApiKey.FindCoordinator), new FindCoordinatorRequest { CoordinatorKeys = ["group"] }))!;
+        return (response.Coordinators[0].ErrorCode, response.Coordinators[0].NodeId);
+    }
+
+    private async Task<CoordinatorAnswer> AskAsync()
+    {
+        await TestCluster.UntilAsync("the coordinator runs", () => _directory.All.Count > 0);
+        return await _directory.AskAsync(Orders, new HeartbeatRequest(), 4, "client", "host");
+    }
+
+    /// <summary>
+    /// Answers heartbeats, at once unless the test holds it up; loses JoinGroup, throws on LeaveGroup, and counts what it is replayed.
+    /// </summary>
+    private sealed class Echo(CoordinatorLoadTests test) : ICoordinator
+    {
+        public void Replay(byte[] key, byte[]? value, DateTimeOffset recordTime) => Interlocked.Increment(ref test._replayed);
+
+        public void Loaded(DateTimeOffset now, CoordinatorEffects effects)
+        {
+        }
+
+        public void Handle(in CoordinatorRequest request, DateTimeOffset now, CoordinatorEffects effects)
+        {
+            if (request.Request is JoinGroupRequest)
+            {
+                return;
+            }
+
+            if (request.Request is LeaveGroupRequest)
+            {
+                throw new InvalidOperationException("A bug.");
+            }
+
+            if (!test._handled.IsSet)
+            {
+                test._handling.TrySetResult();
+                test._handled.Wait();
+            }
+
+            effects.Reply(request.ReplyTo, new HeartbeatResponse());
+        }
+
+        public void TimerFired(TimerName timer, DateTimeOffset now, CoordinatorEffects effects)
+        {
+        }
+
+        public void Unload(DateTimeOffset now, CoordinatorEffects effects)
+        {
+        }
+    }
+}

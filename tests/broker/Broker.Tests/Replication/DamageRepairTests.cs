@@ -1,0 +1,463 @@
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Replication;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>Damaged files on one broker lose and change nothing, and the broker repairs them from the others.</summary>
+public sealed partial class DamageRepairTests
+{
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+    private static readonly TopicPartition Single = new("single", 0);
+    private static readonly RepairSettings Scrubbing = RepairSettings.Default with { Scrub = new(1 << 30, TimeSpan.FromMilliseconds(10)) };
+    private static readonly RepairSettings NoScrubbing = RepairSettings.Default with { Scrub = new(0, TimeSpan.Zero) };
+
+    private enum Moment
+    {
+        Running,
+        Stopped,
+        PowerCut,
+        AllStopped,
+        PowerCutOfAll,
+    }
+
+    public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(12, 150)];
+
+    public static TheoryData<int> FewSeeds() => [.. TestProfile.Seeds(4, 30)];
+
+    /// <remarks>The steps follow from the seed; how the threads interleave does not.</remarks>
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    [Trait("Set", "Full")]
+    public async Task Any_damage_to_the_files_of_one_broker_is_never_served_and_is_repaired(int seed)
+    {
+        await using var cluster = Start(Scrubbing, seed, ("log.flush.interval.messages", "1"));
+        var random = new Random(seed);
+        var writer = new MixedWriter(cluster, random);
+        var done = new List<string>();
+        for (var round = 0; round < 4; round++)
+        {
+            await writer.WriteAsync(random.Next(10, 50));
+            await cluster.SyncedAsync(Orders);
+            var log = cluster.LeaderOf(Orders)!.Find(Orders)!;
+            var (bytes, aborted) = (TestCluster.Bytes(log), AbortedOf(log));
+            var victim = TestCluster.Ids[random.Next(3)];
+            var moment = (Moment)random.Next(5);
+            done.Add($"broker {victim}, {moment}");
+            await StopAsync(cluster, victim, moment);
+            done.AddRange(Damage(cluster, victim, moment, random));
+            foreach (var id in TestCluster.Ids.Except(cluster.Nodes.Keys).ToList())
+            {
+                cluster.StartNode(id);
+            }
+
+            string Describe() => $"{string.Join("; ", done)}. {cluster.Describe(Orders)}";
+            var consumed = await ConsumeAsync(cluster, Orders, victim, log.Log.LogEndOffset, aborted, Describe);
+            Assert.True(bytes.SequenceEqual(consumed), Describe());
+            await RepairedAsync(cluster, Orders, Describe);
+            foreach (var replica in cluster.Nodes.Values.Select(node => node.Find(Orders)!))
+            {
+                Assert.True(bytes.SequenceEqual(TestCluster.Bytes(replica)) && aborted.SequenceEqual(AbortedOf(replica)), Describe());
+                Assert.True(log.Log.FirstUnstableOffset == replica.Log.FirstUnstableOffset, Describe());
+            }
+
+            Assert.True(cluster.Nodes.Values.All(node => !node.Host.Repairs.Damage.Any()), Describe());
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(FewSeeds))]
+    [Trait("Set", "Full")]
+    public async Task A_damaged_compacted_log_is_repaired_without_losing_or_reviving_a_key(int seed)
+    {
+        await using var cluster = CompactedReplicaTests.Start(seed);
+        cluster.Repair = Scrubbing;
+        var random = new Random(seed);
+        var state = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        foreach (var id in TestCluster.Ids)
+        {
+            await cluster.StopAsync(id);
+            cluster.StartNode(id);
+            await cluster.SyncedAsync(Orders);
+        }
+
+        for (var round = 0; round < 4; round++)
+        {
+            for (var left = 80; left > 0; left--)
+            {
+                var (key, value) = ($"key {random.Next(40)}", random.Next(3) == 0 ? null : $"value {random.Next()}");
+                await cluster.AppendAsync(Orders, CompactedReplicaTests.Batch(key, value));
+                state.Remove(key);
+                if (value is not null)
+                {
+                    state.Add(key, value);
+                }
+            }
+
+            await cluster.SyncedAsync(Orders);
+            var victim = TestCluster.Ids[random.Next(3)];
+            await cluster.StopAsync(victim);
+            var segments = FilesOf(cluster, victim).Where(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)).ToList();
+            var path = segments[random.Next(segments.Count)];
+            // Only cuts: a changed base offset that fits into a gap of compaction cannot be noticed.
+            var content = cluster.DiskOf(victim).Content(path);
+            cluster.DiskOf(victim).SetContent(path, content[..random.Next(content.Length)]);
+            cluster.StartNode(victim);
+            await RepairedAsync(cluster, Orders, () => $"{path}. {cluster.Describe(Orders)}");
+            Assert.All(cluster.Nodes.Values, node => Assert.Equal(state, CompactedReplicaTests.StateOf(node.Find(Orders)!.Log)));
+        }
+    }
+
+    [Fact]
+    public async Task A_leader_that_meets_damage_in_a_read_hands_over_and_leaves_the_isr_until_it_has_copied_the_range()
+    {
+        await using var cluster = Start(NoScrubbing);
+        var bytes = await FillAsync(cluster, Orders);
+        using var repairMayEnd = new ManualResetEventSlim();
+        cluster.DiskOf(1).Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Sync && path.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal))
+            {
+                repairMayEnd.Wait(TimeSpan.FromMinutes(1));
+            }
+        };
+        Corrupt(cluster, 1, Orders, batch: 1);
+        Assert.Equal(bytes, await ConsumeAsync(cluster, Orders, preferred: null, 30, [], () => cluster.Describe(Orders)));
+        await TestCluster.UntilAsync("broker 1 is out of sync", () => cluster.Controller.Find(Orders) is { Leader: 2, Isr: [2, 3] });
+        repairMayEnd.Set();
+        await cluster.SyncedAsync(Orders);
+        Assert.Equal(bytes, TestCluster.Bytes(cluster.Nodes[1].Find(Orders)!));
+    }
+
+    [Fact]
+    public async Task Replicas_that_are_all_damaged_in_different_places_repair_each_other()
+    {
+        await using var cluster = Start(Scrubbing);
+        var bytes = await FillAsync(cluster, Orders);
+        Array.ForEach(TestCluster.Ids, id => Corrupt(cluster, id, Orders, batch: id));
+        await RepairedAsync(cluster, Orders, () => cluster.Describe(Orders));
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)));
+    }
+
+    [Fact]
+    public async Task A_last_replica_that_lost_its_end_waits_for_the_others_and_does_not_make_them_truncate()
+    {
+        await using var cluster = Start(NoScrubbing);
+        var bytes = await FillAsync(cluster, Orders);
+        await StopAsync(cluster, victim: 3, Moment.AllStopped);
+        cluster.DiskOf(3).DeleteFile(FilesOf(cluster, 3).Last(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)));
+        var last = cluster.StartNode(3);
+        await TestCluster.UntilAsync("broker 3 reports its loss", () => last.Host.Repairs.Damage.Any(damage => damage.Range.To == 30));
+        Assert.NotEqual(ErrorCode.None, (await last.AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
+        cluster.StartNode(1);
+        cluster.StartNode(2);
+        await cluster.SyncedAsync(Orders);
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_only_replica_keeps_what_follows_the_damage_and_skips_the_range_only_when_told_to(bool losesIndexes)
+    {
+        await using var cluster = Start(Scrubbing);
+        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
+        var bytes = await FillAsync(cluster, Single);
+        await cluster.StopAsync(1);
+        var file = Corrupt(cluster, 1, Single, batch: 2);
+        var damaged = cluster.DiskOf(1).Content(file);
+        if (losesIndexes)
+        {
+            cluster.DiskOf(1).DeleteFile(Path.ChangeExtension(file, LogFiles.IndexSuffix));
+        }
+
+        var node = cluster.StartNode(1);
+        await TestCluster.UntilAsync("the damage is reported", () => node.Host.Repairs.Damage.Any() && node.Find(Single)!.Leadership.IsLeader);
+        var report = Assert.Single(node.Host.Repairs.Damage);
+        Assert.Equal((Single, 2L, 3L, false, false), (report.Partition, report.Range.From, report.Range.To, report.IsLost, report.HasOtherReplicas));
+        for (short version = 4; version <= 18; version++)
+        {
+            var (data, _) = await FetchAsync(node, Single, 2, version: version);
+            // Earlier versions cannot carry the end of the damage.
+            Assert.Equal((ErrorCode.CorruptMessage, version >= 12 ? 3 : -1), (data.ErrorCode, data.SnapshotId.EndOffset));
+        }
+
+        Assert.Equal(bytes[..(2 * BatchBytes)], TestCluster.Bytes(node.Find(Single)!));
+        Assert.Equal(bytes[(3 * BatchBytes)..], TestCluster.Bytes(node.Find(Single)!, from: 3));
+
+        await cluster.StopAsync(1);
+        cluster.Repair = Scrubbing with { AcceptsLoss = new HashSet<TopicPartition> { Single } };
+        node = cluster.StartNode(1);
+        await TestCluster.UntilAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
+        Assert.Equal([.. bytes[..(2 * BatchBytes)], .. bytes[(3 * BatchBytes)..]], TestCluster.Bytes(node.Find(Single)!));
+        Assert.Equal(damaged, cluster.DiskOf(1).Content(file + LogFiles.DamagedSuffix));
+    }
+
+    [Theory]
+    [InlineData("first segment", 0)]
+    [InlineData("last segment", 30)]
+    [InlineData("folder", 30)]
+    public async Task The_only_replica_reports_a_deleted_file_and_gives_no_offset_twice(string deleted, long lostTo)
+    {
+        await using var cluster = Start(NoScrubbing);
+        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
+        await FillAsync(cluster, Single);
+        var log = cluster.Nodes[1].Find(Single)!.Log;
+        await cluster.StopAsync(1);
+        var segments = cluster.DiskOf(1).Files(log.Folder).Where(path => Path.GetExtension(path) == LogFiles.LogSuffix).Order().ToList();
+        cluster.DiskOf(1).DeleteFile(deleted == "first segment" ? segments[0] : segments[^1]);
+        if (deleted == "folder")
+        {
+            cluster.DiskOf(1).DeleteFolder(log.Folder);
+        }
+
+        var node = cluster.StartNode(1);
+        Assert.Equal(30, (await cluster.AppendAsync(Single, Batches.Plain())).BaseOffset);
+        await TestCluster.UntilAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
+        Assert.Equal(lostTo == 0 ? log.NextSegmentBase(0) : lostTo, Assert.Single(node.Host.Repairs.Damage).Range.To);
+        Assert.Equal(ErrorCode.None, (await FetchAsync(node, Single, node.Find(Single)!.Log.LogStartOffset)).Data.ErrorCode);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_lost_end_that_is_put_back_from_a_copy_is_served_with_the_records_written_since(bool isDeleted)
+    {
+        await using var cluster = Start(Scrubbing);
+        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
+        var bytes = await FillAsync(cluster, Single);
+        var folder = cluster.Nodes[1].Find(Single)!.Log.Folder;
+        await cluster.StopAsync(1);
+        var disk = cluster.DiskOf(1);
+        var file = disk.Files(folder).Where(path => Path.GetExtension(path) == LogFiles.LogSuffix).Order().Last();
+        var copy = disk.Content(file);
+        disk.DeleteFile(file);
+        if (!isDeleted)
+        {
+            disk.Replace(file, copy.AsSpan(0, 2 * BatchBytes), sync: true);
+        }
+
+        var node = cluster.StartNode(1);
+        await cluster.AppendAsync(Single, Batches.Plain());
+        var since = TestCluster.Bytes(node.Find(Single)!, from: 30);
+        await cluster.StopAsync(1);
+        disk.Replace(file, copy, sync: true);
+
+        node = cluster.StartNode(1);
+        await TestCluster.UntilAsync("the log is sound", () => node.Find(Single) is { Leadership.IsLeader: true, Log.NeedsRepair: false });
+        Assert.Equal([.. bytes, .. since], TestCluster.Bytes(node.Find(Single)!));
+    }
+
+    private static int BatchBytes => Batches.Plain(valueBytes: 300).Length;
+
+    private static TestCluster Start(RepairSettings repair, int seed = 1, params (string, string)[] settings)
+    {
+        var cluster = new TestCluster(seed, keepsEligibleLeaders: seed % 2 == 0, settings: [("log.retention.ms", "-1"), .. settings]);
+        cluster.Repair = repair;
+        Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
+        cluster.Controller.CreateTopic(Orders.Topic, 1, TestCluster.Ids);
+        return cluster;
+    }
+
+    /// <summary>Thirty batches of one record each, in three segments.</summary>
+    private static async Task<byte[]> FillAsync(TestCluster cluster, TopicPartition partition)
+    {
+        for (var i = 0; i < 30; i++)
+        {
+            await cluster.AppendAsync(partition, Batches.Plain(valueBytes: 300));
+        }
+
+        await (partition == Orders ? cluster.SyncedAsync(partition) : Task.CompletedTask);
+        return TestCluster.Bytes(cluster.LeaderOf(partition)!.Find(partition)!);
+    }
+
+    private static string Corrupt(TestCluster cluster, int broker, TopicPartition partition, int batch)
+    {
+        var file = LogFiles.Path(Path.Combine(TestNode.PathOf(1), partition.ToString()), 0, LogFiles.LogSuffix);
+        cluster.DiskOf(broker).CorruptByte(file, (batch * BatchBytes) + 100);
+        return file;
+    }
+
+    private static async Task StopAsync(TestCluster cluster, int victim, Moment moment)
+    {
+        switch (moment)
+        {
+            case Moment.Stopped or Moment.AllStopped:
+                foreach (var id in TestCluster.Ids.Where(id => id == victim || moment == Moment.AllStopped).OrderBy(id => id == victim))
+                {
+                    await cluster.StopAsync(id);
+                }
+
+                break;
+            case Moment.PowerCut:
+                await CompactedReplicaTests.StopAsync(cluster, victim, losesPower: true);
+                break;
+            case Moment.PowerCutOfAll:
+                await cluster.CutPowerAsync(last: victim);
+                break;
+        }
+    }
+
+    /// <summary>The files of the partition, and those of the log directory except its identity.</summary>
+    private static List<string> FilesOf(TestCluster cluster, int broker) =>
+    [
+        .. cluster.DiskOf(broker).AllFiles.Where(path => Path.GetFileName(path) != MetaProperties.FileName
+            && Path.GetExtension(path) is not (LogFiles.TemporarySuffix or LogFiles.DeletedSuffix or LogFiles.DamagedSuffix)),
+    ];
+
+    private static List<string> Damage(TestCluster cluster, int broker, Moment moment, Random random)
+    {
+        var disk = cluster.DiskOf(broker);
+        if (moment != Moment.Running && random.Next(20) == 0)
+        {
+            disk.DeleteFolder(Path.Combine(TestNode.PathOf(1), Orders.ToString()));
+            return ["deleted the folder"];
+        }
+
+        // One or two kinds of file, each as likely as any other, and records more likely. A running broker replaces its checkpoints all the time.
+        var kinds = FilesOf(cluster, broker).Where(path => moment != Moment.Running || path.Contains(Orders.ToString(), StringComparison.Ordinal))
+            .GroupBy(path => Path.HasExtension(path) ? Path.GetExtension(path) : path).ToList();
+        var records = kinds.Single(kind => kind.Key == LogFiles.LogSuffix);
+        var chosen = Enumerable.Range(0, random.Next(1, 3)).Select(_ => random.Next(3) == 0 ? records : kinds[random.Next(kinds.Count)])
+            .Select(kind => kind.ElementAt(random.Next(3) == 0 ? kind.Count() - 1 : random.Next(kind.Count()))).Distinct().ToList();
+        // A transaction index is checked against the summary, so the two cannot both go unnoticed.
+        if (chosen.Exists(path => path.EndsWith(LogFiles.TransactionIndexSuffix, StringComparison.Ordinal)))
+        {
+            chosen.RemoveAll(path => path.EndsWith(LogFiles.Summary, StringComparison.Ordinal));
+        }
+
+        return chosen.ConvertAll(path => FileDamage.Apply(disk, path, random));
+    }
+
+    private static List<AbortedTransaction> AbortedOf(Replica replica) => [.. replica.Log.AbortedTransactions(0, replica.Log.LogEndOffset)];
+
+    /// <summary>Reads from the start as a consumer that checks nothing and retries every error, once the preferred broker has led.</summary>
+    private static async Task<byte[]> ConsumeAsync(
+        TestCluster cluster, TopicPartition partition, int? preferred, long endOffset, List<AbortedTransaction> aborted, Func<string> describe)
+    {
+        var bytes = new List<byte>();
+        var offset = 0L;
+        var isElected = false;
+        await TestCluster.UntilAsync("the consumer has read everything", async () =>
+        {
+            if (preferred is { } broker && !isElected && cluster.Controller.TryElect(partition, broker))
+            {
+                isElected = true;
+            }
+
+            if (cluster.LeaderOf(partition) is not { } leader || leader.Find(partition) is not { Leadership.IsLeader: true }
+                || (preferred > 0 && !isElected))
+            {
+                return false;
+            }
+
+            var from = offset;
+            var (data, read) = await FetchAsync(leader, partition, offset);
+            Assert.True(data.ErrorCode != ErrorCode.OffsetOutOfRange, describe());
+            var rest = read.AsMemory();
+            while (RecordBatchHeader.TryRead(rest.Span, out var header) == ErrorCode.None && header.SizeInBytes <= rest.Length)
+            {
+                bytes.AddRange(rest.Span[..header.SizeInBytes]);
+                offset = header.NextOffset;
+                rest = rest[header.SizeInBytes..];
+            }
+
+            var (committed, _) = await FetchAsync(leader, partition, from, isolationLevel: 1);
+            if (committed is { ErrorCode: ErrorCode.None, Records.IsEmpty: false })
+            {
+                var served = committed.AbortedTransactions!.Select(transaction => (transaction.ProducerId, transaction.FirstOffset)).ToList();
+                var needed = aborted.Where(transaction => transaction.FirstOffset <= from && transaction.LastOffset >= from);
+                Assert.True(served.TrueForAll(found => aborted.Exists(known => (known.ProducerId, known.FirstOffset) == found)), describe());
+                Assert.True(needed.All(transaction => served.Contains((transaction.ProducerId, transaction.FirstOffset))), describe());
+            }
+
+            return offset >= endOffset;
+        }, describe);
+        return [.. bytes];
+    }
+
+    private static async Task<(FetchResponse.PartitionData Data, byte[] Bytes)> FetchAsync(
+        TestNode node, TopicPartition partition, long offset, sbyte isolationLevel = 0, short? version = null)
+    {
+        var wanted = new FetchRequest.FetchPartition { Partition = partition.Partition, FetchOffset = offset, PartitionMaxBytes = 1500 };
+        var request = new FetchRequest
+        {
+            MaxBytes = int.MaxValue,
+            IsolationLevel = isolationLevel,
+            Topics = [new() { Topic = partition.Topic, TopicId = node.Find(partition)!.Id.TopicId, Partitions = [wanted] }],
+        };
+        var data = ((FetchResponse)await node.AskAsync(ApiKey.Fetch, request, version)).Responses[0].Partitions[0];
+        using var records = data.Records;
+        var bytes = new byte[records.Length];
+        return (data, bytes[..(records.Source?.Read(0, bytes) ?? 0)]);
+    }
+
+    /// <summary>Waits until every broker has checked its whole log without finding anything, and all are in sync.</summary>
+    private static async Task RepairedAsync(TestCluster cluster, TopicPartition partition, Func<string> describe)
+    {
+        foreach (var node in cluster.Nodes.Values)
+        {
+            var cleanAfter = long.MaxValue;
+            var repaired = -1L;
+            await TestCluster.UntilAsync($"broker {node.Id} is repaired", () =>
+            {
+                var repairs = node.Host.Repairs;
+                if (node.Find(partition) is not { Log.NeedsRepair: false } || repairs.Repaired != repaired)
+                {
+                    repaired = repairs.Repaired;
+                    cleanAfter = long.MaxValue;
+                    return false;
+                }
+
+                // The pass that runs now may have begun before the damage.
+                cleanAfter = Math.Min(cleanAfter, repairs.Scrubber.Passes + 2);
+                return repairs.Scrubber.Passes >= cleanAfter && !node.Find(partition)!.Log.NeedsRepair;
+            }, describe);
+        }
+
+        await cluster.SyncedAsync(partition);
+    }
+
+    /// <summary>Plain and transactional batches of many sizes, with changes of the leader in between.</summary>
+    private sealed class MixedWriter(TestCluster cluster, Random random)
+    {
+        private readonly int[] _sequences = new int[3];
+        private readonly bool[] _isOpen = new bool[3];
+        private long _timestamp = ManualTime.DefaultNowMs;
+
+        public async Task WriteAsync(int batches)
+        {
+            for (; batches > 0; batches--)
+            {
+                if (random.Next(15) == 0)
+                {
+                    cluster.Controller.TryElect(Orders, TestCluster.Ids[random.Next(3)]);
+                    await TestCluster.UntilAsync(
+                        "the new leader leads",
+                        () => cluster.LeaderOf(Orders)?.Find(Orders)?.Leadership is { IsLeader: true } role
+                            && role.Epoch == cluster.Controller.Find(Orders).LeaderEpoch);
+                }
+
+                await cluster.AppendAsync(Orders, Next());
+            }
+        }
+
+        private byte[] Next()
+        {
+            var producer = random.Next(6);
+            _timestamp += random.Next(1000);
+            if (producer >= 3)
+            {
+                return Batches.Plain(random.Next(1, 4), random.Next(4) == 0 ? 1200 : random.Next(200), _timestamp);
+            }
+
+            var ends = _isOpen[producer] && random.Next(2) == 0;
+            _isOpen[producer] = !ends;
+            return ends
+                ? Batches.Marker(producer, 0, commit: random.Next(3) == 0, timestampMs: _timestamp)
+                : Batches.Idempotent(producer, 0, _sequences[producer]++, transactional: true, timestampMs: _timestamp);
+        }
+    }
+}

@@ -1,0 +1,140 @@
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Replication;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>DeleteRecords in a cluster: a record that is said to be gone must not come back when another replica leads.</summary>
+public sealed class DeleteRecordsTests
+{
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+
+    [Fact]
+    public async Task They_are_gone_from_every_replica_before_it_is_said()
+    {
+        await using var cluster = await WithThreeRecordsAsync();
+        Assert.Equal((ErrorCode.None, 2), await DeleteAsync(cluster, below: 2));
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(2, node.Find(Orders)!.Log.LogStartOffset));
+
+        Assert.Equal((ErrorCode.None, 3), await DeleteAsync(cluster, below: -1));
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(3, node.Find(Orders)!.Log.LogStartOffset));
+    }
+
+    [Fact]
+    public async Task While_a_running_broker_may_still_have_them_the_request_times_out_and_says_what_is_left()
+    {
+        await using var cluster = await WithThreeRecordsAsync();
+        cluster.Network.Isolate(3, [1, 2]);
+        Assert.Equal((ErrorCode.RequestTimedOut, 0), await DeleteAsync(cluster, below: 2, timeoutMs: 100));
+
+        cluster.Network.HealAll();
+        Assert.Equal((ErrorCode.None, 2), await DeleteAsync(cluster, below: 2));
+        Assert.Equal(2, cluster.Nodes[3].Find(Orders)!.Log.LogStartOffset);
+    }
+
+    [Fact]
+    public async Task A_broker_that_is_away_is_not_waited_for()
+    {
+        await using var cluster = await WithThreeRecordsAsync();
+        cluster.Network.Isolate(3, [1, 2]);
+        var deleted = DeleteAsync(cluster, below: 2);
+        cluster.Controller.Fence(3);
+        Assert.Equal((ErrorCode.None, 2), await deleted);
+    }
+
+    [Fact]
+    public async Task Nor_is_a_replica_whose_log_directory_has_failed()
+    {
+        await using var cluster = await WithThreeRecordsAsync(directories: 2);
+        cluster.DiskOf(3).FailIn(Path.GetDirectoryName(cluster.Nodes[3].Find(Orders)!.Log.Folder)!);
+        Assert.Equal((ErrorCode.None, 2), await DeleteAsync(cluster, below: 2));
+    }
+
+    [Fact]
+    public async Task A_follower_that_is_killed_right_afterwards_starts_without_them()
+    {
+        await using var cluster = await WithThreeRecordsAsync();
+        Assert.Equal((ErrorCode.None, 2), await DeleteAsync(cluster, below: 2));
+        await cluster.CrashAsync(2, losesPower: true);
+        // What it has then, it has from its own disk.
+        cluster.Network.Isolate(2, [1, 3]);
+        cluster.StartNode(2);
+        await TestCluster.UntilAsync("the replica is back", () => cluster.Nodes[2].Find(Orders) is not null);
+        Assert.Equal(2, cluster.Nodes[2].Find(Orders)!.Log.LogStartOffset);
+    }
+
+    [Fact]
+    public async Task A_leader_that_has_no_file_descriptor_for_a_moment_goes_on()
+    {
+        await using var cluster = await WithThreeRecordsAsync();
+        var replica = cluster.Nodes[1].Find(Orders)!;
+        cluster.DiskOf(1).Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Open && path.Contains(OffsetCheckpoint.LogStartOffsets, StringComparison.Ordinal))
+            {
+                throw new LogIOException("No file descriptor is left.", new IOException("Too many open files."));
+            }
+        };
+        Assert.NotEqual(ErrorCode.None, (await DeleteAsync(cluster, below: 2)).Error);
+        await TestCluster.UntilAsync("the replica has given up", () => !replica.Leadership.IsLeader);
+        cluster.DiskOf(1).Fault = null;
+        Assert.Equal(3, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
+    }
+
+    /// <summary>Such a flush ends neither the log nor its directory.</summary>
+    [Fact]
+    public async Task The_log_of_a_coordinator_keeps_its_start_when_no_file_descriptor_is_left_for_its_flush()
+    {
+        await using var cluster = TestCluster.Start();
+        var states = new TopicPartition(TopicNames.ShareGroupState, 0);
+        cluster.Controller.CreateTopic(states.Topic, 1, [1]);
+        await cluster.AppendAsync(states, Batches.Plain());
+        await cluster.AppendAsync(states, Batches.Plain());
+        var replica = cluster.Nodes[1].Find(states)!;
+        cluster.DiskOf(1).Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Sync && path.StartsWith(replica.Log.Folder, StringComparison.Ordinal))
+            {
+                throw new LogIOException("No file descriptor is left.", new IOException("Too many open files."));
+            }
+        };
+        async Task<(ErrorCode, long)> MoveStartAsync()
+        {
+            var move = new ReplicaActor.MoveLogStart(1, new(TaskCreationOptions.RunContinuationsAsynchronously));
+            replica.Actor.Tell(move, Akka.Actor.ActorRefs.NoSender);
+            return await move.Reply.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        }
+
+        var refused = await MoveStartAsync();
+        cluster.DiskOf(1).Fault = null;
+        Assert.Equal((ErrorCode.KafkaStorageError, -1), refused);
+        Assert.Equal(0, replica.Log.LogStartOffset);
+        Assert.Equal((ErrorCode.None, 1), await MoveStartAsync());
+    }
+
+    private static async Task<TestCluster> WithThreeRecordsAsync(int directories = 1)
+    {
+        var cluster = TestCluster.Start(directories: directories);
+        for (var i = 0; i < 3; i++)
+        {
+            await cluster.AppendAsync(Orders, Batches.Plain());
+        }
+
+        await cluster.SyncedAsync(Orders);
+        return cluster;
+    }
+
+    private static async Task<(ErrorCode Error, long LowWatermark)> DeleteAsync(TestCluster cluster, long below, int timeoutMs = 30_000)
+    {
+        var request = new DeleteRecordsRequest
+        {
+            TimeoutMs = timeoutMs,
+            Topics = [new() { Name = Orders.Topic, Partitions = [new() { PartitionIndex = Orders.Partition, Offset = below }] }],
+        };
+        var response = (DeleteRecordsResponse)await cluster.LeaderOf(Orders)!.AskAsync(ApiKey.DeleteRecords, request);
+        var answer = response.Topics[0].Partitions[0];
+        return (answer.ErrorCode, answer.LowWatermark);
+    }
+}

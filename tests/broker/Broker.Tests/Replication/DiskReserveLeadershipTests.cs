@@ -1,0 +1,119 @@
+using Akka.Actor;
+using Milena.Model;
+using Milena.Replication;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>Who leads, and with which records, while some disks have less room than <c>milena.disk.reserve.bytes</c> keeps.</summary>
+public sealed class DiskReserveLeadershipTests
+{
+    private const int Reserve = 1 << 20;
+    private const int SoonMs = 3000;
+
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+
+    /// <summary>Broker 1 alone has the last record when its directory is gone. The others have all before it, and only lack room.</summary>
+    [Fact]
+    public async Task An_accepted_loss_leaves_what_replicas_without_room_hold()
+    {
+        await using var cluster = await StartAsync(SoonMs, directories: 2, settings: ("min.insync.replicas", "1"));
+        await TestCluster.UntilAsync(
+            "the controller knows where it lies", () => cluster.Controller.Find(Orders).DirectoryOf(1) == DirectoryOf(cluster, 1));
+        Leave(cluster, 2, (Reserve / 2) - 1);
+        Leave(cluster, 3, (Reserve / 2) - 1);
+        Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
+        await TestCluster.UntilAsync("broker 1 is alone", () => cluster.Controller.Find(Orders).Isr is [1]);
+        var directory = Path.GetDirectoryName(cluster.Nodes[1].Find(Orders)!.Log.Folder)!;
+        await cluster.CrashAsync(1, losesPower: false);
+        cluster.Controller.Fence(1);
+        cluster.DiskOf(1).DeleteFolder(directory);
+        cluster.StartNode(1);
+        // An operator takes longer than a replica that says that it can lead.
+        await TestCluster.UntilAsync("broker 2 can lead", () => cluster.Controller.Image.HasOnlineReplica(cluster.Controller.Find(Orders), 2));
+        cluster.Controller.ElectUncleanly(Orders);
+        Leave(cluster, 2, 2 * Reserve);
+        Leave(cluster, 3, 2 * Reserve);
+        Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
+    }
+
+    /// <summary>Broker 3 has left the in-sync replicas last, and nothing was committed since.</summary>
+    [Fact]
+    public async Task The_last_complete_replica_leads_though_it_has_no_room()
+    {
+        await using var cluster = await StartAsync(SoonMs, keepsEligibleLeaders: true);
+        Leave(cluster, 2, (Reserve / 2) - 1);
+        Leave(cluster, 3, (Reserve / 2) - 1);
+        await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain());
+        await TestCluster.UntilAsync("broker 1 is alone", () => cluster.Controller.Find(Orders).Isr is [1]);
+        await cluster.CrashAsync(1, losesPower: false);
+        cluster.Controller.Fence(1);
+        await TestCluster.UntilAsync(
+            "another one leads", () => cluster.LeaderOf(Orders)?.Find(Orders) is { Leadership.IsLeader: true }, () => cluster.Describe(Orders));
+    }
+
+    [Fact]
+    public async Task The_lead_reaches_the_one_broker_that_has_room()
+    {
+        await using var cluster = await StartAsync();
+        Leave(cluster, 1, Reserve - 1);
+        Leave(cluster, 2, Reserve - 1);
+        Assert.Equal(ErrorCode.KafkaStorageError, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain())).Error);
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        Assert.Equal(3, cluster.Controller.Find(Orders).Leader);
+    }
+
+    /// <summary>Followers without room are in sync until replica.lag.time.max.ms is over, and lack what their leader has taken meanwhile.</summary>
+    [Fact]
+    public async Task The_lead_does_not_go_to_a_replica_that_lacks_acknowledged_records()
+    {
+        await using var cluster = await StartAsync(SoonMs);
+        Leave(cluster, 2, (Reserve / 2) - 1);
+        Assert.Equal(ErrorCode.None, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
+        Leave(cluster, 1, Reserve - 1);
+        await TestCluster.UntilAsync("broker 3 leads", async () =>
+        {
+            // Each refused record has the leader look again for one that can take over.
+            await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 1);
+            return cluster.Controller.Find(Orders).Leader == 3;
+        });
+        await TestCluster.UntilAsync("it has both records", () => cluster.LeaderOf(Orders)?.Find(Orders) is { Log.LogEndOffset: >= 2 });
+    }
+
+    [Fact]
+    public async Task Transactions_end_where_all_disks_are_short()
+    {
+        await using var cluster = await StartAsync();
+        await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, transactional: true));
+        await cluster.SyncedAsync(Orders);
+        Array.ForEach(TestCluster.Ids, id => Leave(cluster, id, (Reserve / 2) - 1));
+        var completion = AppendCompletion.Rent();
+        cluster.LeaderOf(Orders)!.Find(Orders)!.Actor.Tell(
+            new ReplicaActor.Append(Batches.Marker(7, 0, commit: true), -1, completion, Origin: AppendOrigin.Coordinator), ActorRefs.NoSender);
+        Assert.Equal(ErrorCode.None, (await completion.Task).Error);
+        Assert.Equal(3, cluster.Controller.Find(Orders).Isr.Length);
+    }
+
+    /// <param name="lagMs">Followers are given up so late that they are not in the way, or so soon that a test can wait for it.</param>
+    private static async Task<TestCluster> StartAsync(
+        int lagMs = 600_000, int directories = 1, bool keepsEligibleLeaders = false, params (string Name, string Value)[] settings)
+    {
+        var cluster = TestCluster.Start(
+            directories: directories, keepsEligibleLeaders: keepsEligibleLeaders,
+            settings: [(DiskReserve.Setting, $"{Reserve}"), ("replica.lag.time.max.ms", $"{lagMs}"), .. settings]);
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.SyncedAsync(Orders);
+        return cluster;
+    }
+
+    private static Guid DirectoryOf(TestCluster cluster, int broker) =>
+        cluster.Nodes[broker].Host.LogDirectories.Of(cluster.Nodes[broker].Find(Orders)!.Log).Identity.DirectoryId;
+
+    private static void Leave(TestCluster cluster, int broker, long free)
+    {
+        var disk = cluster.DiskOf(broker);
+        disk.CapacityBytes = disk.UsedBytes + free;
+        cluster.Nodes[broker].Host.DiskSpace.Measure();
+    }
+}

@@ -1,0 +1,147 @@
+using Akka.Actor;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Replication;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>Disks with less room than <c>milena.disk.reserve.bytes</c> keeps.</summary>
+public sealed class DiskReserveTests
+{
+    private const int Reserve = 1 << 20;
+
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+
+    [Fact]
+    public async Task Producers_are_told_why_go_on_at_a_leader_with_room_and_nothing_is_lost()
+    {
+        await using var cluster = await StartAsync();
+        Leave(cluster, 1, Reserve - 1);
+        var refused = await ProduceAsync(cluster.Nodes[1]);
+        Assert.Equal(ErrorCode.KafkaStorageError, refused.ErrorCode);
+        Assert.Contains(TestNode.PathOf(1), refused.ErrorMessage, StringComparison.Ordinal);
+        Assert.Contains(DiskReserve.Setting, refused.ErrorMessage, StringComparison.Ordinal);
+        Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
+        Assert.NotEqual(1, cluster.Controller.Find(Orders).Leader);
+        // Half of the reserve is left for what it follows.
+        await cluster.SyncedAsync(Orders);
+    }
+
+    [Fact]
+    public async Task Where_all_disks_are_short_records_are_read_and_coordinators_write_until_there_is_clearly_more_room()
+    {
+        await using var cluster = await StartAsync();
+        Array.ForEach(TestCluster.Ids, id => Leave(cluster, id, Reserve - 1));
+        Assert.Equal(ErrorCode.KafkaStorageError, (await ProduceAsync(cluster.Nodes[1])).ErrorCode);
+        // The lead goes round once, as each broker hopes that another one has room.
+        await TestCluster.UntilAsync(
+            "a coordinator's record is taken",
+            async () => cluster.LeaderOf(Orders)?.Find(Orders) is { } leader && await AppendAsCoordinatorAsync(leader) == ErrorCode.None);
+        await TestCluster.UntilAsync(
+            "a consumer gets both records",
+            async () => await FetchAsync(cluster.Nodes[1]) is { ErrorCode: ErrorCode.None, HighWatermark: 2, Records.IsEmpty: false });
+        Array.ForEach(TestCluster.Ids, id => Leave(cluster, id, Reserve + (Reserve / 8)));
+        Assert.All(cluster.Nodes.Values, node => Assert.Single(node.Host.DiskSpace.Shortages));
+        Array.ForEach(TestCluster.Ids, id => Leave(cluster, id, 2 * Reserve));
+        Assert.All(cluster.Nodes.Values, node => Assert.Empty(node.Host.DiskSpace.Shortages));
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.SyncedAsync(Orders);
+    }
+
+    [Fact]
+    public async Task A_follower_leaves_the_in_sync_replicas_before_it_fills_its_disk_and_comes_back_with_room()
+    {
+        await using var cluster = await StartAsync();
+        Leave(cluster, 3, (Reserve / 2) - 1);
+        var end = cluster.Nodes[3].Find(Orders)!.Log.LogEndOffset;
+        Assert.Equal(3, cluster.Controller.Find(Orders).Isr.Length);
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        Assert.Equal([1, 2], cluster.Controller.Find(Orders).Isr.Order());
+        Assert.Equal(end, cluster.Nodes[3].Find(Orders)!.Log.LogEndOffset);
+        Leave(cluster, 3, 2 * Reserve);
+        await cluster.SyncedAsync(Orders);
+    }
+
+    /// <summary>The whole room is written within a moment, and nothing tells the brokers to measure.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_fast_producer_does_not_fill_a_disk_between_two_looks_of_the_clock(int broker)
+    {
+        await using var cluster = await StartAsync();
+        cluster.Controller.Configure(Orders.Topic, "segment.bytes", $"{64 * Reserve}");
+        await TestCluster.UntilAsync(
+            "large batches fit", () => cluster.Nodes.Values.All(node => node.Find(Orders)!.Log.Settings.SegmentBytes > Reserve));
+        Leave(cluster, broker, 2 * Reserve);
+        for (var batch = 0; batch < 16; batch++)
+        {
+            await cluster.AppendAsync(Orders, Batches.Plain(valueBytes: Reserve / 5));
+        }
+
+        Assert.Empty(cluster.Nodes[broker].Host.LogDirectories.Failures);
+        Assert.InRange(cluster.DiskOf(broker).Space(TestNode.PathOf(1)).UsableBytes, Reserve / 4, Reserve);
+    }
+
+    /// <summary>Broker 1 leads the last partition too, so that it goes on hearing of broker 3.</summary>
+    [Fact]
+    public async Task Nobody_waits_for_a_follower_without_room_whose_broker_copies_other_partitions()
+    {
+        await using var cluster = await StartAsync(partitions: 4);
+        Leave(cluster, 3, (Reserve / 2) - 1);
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        Assert.Equal([1, 2], cluster.Controller.Find(Orders).Isr.Order());
+    }
+
+    /// <remarks>Followers are given up so late that no test waits for it.</remarks>
+    private static async Task<TestCluster> StartAsync(int partitions = 1)
+    {
+        var cluster = TestCluster.Start(partitions, settings: [(DiskReserve.Setting, $"{Reserve}"), ("replica.lag.time.max.ms", "600000")]);
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.SyncedAsync(Orders);
+        return cluster;
+    }
+
+    private static void Leave(TestCluster cluster, int broker, long free)
+    {
+        var disk = cluster.DiskOf(broker);
+        disk.CapacityBytes = disk.UsedBytes + free;
+        cluster.Nodes[broker].Host.DiskSpace.Measure();
+    }
+
+    private static async Task<ErrorCode> AppendAsCoordinatorAsync(Replica leader)
+    {
+        var completion = AppendCompletion.Rent();
+        leader.Actor.Tell(new ReplicaActor.Append(Batches.Plain(), 1, completion, Origin: AppendOrigin.Coordinator), ActorRefs.NoSender);
+        return (await completion.Task).Error;
+    }
+
+    private static async Task<FetchResponse.PartitionData> FetchAsync(TestNode node)
+    {
+        var request = new FetchRequest
+        {
+            ReplicaState = new() { ReplicaId = -1 },
+            MaxBytes = 1 << 20,
+            SessionEpoch = -1,
+            Topics =
+            [
+                new() { TopicId = IdIn(node), Partitions = [new() { CurrentLeaderEpoch = -1, LastFetchedEpoch = -1, PartitionMaxBytes = 1 << 20 }] }
+            ],
+        };
+        return ((FetchResponse)await node.AskAsync(ApiKey.Fetch, request)).Responses[0].Partitions[0];
+    }
+
+    private static Guid IdIn(TestNode node) => node.Metadata.Current.FindTopic(Orders.Topic)!.Id;
+
+    private static async Task<ProduceResponse.PartitionProduceResponse> ProduceAsync(TestNode node)
+    {
+        var request = new ProduceRequest
+        {
+            Acks = -1,
+            TimeoutMs = 10_000,
+            TopicData = [new() { TopicId = IdIn(node), PartitionData = [new() { Index = 0, Records = new Records(Batches.Plain()) }] }],
+        };
+        return ((ProduceResponse)await node.AskAsync(ApiKey.Produce, request)).Responses[0].PartitionResponses[0];
+    }
+}

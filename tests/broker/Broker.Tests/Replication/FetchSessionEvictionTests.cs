@@ -1,0 +1,66 @@
+using Microsoft.Extensions.Time.Testing;
+using Milena.Broker.Fetching;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>Who gets one of a leader's places for fetch sessions when all are taken.</summary>
+public sealed class FetchSessionEvictionTests
+{
+    private readonly FakeTimeProvider _clock = new();
+    private readonly FetchSessions _sessions;
+
+    public FetchSessionEvictionTests() => _sessions = new(slots: 2, TimeSpan.FromHours(1), TimeSpan.Zero, _clock, new Random(1));
+
+    [Fact]
+    public void A_follower_takes_the_place_of_the_consumer_that_has_not_fetched_for_the_longest_time()
+    {
+        var first = Begin();
+        var second = Begin();
+        Assert.True(Lives(first));
+        Assert.NotEqual(0, Begin(follower: 2));
+        Assert.Equal((true, false), (Lives(first), Lives(second)));
+        Assert.NotEqual(0, Begin(follower: 3));
+        Assert.False(Lives(first));
+    }
+
+    [Fact]
+    public void Neither_a_consumer_nor_another_follower_takes_the_place_of_a_follower()
+    {
+        var (first, second) = (Begin(follower: 2), Begin(follower: 3));
+        Assert.Equal((0, 0), (Begin(), Begin(follower: 4)));
+        Assert.Equal((true, true), (Lives(first), Lives(second)));
+    }
+
+    [Fact]
+    public void A_consumer_takes_the_place_of_nobody_but_a_session_that_has_been_idle_for_two_minutes()
+    {
+        var (first, second) = (Begin(), Begin(follower: 2));
+        _clock.Advance(TimeSpan.FromMinutes(2));
+        Assert.Equal(0, Begin());
+        Assert.True(Lives(second));
+        _clock.Advance(TimeSpan.FromMilliseconds(1));
+        Assert.NotEqual(0, Begin());
+        Assert.Equal((false, true), (Lives(first), Lives(second)));
+    }
+
+    private readonly Dictionary<int, int> _epochs = [];
+
+    /// <returns>The session's id; 0 for none.</returns>
+    private int Begin(int? follower = null)
+    {
+        var id = _sessions.Plan(Request(0, 0), usesTopicIds: true, follower).SessionId;
+        _epochs[id] = 0;
+        return id;
+    }
+
+    /// <summary>Fetches in the session.</summary>
+    private bool Lives(int session) => _sessions.Plan(Request(session, ++_epochs[session]), usesTopicIds: true).Error == Model.ErrorCode.None;
+
+    private static FetchRequest Request(int session, int epoch) => new()
+    {
+        SessionId = session,
+        SessionEpoch = epoch,
+        Topics = epoch > 0 ? [] : [new() { TopicId = new Guid(1, 0, 0, new byte[8]), Partitions = [new() { Partition = 0 }] }],
+    };
+}

@@ -1,0 +1,60 @@
+using Akka.Actor;
+using Milena.Model;
+using Milena.Replication;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>What makes room on a follower's disk that has less than half of <c>milena.disk.reserve.bytes</c>.</summary>
+public sealed class FollowerDiskSpaceTests
+{
+    private const int Reserve = 1 << 20;
+
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+
+    /// <summary>Followers of tiered topics delete nothing else.</summary>
+    [Fact]
+    public async Task It_deletes_what_its_leader_has_deleted_though_it_copies_nothing()
+    {
+        await using var cluster = await WithoutRoomAsync();
+        var follower = await DeleteAsync(cluster, 1);
+        await TestCluster.UntilAsync("the follower has deleted the record", () => follower.Log.LogStartOffset == 1, () => cluster.Describe(Orders));
+        Assert.Equal(1, follower.Log.LogEndOffset);
+    }
+
+    [Fact]
+    public async Task It_is_in_sync_for_good_when_its_leader_has_deleted_all_that_it_lacked()
+    {
+        await using var cluster = await WithoutRoomAsync();
+        var follower = await DeleteAsync(cluster, 2);
+        await TestCluster.UntilAsync(
+            "the follower is in sync, and does not ask to leave",
+            () => cluster.Controller.Find(Orders).Isr.Length == 3 && !follower.WaitsForRoom,
+            () => cluster.Describe(Orders));
+    }
+
+    /// <summary>There are two records, and broker 3 has stopped before the second.</summary>
+    private static async Task<TestCluster> WithoutRoomAsync()
+    {
+        var cluster = TestCluster.Start(
+            settings: [(DiskReserve.Setting, $"{Reserve}"), ("replica.lag.time.max.ms", "3000"), ("log.retention.ms", "-1")]);
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.SyncedAsync(Orders);
+        var disk = cluster.DiskOf(3);
+        disk.CapacityBytes = disk.UsedBytes + (Reserve / 2) - 1;
+        cluster.Nodes[3].Host.DiskSpace.Measure();
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        return cluster;
+    }
+
+    /// <summary>Deletes the first records on the leader, and has broker 3 check its retention.</summary>
+    private static async Task<Replica> DeleteAsync(TestCluster cluster, long count)
+    {
+        var moved = new TaskCompletionSource<(ErrorCode, long)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        cluster.LeaderOf(Orders)!.Find(Orders)!.Actor.Tell(new ReplicaActor.MoveLogStart(count, moved), ActorRefs.NoSender);
+        Assert.Equal((ErrorCode.None, count), await moved.Task);
+        var follower = cluster.Nodes[3].Find(Orders)!;
+        follower.Actor.Tell(ReplicaActor.ApplyRetention.Instance, ActorRefs.NoSender);
+        return follower;
+    }
+}

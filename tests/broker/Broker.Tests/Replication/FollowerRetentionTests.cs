@@ -1,0 +1,53 @@
+using Akka.Actor;
+using Milena.Model;
+using Milena.Replication;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>Each broker deletes expired records when its own time comes, and a follower often before its leader.</summary>
+public sealed class FollowerRetentionTests
+{
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+
+    [Fact]
+    public async Task Followers_that_have_nothing_left_take_the_next_record()
+    {
+        await using var cluster = await WithOldRecordAsync();
+        await ExpireAsync(cluster, 2);
+        await ExpireAsync(cluster, 3);
+        Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
+    }
+
+    /// <summary>Its leader takes it into the in-sync replicas at its first fetch, so that from then on it may be elected.</summary>
+    [Fact]
+    public async Task The_end_of_a_follower_that_comes_back_with_nothing_left_does_not_move_back()
+    {
+        await using var cluster = await WithOldRecordAsync();
+        cluster.Network.Isolate(3, [1, 2]);
+        cluster.Controller.Fence(3);
+        await ExpireAsync(cluster, 3);
+        cluster.Controller.Unfence(3);
+        // It hears late that it is in sync again.
+        cluster.Controller.Hold(3, true);
+        cluster.Network.HealAll();
+        await TestCluster.UntilAsync("broker 3 is in sync", () => cluster.Controller.Find(Orders).Isr.Length == 3);
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        Assert.Equal(1, cluster.Nodes[3].Find(Orders)!.Log.LogStartOffset);
+    }
+
+    private static async Task<TestCluster> WithOldRecordAsync()
+    {
+        var cluster = TestCluster.Start(settings: ("replica.lag.time.max.ms", "600000"));
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.SyncedAsync(Orders);
+        return cluster;
+    }
+
+    private static async Task ExpireAsync(TestCluster cluster, int broker)
+    {
+        cluster.Nodes[broker].Find(Orders)!.Actor.Tell(ReplicaActor.ApplyRetention.Instance, ActorRefs.NoSender);
+        await cluster.Nodes[broker].BarrierAsync(Orders);
+        Assert.Equal(1, cluster.Nodes[broker].Find(Orders)!.Log.LogStartOffset);
+    }
+}

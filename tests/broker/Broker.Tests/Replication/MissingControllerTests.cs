@@ -1,0 +1,28 @@
+using Milena.Broker.Handlers;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>What a broker answers for the controller while it knows of none.</summary>
+public sealed class MissingControllerTests
+{
+    [Fact]
+    public async Task An_error_comes_without_a_text_and_not_with_an_empty_one()
+    {
+        await using var cluster = TestCluster.Start();
+        var broker = cluster.Nodes[1].Context;
+        var created = (await AskAsync<CreateTopicsResponse>(new CreateTopicsHandler(broker), new CreateTopicsRequest { Topics = [new() { Name = "new" }] })).Topics[0];
+        var updated = await AskAsync<UpdateFeaturesResponse>(new UpdateFeaturesHandler(broker), new UpdateFeaturesRequest());
+        var unregistered = await AskAsync<UnregisterBrokerResponse>(new UnregisterBrokerHandler(broker), new UnregisterBrokerRequest());
+        var reassigned = await AskAsync<AlterPartitionReassignmentsResponse>(
+            new AlterPartitionReassignmentsHandler(broker), new AlterPartitionReassignmentsRequest());
+        Assert.Equal((ErrorCode.NotController, null), (created.ErrorCode, created.ErrorMessage));
+        Assert.Equal((ErrorCode.NotController, null), (updated.ErrorCode, updated.ErrorMessage));
+        Assert.Equal((ErrorCode.NotController, null), (unregistered.ErrorCode, unregistered.ErrorMessage));
+        Assert.Equal((ErrorCode.NotController, null), (reassigned.ErrorCode, reassigned.ErrorMessage));
+    }
+
+    private static async Task<TResponse> AskAsync<TResponse>(IApiHandler handler, IRequestMessage request) =>
+        (TResponse)(await handler.HandleAsync(TestNode.RequestOf(handler.Key), request))!;
+}

@@ -1,0 +1,83 @@
+using Microsoft.Extensions.Time.Testing;
+using Milena.Broker.Handlers;
+using Milena.Broker.Producing;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>A broker between the moment in which the metadata names it as a leader and the one in which its replica leads.</summary>
+public sealed class PendingLeaderTests
+{
+    [Fact]
+    public async Task Batches_that_come_before_the_replica_is_there_are_appended_in_their_order()
+    {
+        var answers = new List<Task<IResponseMessage>>();
+        await using var cluster = Start(node =>
+        {
+            for (var request = 0; request < 5; request++)
+            {
+                answers.Add(node.AskAsync(ApiKey.Produce, Produce(TestCluster.Topic), version: 12));
+            }
+        });
+        Assert.Equal(
+            [(ErrorCode.None, 0), (ErrorCode.None, 1), (ErrorCode.None, 2), (ErrorCode.None, 3), (ErrorCode.None, 4)],
+            (await Task.WhenAll(answers)).Select(Outcome));
+    }
+
+    [Fact]
+    public async Task The_leader_that_others_name_names_itself_before_its_replica_is_there()
+    {
+        Task<IResponseMessage?>? answer = null;
+        await using var cluster = Start(node => answer = new MetadataHandler(node.Context, new TopicAutoCreation(node.Context))
+            .HandleAsync(TestNode.RequestOf(ApiKey.Metadata), new MetadataRequest { Topics = null }).AsTask());
+        var partition = ((MetadataResponse)(await answer!)!).Topics[0].Partitions[0];
+        Assert.Equal((ErrorCode.None, 1), (partition.ErrorCode, partition.LeaderId));
+    }
+
+    [Fact]
+    public async Task A_batch_for_a_replica_that_does_not_come_is_refused_after_a_second()
+    {
+        var clock = new FakeTimeProvider();
+        await using var cluster = Start(_ => { });
+        cluster.Controller.CreateTopic("elsewhere", partitions: 1, replicas: [2]);
+        // To this broker 2 its replicas are those of broker 1, which has none of that topic.
+        var handler = new ProduceHandler(cluster.Nodes[1].Context with { BrokerId = 2, Time = clock });
+        var answer = handler.HandleAsync(TestNode.RequestOf(ApiKey.Produce, version: 12), Produce("elsewhere")).AsTask();
+        clock.Advance(TimeSpan.FromMilliseconds(999));
+        Assert.False(answer.IsCompleted);
+        clock.Advance(TimeSpan.FromMilliseconds(1));
+        Assert.Equal((ErrorCode.NotLeaderOrFollower, -1), Outcome((await answer)!));
+    }
+
+    /// <param name="beforeItLeads">Done when broker 1 hears that it leads the topic, and before its replicas do.</param>
+    /// <remarks>By a clock that stands still: what waits for the replica does so for a second, and a busy machine may need longer for it.</remarks>
+    private static TestCluster Start(Action<TestNode> beforeItLeads) => TestCluster.Start(clockOfFirst: new FakeTimeProvider(DateTimeOffset.UtcNow), prepare: node =>
+    {
+        if (node.Id == 1)
+        {
+            node.Metadata.Observe(change =>
+            {
+                if (change.ChangedTopics.Count > 0 && node.Find(new TopicPartition(TestCluster.Topic, 0)) is null
+                    && change.Image.TopicsByName.Count == 1)
+                {
+                    beforeItLeads(node);
+                }
+            });
+        }
+    });
+
+    private static ProduceRequest Produce(string topic) => new()
+    {
+        Acks = 1,
+        TimeoutMs = 30_000,
+        TopicData = [new() { Name = topic, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }],
+    };
+
+    private static (ErrorCode Error, long BaseOffset) Outcome(IResponseMessage answer)
+    {
+        var partition = ((ProduceResponse)answer).Responses[0].PartitionResponses[0];
+        return (partition.ErrorCode, partition.BaseOffset);
+    }
+}

@@ -1,0 +1,171 @@
+using Akka.Actor;
+using Milena.Coordinators.Groups;
+using Milena.Coordinators.Runtime;
+using Milena.Coordinators.Share;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>Brokers lose power, and with it a part of what they had not flushed, while cleaners and coordinators shorten their logs.</summary>
+/// <remarks>The steps follow from the seed; how the threads interleave does not.</remarks>
+[Trait("Set", "Full")]
+public sealed class PowerCutTests
+{
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+    private static readonly TopicPartition Offsets = new(TopicNames.ConsumerOffsets, 0);
+    private static readonly TopicPartition ShareStates = new(TopicNames.ShareGroupState, 0);
+
+    public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(4, 100)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task Every_replica_of_a_compacted_topic_has_the_acknowledged_state_when_one_broker_at_a_time_loses_power(int seed)
+    {
+        await using var cluster = CompactedReplicaTests.Start(seed);
+        var (random, state) = (new Random(seed), new SortedDictionary<string, string>(StringComparer.Ordinal));
+        async Task WriteAsync()
+        {
+            for (var left = random.Next(60); left > 0; left--)
+            {
+                var (key, value) = ($"key {random.Next(30)}", random.Next(3) == 0 ? null : $"value {random.Next()}");
+                await cluster.AppendAsync(Orders, CompactedReplicaTests.Batch(key, value));
+                state.Remove(key);
+                if (value is not null)
+                {
+                    state.Add(key, value);
+                }
+            }
+        }
+
+        for (var cut = 0; cut < 5; cut++)
+        {
+            await WriteAsync();
+            var broker = TestCluster.Ids[random.Next(TestCluster.Ids.Length)];
+            await CompactedReplicaTests.StopAsync(cluster, broker, losesPower: true);
+            await WriteAsync();
+            cluster.StartNode(broker);
+            await cluster.SyncedAsync(Orders);
+            Assert.All(cluster.Nodes.Values, node => Assert.Equal(state, CompactedReplicaTests.StateOf(node.Find(Orders)!.Log)));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task A_group_keeps_offsets_that_were_durable_once_when_its_only_broker_loses_power(int seed)
+    {
+        const int partitions = 20;
+        await using var cluster = CompactedReplicaTests.Start(seed);
+        cluster.Controller.CreateTopic(Offsets.Topic, 1, [1]);
+        var (random, offset) = (new Random(seed), 0L);
+        for (var cut = 0; cut < 5; cut++)
+        {
+            await using (var groups = new Coordinator(cluster.Nodes[1], Offsets, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid)))
+            {
+                var fetch = new OffsetFetchRequest { Groups = [new() { GroupId = "billing", Topics = null }] };
+                var fetched = await groups.AskAsync<OffsetFetchResponse>(fetch, version: 9);
+                Assert.Equal(cut == 0 ? 0 : partitions, fetched.Groups.Single().Topics.Sum(topic => topic.Partitions.Count));
+                for (var (commit, commits) = (0, partitions + random.Next(200)); commit < commits; commit++)
+                {
+                    var request = new OffsetCommitRequest { GroupId = "billing", Topics = [new() { Name = Orders.Topic }] };
+                    request.Topics[0].Partitions.Add(new() { PartitionIndex = commit % partitions, CommittedOffset = ++offset });
+                    await groups.AskAsync<OffsetCommitResponse>(request, version: 9);
+                    if (offset == partitions)
+                    {
+                        cluster.Nodes[1].Find(Offsets)!.Log.Flush();
+                    }
+                }
+            }
+
+            await CompactedReplicaTests.StopAsync(cluster, 1, losesPower: true);
+            cluster.StartNode(1);
+        }
+    }
+
+    /// <summary>The segment is large, as on a node: no roll has it flushed.</summary>
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task A_share_group_keeps_its_state_when_all_brokers_lose_power_just_after_its_log_was_shortened(int seed)
+    {
+        await using var cluster = TestCluster.Start(seed: seed, settings: ("log.segment.bytes", "10000000"));
+        cluster.Controller.CreateTopic(ShareStates.Topic, 1, TestCluster.Ids);
+        var (topicId, start) = (Guid.NewGuid(), 0L);
+        await using (var shares = ShareCoordinatorOf(cluster.Nodes[1]))
+        {
+            var initialize = new InitializeShareGroupStateRequest { GroupId = "jobs", Topics = [new() { TopicId = topicId, Partitions = [new()] }] };
+            await shares.AskAsync<InitializeShareGroupStateResponse>(initialize, version: 0);
+            // So many records make a log worth shortening.
+            while (start <= 1010)
+            {
+                var write = new WriteShareGroupStateRequest
+                {
+                    GroupId = "jobs",
+                    Topics = [new() { TopicId = topicId, Partitions = [new() { StartOffset = ++start }] }],
+                };
+                await shares.AskAsync<WriteShareGroupStateResponse>(write, version: 0);
+            }
+
+            await TestCluster.UntilAsync(
+                "all logs are shortened", () => cluster.Nodes.Values.All(node => node.Find(ShareStates)!.Log.KeptStartOffset > 0));
+        }
+
+        foreach (var id in TestCluster.Ids)
+        {
+            await cluster.CrashAsync(id, losesPower: true);
+        }
+
+        // Any of them may be the one that leads next.
+        var last = TestCluster.Ids[seed % TestCluster.Ids.Length];
+        foreach (var id in TestCluster.Ids.OrderBy(id => id == last))
+        {
+            cluster.Controller.Fence(id);
+        }
+
+        foreach (var id in TestCluster.Ids)
+        {
+            cluster.StartNode(id);
+        }
+
+        await cluster.SyncedAsync(ShareStates);
+        await using var restarted = ShareCoordinatorOf(cluster.LeaderOf(ShareStates)!);
+        var read = new ReadShareGroupStateSummaryRequest { GroupId = "jobs", Topics = [new() { TopicId = topicId, Partitions = [new()] }] };
+        var summary = await restarted.AskAsync<ReadShareGroupStateSummaryResponse>(read, version: 0);
+        Assert.InRange(summary.Results[0].Partitions[0].StartOffset, 1000, start);
+    }
+
+    private static Coordinator ShareCoordinatorOf(TestNode node) => new(
+        node,
+        ShareStates,
+        () => new ShareCoordinator(new ShareSettings { PruneInterval = TimeSpan.FromMilliseconds(20) }),
+        new ShareLogPruner(node.Host, node.Metadata));
+
+    /// <summary>The coordinator of one partition on one broker, run as a node runs it.</summary>
+    private sealed class Coordinator : IAsyncDisposable
+    {
+        private readonly ActorSystem _system = ActorSystem.Create("coordinator");
+        private readonly CoordinatorDirectory _directory = new();
+        private readonly TopicPartition _partition;
+
+        public Coordinator(TestNode node, TopicPartition partition, Func<ICoordinator> create, ICoordinatorCalls? calls = null)
+        {
+            _partition = partition;
+            var kind = new CoordinatorActor.Kind(partition.Topic, create, CompressionCodec.None, node.Host.Contact, TimeProvider.System)
+            {
+                Calls = calls,
+            };
+            _system.ActorOf(CoordinatorManager.Props(kind, node.Host.Directory, _directory));
+        }
+
+        public async Task<TResponse> AskAsync<TResponse>(IRequestMessage request, short version)
+            where TResponse : class, IResponseMessage
+        {
+            TResponse? response = null;
+            await TestCluster.UntilAsync($"{request.GetType().Name} is answered", async () =>
+                (response = (await _directory.AskAsync(_partition, request, version, "test", "memory")).Response as TResponse) is not null);
+            return response!;
+        }
+
+        public async ValueTask DisposeAsync() => await _system.Terminate();
+    }
+}

@@ -1,0 +1,91 @@
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>
+/// A topic was deleted and another one made under its name. The coordinator has not heard of that yet, and still has what was committed for the
+/// first.
+/// </summary>
+public sealed class RecreatedTopicOffsetTests
+{
+    private const string Group = "readers";
+    private const string Topic = TestCluster.Topic;
+    private const short FirstWithAll = 2;
+    private const short FirstOfManyGroups = 8;
+    private const short FirstById = 10;
+
+    private static readonly IEnumerable<short> Versions = Enumerable.Range(1, 10).Select(version => (short)version);
+
+    [Fact]
+    public async Task They_are_none_of_the_new_topics_in_any_version()
+    {
+        await using var cluster = TestCluster.Start(partitions: 2);
+        await using var groups = await MadeAgainAsync(cluster);
+        foreach (var version in Versions)
+        {
+            var offsets = await FetchAsync(groups, IdOf(cluster, version), version, [0, 1]);
+            Assert.True(offsets is [(0, -1), (1, -1)], $"version {version}: {string.Join(' ', offsets)}");
+        }
+    }
+
+    [Fact]
+    public async Task Who_asks_for_all_is_told_those_of_the_new_topic_alone()
+    {
+        await using var cluster = TestCluster.Start(partitions: 2);
+        await using var groups = await MadeAgainAsync(cluster);
+        await groups.CommitAsync(Group, Topic, 1, 3);
+        foreach (var version in Versions.Where(version => version >= FirstWithAll))
+        {
+            var offsets = await FetchAsync(groups, IdOf(cluster, version), version, partitions: null);
+            Assert.True(offsets is [(1, 3)], $"version {version}: {string.Join(' ', offsets)}");
+        }
+    }
+
+    private static async Task<TestGroups> MadeAgainAsync(TestCluster cluster)
+    {
+        var groups = new TestGroups(cluster);
+        await groups.CommitAsync(Group, Topic, 0, 7);
+        await groups.CommitAsync(Group, Topic, 1, 8);
+        cluster.Controller.DeleteTopic(Topic);
+        cluster.Controller.CreateTopic(Topic, 2, TestCluster.Ids);
+        return groups;
+    }
+
+    private static Guid IdOf(TestCluster cluster, short version) => version >= FirstById ? cluster.Controller.Image.FindTopic(Topic)!.Id : Guid.Empty;
+
+    /// <param name="partitions">Null for all topics and partitions.</param>
+    private static async Task<(int Partition, long Offset)[]> FetchAsync(TestGroups groups, Guid topicId, short version, List<int>? partitions)
+    {
+        if (version < FirstOfManyGroups)
+        {
+            var one = new OffsetFetchRequest
+            {
+                GroupId = Group,
+                Topics = partitions is null ? null : [new() { Name = Topic, PartitionIndexes = partitions }]
+            };
+            var offsets = await groups.AskAsync<OffsetFetchResponse>(ApiKey.OffsetFetch, one, version, response => response.ErrorCode);
+            return
+            [
+                .. offsets.Topics.SelectMany(topic => topic.Partitions).Select(partition => (partition.PartitionIndex, partition.CommittedOffset))
+            ];
+        }
+
+        var many = new OffsetFetchRequest
+        {
+            Groups =
+            [
+                new()
+                {
+                    GroupId = Group, Topics = partitions is null ? null : [new() { Name = Topic, TopicId = topicId, PartitionIndexes = partitions }]
+                }
+            ],
+        };
+        var response = await groups.AskAsync<OffsetFetchResponse>(ApiKey.OffsetFetch, many, version, response => response.Groups.Single().ErrorCode);
+        return
+        [
+            .. response.Groups.Single().Topics.SelectMany(topic => topic.Partitions)
+                .Select(partition => (partition.PartitionIndex, partition.CommittedOffset))
+        ];
+    }
+}

@@ -1,0 +1,114 @@
+using Microsoft.Extensions.Time.Testing;
+using Milena.Model;
+using Milena.Replication;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>How many replicas begin at once, and in which order.</summary>
+public sealed class ReplicaStartQueueTests
+{
+    private const int Most = 2;
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly Guid Topic = Guid.NewGuid();
+    private readonly FakeTimeProvider _time = new();
+    private readonly ReplicaBeginnings _beginnings;
+
+    public ReplicaStartQueueTests() => _beginnings = new ReplicaBeginnings(Most, Patience, _time);
+
+    [Fact]
+    public void The_first_begin_at_once_and_the_others_in_turn_as_those_before_them_have_begun()
+    {
+        Add(0, 1, 2, 3);
+        Assert.Equal([0, 1], Next());
+        Assert.Empty(Next());
+        _beginnings.End(Id(1));
+        Assert.Equal([2], Next());
+        _beginnings.End(Id(0));
+        _beginnings.End(Id(2));
+        Assert.Equal([3], Next());
+    }
+
+    [Fact]
+    public void A_replica_is_found_with_how_far_it_has_come_until_it_has_begun()
+    {
+        Add(0, 1, 2);
+        Next();
+        Assert.Equal(BeginningStage.MakesLog, _beginnings.Find(Id(0))!.Stage);
+        Assert.Equal(BeginningStage.Waits, _beginnings.Find(Id(2))!.Stage);
+        Assert.Equal(Id(0), _beginnings.End(Id(0))!.Id);
+        Assert.Null(_beginnings.Find(Id(0)));
+        Assert.Null(_beginnings.End(Id(0)));
+    }
+
+    [Fact]
+    public void A_waiting_replica_that_is_withdrawn_does_not_begin_and_may_be_added_again()
+    {
+        Add(0, 1, 2, 3);
+        Next();
+        _beginnings.End(Id(2));
+        Add(2);
+        _beginnings.End(Id(0));
+        _beginnings.End(Id(1));
+        Assert.Equal([3, 2], Next());
+        Assert.Empty(Next());
+    }
+
+    [Fact]
+    public void A_place_that_becomes_free_while_replicas_are_handed_out_is_given_to_the_next()
+    {
+        Add(0, 1, 2, 3);
+        var begun = new List<int>();
+        foreach (var next in _beginnings.Next())
+        {
+            begun.Add(next.Id.Partition);
+            if (next.Id.Partition == 0)
+            {
+                _beginnings.End(next.Id);
+            }
+        }
+
+        Assert.Equal([0, 1, 2], begun);
+    }
+
+    [Fact]
+    public void A_replica_that_never_begins_does_not_keep_the_others_from_it_for_ever()
+    {
+        Add(0, 1, 2);
+        Next();
+        _time.Advance(Patience);
+        Assert.Empty(Next());
+        _time.Advance(TimeSpan.FromMilliseconds(1));
+        Assert.Equal([2], Next());
+        Assert.Equal(BeginningStage.MakesLog, _beginnings.Find(Id(0))!.Stage);
+    }
+
+    [Fact]
+    public async Task A_topic_of_many_partitions_is_led_and_followed_in_all_of_them()
+    {
+        const int partitions = 100;
+        await using var cluster = TestCluster.Start(partitions);
+        foreach (var index in Enumerable.Range(0, partitions))
+        {
+            await cluster.SyncedAsync(new TopicPartition(TestCluster.Topic, index));
+        }
+
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(partitions, node.Host.Directory.Count));
+    }
+
+    private static ReplicaId Id(int partition) => new(Topic, partition, 1);
+
+    private void Add(params int[] partitions)
+    {
+        foreach (var partition in partitions)
+        {
+            var registration = Registrations.Partition([1], [1], leader: 1);
+            _beginnings.Add(
+                new Beginning(
+                    Id(partition),
+                    new TopicPartition(TestCluster.Topic, partition),
+                    new ReplicaActor.Assign(registration, new Milena.Storage.LogSettings(), 1)));
+        }
+    }
+
+    private List<int> Next() => [.. _beginnings.Next().Select(one => one.Id.Partition)];
+}

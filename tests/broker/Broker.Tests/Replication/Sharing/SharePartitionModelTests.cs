@@ -1,0 +1,274 @@
+using Milena.Broker.Sharing;
+using Milena.Coordinators.Share;
+using Milena.Model;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Replication.Sharing;
+
+/// <summary>Whatever consumers and leaders do, each record of a share group has one fate.</summary>
+[Trait("Set", "Full")]
+public sealed class SharePartitionModelTests
+{
+    private const int Members = 4;
+
+    public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 20, nightly: 5_000)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void No_record_is_lost_or_in_two_hands_and_accepted_ones_never_return(int seed)
+    {
+        var run = new Run(new Random(seed));
+        for (var step = 0; step < 400; step++)
+        {
+            run.Step();
+        }
+
+        run.Drain();
+    }
+
+    /// <summary>A log, consumers, and a share partition whose leader changes now and then.</summary>
+    private sealed class Run(Random random)
+    {
+        private readonly ShareLimits _limits = new(random.Next(20, 200), random.Next(2, 7), LockMs: 1_000)
+        {
+            ReleaseBackoffMs = random.Next(2) * 100,
+            MaxReleaseBackoffMs = 500,
+            KeepsDeadLetters = random.Next(2) == 0,
+        };
+
+        private readonly bool _isStrict = random.Next(2) == 0;
+        private readonly List<LogBatch> _log = [];
+
+        /// <summary>By record: how often it was given out since its leader last knew, whose it is, and until when.</summary>
+        private readonly Dictionary<long, (string Member, long UntilMs)> _hands = [];
+        private readonly Dictionary<long, int> _deliveries = [];
+        private readonly HashSet<long> _accepted = [];
+        private readonly HashSet<long> _rejected = [];
+        private readonly HashSet<long> _inQueue = [];
+
+        /// <summary>The dead letters that are on their way.</summary>
+        private List<DeadLetter> _letters = [];
+        private SharePartition _partition = new(new(1, 1, 1), 0, []);
+        private (long Start, List<StateBatch> Batches) _written = (0, []);
+        private long _logStart;
+        private long _nowMs;
+        private bool _isBorn;
+
+        private long LogEnd => _log.Count == 0 ? 0 : _log[^1].Last + 1;
+
+        public void Step()
+        {
+            if (!_isBorn)
+            {
+                Lead();
+            }
+
+            _nowMs += random.Next(60);
+            switch (random.Next(100))
+            {
+                case < 12:
+                    Produce();
+                    break;
+                case < 55:
+                    Fetch($"member-{random.Next(Members)}", random.Next(1, 30));
+                    break;
+                case < 85:
+                    Answer($"member-{random.Next(Members)}");
+                    break;
+                case < 90:
+                    Leave($"member-{random.Next(Members)}");
+                    break;
+                case < 95:
+                    _partition.Expire(_nowMs);
+                    break;
+                case < 97:
+                    _logStart = Math.Max(_logStart, Math.Min(LogEnd, _partition.StartOffset + random.Next(10)));
+                    _partition.LogStartMoved(_logStart);
+                    break;
+                default:
+                    Lead();
+                    break;
+            }
+
+            Write();
+            Check();
+        }
+
+        /// <summary>In the end every record has been accepted, or given up for a reason.</summary>
+        public void Drain()
+        {
+            for (var round = 0; _partition.StartOffset < LogEnd; round++)
+            {
+                Assert.True(round < 10_000, $"Records from {_partition.StartOffset} on are never delivered.");
+                _nowMs += 2_000;
+                _partition.Expire(_nowMs);
+                Forget(hand => hand.UntilMs <= _nowMs);
+                foreach (var range in Fetch("member-0", 50))
+                {
+                    Assert.Equal(
+                        ErrorCode.None, _partition.Acknowledge("member-0", [new(range.First, range.Last, [(sbyte)AcknowledgeType.Accept])], _nowMs));
+                    Accept(range.First, range.Last);
+                }
+
+                Write();
+                Check();
+            }
+
+            foreach (var offset in _log.Where(batch => batch.HasRecords).SelectMany(batch => Offsets(batch.First, batch.Last)))
+            {
+                Assert.True(
+                    _accepted.Contains(offset) || offset < _logStart || (_limits.KeepsDeadLetters
+                        ? _inQueue.Contains(offset)
+                        : _rejected.Contains(offset) || _deliveries.GetValueOrDefault(offset) >= _limits.MaxDeliveries),
+                    $"Record {offset} is lost.");
+            }
+        }
+
+        private static IEnumerable<long> Offsets(long first, long last) =>
+            Enumerable.Range(0, (int)(last - first + 1)).Select(index => first + index);
+
+        private void Produce()
+        {
+            for (var count = random.Next(1, 4); count > 0; count--)
+            {
+                // Compaction leaves gaps between batches.
+                var first = LogEnd + (random.Next(8) == 0 ? random.Next(1, 6) : 0);
+                _log.Add(new(first, first + random.Next(12), HasRecords: random.Next(8) > 0));
+            }
+        }
+
+        private List<AcquiredRange> Fetch(string member, int maxRecords)
+        {
+            if (_partition.NextOffset(_nowMs) is not { } from || from >= LogEnd)
+            {
+                return [];
+            }
+
+            var read = _log.Where(batch => batch.Last >= from).Take(random.Next(1, 6)).ToList();
+            var taken = _partition.Acquire(member, from, read, maxRecords, _isStrict, _nowMs);
+            foreach (var range in taken)
+            {
+                foreach (var offset in Offsets(range.First, range.Last))
+                {
+                    Assert.Contains(_log, batch => batch.HasRecords && batch.First <= offset && batch.Last >= offset);
+                    Assert.False(_hands.TryGetValue(offset, out var hand) && hand.UntilMs > _nowMs, $"Record {offset} is in two hands.");
+                    var archived = _limits.KeepsDeadLetters ? _inQueue : _rejected;
+                    Assert.False(_accepted.Contains(offset) || archived.Contains(offset), $"Record {offset} has returned.");
+                    _hands[offset] = (member, _nowMs + _limits.LockMs);
+                    _deliveries[offset] = _deliveries.GetValueOrDefault(offset) + 1;
+                    Assert.InRange(range.DeliveryCount, 1, _limits.MaxDeliveries);
+                }
+            }
+
+            Assert.True(!_isStrict || taken.Sum(range => range.Last - range.First + 1) <= maxRecords);
+            return taken;
+        }
+
+        private void Answer(string member)
+        {
+            var held = _partition.Flight.Where(range => range.State == DeliveryState.Acquired && range.Member == member).ToList();
+            if (held.Count == 0)
+            {
+                return;
+            }
+
+            var range = held[random.Next(held.Count)];
+            var first = range.First + random.Next((int)range.Count);
+            var last = first + random.Next((int)(range.Last - first) + 1);
+            var types = random.Next(2) == 0
+                ? [(sbyte)random.Next(1, 5)]
+                : Offsets(first, last).Select(_ => (sbyte)random.Next(1, 5)).ToArray();
+            Assert.Equal(ErrorCode.InvalidRecordState, _partition.Acknowledge("another", [new(first, last, types)], _nowMs));
+            Assert.Equal(ErrorCode.None, _partition.Acknowledge(member, [new(first, last, types)], _nowMs));
+            foreach (var offset in Offsets(first, last))
+            {
+                switch ((AcknowledgeType)types[types.Length == 1 ? 0 : (int)(offset - first)])
+                {
+                    case AcknowledgeType.Accept:
+                        Accept(offset, offset);
+                        break;
+                    case AcknowledgeType.Reject:
+                        _rejected.Add(offset);
+                        _hands.Remove(offset);
+                        break;
+                    case AcknowledgeType.Release:
+                        _hands.Remove(offset);
+                        break;
+                    default:
+                        _hands[offset] = (member, _nowMs + _limits.LockMs);
+                        break;
+                }
+            }
+        }
+
+        private void Accept(long first, long last)
+        {
+            foreach (var offset in Offsets(first, last))
+            {
+                _accepted.Add(offset);
+                _hands.Remove(offset);
+            }
+        }
+
+        private void Leave(string member)
+        {
+            _partition.Release(member, _nowMs);
+            Forget(hand => hand.Member == member);
+        }
+
+        private void Forget(Func<(string Member, long UntilMs), bool> isOver)
+        {
+            foreach (var offset in _hands.Where(hand => isOver(hand.Value)).Select(hand => hand.Key).ToList())
+            {
+                _hands.Remove(offset);
+            }
+        }
+
+        /// <summary>As the share coordinator does it, and a dead-letter topic that takes a step to answer, and often stops short.</summary>
+        private void Write()
+        {
+            if (_letters.Count > 0)
+            {
+                var end = random.Next(2) == 0 ? long.MaxValue : random.NextInt64(_letters[0].First, _letters[^1].Last + 1);
+                _inQueue.UnionWith(_letters.SelectMany(letter => Offsets(letter.First, letter.Last)).Where(offset => offset < end));
+                _partition.SettleDeadLetters(_letters, end, _nowMs);
+            }
+
+            _letters = _partition.TakeDeadLetters();
+            if (_partition.TakeChanges() is { } change)
+            {
+                Assert.True(StateBatches.AreInOrder(change.Batches));
+                _written = (change.StartOffset, StateBatches.Merge(_written.Batches, change.Batches, change.StartOffset));
+            }
+        }
+
+        /// <summary>Another broker leads: it knows what is written, and the consumers have to fetch again.</summary>
+        private void Lead()
+        {
+            _isBorn = true;
+            _partition = new SharePartition(_limits, _written.Start, _written.Batches);
+            _partition.LogStartMoved(_logStart);
+            _hands.Clear();
+            _letters = [];
+        }
+
+        private void Check()
+        {
+            var next = _partition.StartOffset;
+            foreach (var range in _partition.Flight)
+            {
+                Assert.Equal(next, range.First);
+                next = range.Last + 1;
+            }
+
+            Assert.Equal(next, _partition.EndOffset);
+            Assert.True(_partition.EndOffset <= LogEnd);
+            foreach (var (offset, hand) in _hands.Where(hand => hand.Value.UntilMs > _nowMs && hand.Key >= _partition.StartOffset))
+            {
+                Assert.Contains(
+                    _partition.Flight,
+                    range => range.First <= offset && range.Last >= offset && range.State == DeliveryState.Acquired && range.Member == hand.Member);
+            }
+        }
+    }
+}

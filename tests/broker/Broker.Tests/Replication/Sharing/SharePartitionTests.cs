@@ -1,0 +1,84 @@
+using Milena.Broker.Sharing;
+using Milena.Coordinators.Share;
+using Milena.Model;
+
+namespace Milena.Broker.Tests.Replication.Sharing;
+
+public sealed class SharePartitionTests
+{
+    private static readonly ShareLimits Limits = new(MaxRecordLocks: 100, MaxDeliveries: 5, LockMs: 30_000);
+    private static readonly LogBatch[] Ten = [new(0, 9, HasRecords: true)];
+
+    [Fact]
+    public void A_record_comes_back_when_its_consumers_time_is_over()
+    {
+        var partition = new SharePartition(Limits, 0, []);
+        Assert.Equal([new AcquiredRange(0, 9, 1)], partition.Acquire("a", 0, Ten, 500, isStrict: false, nowMs: 0));
+        Assert.Equal(10, partition.NextOffset(29_999));
+        Assert.Equal(30_000, partition.NextDueMs(0));
+        partition.Expire(30_000);
+        Assert.Equal(0, partition.NextOffset(30_000));
+        Assert.Equal(ErrorCode.InvalidRecordState, partition.Acknowledge("a", [new(0, 9, [1])], 30_000));
+        Assert.Equal([new AcquiredRange(0, 9, 2)], partition.Acquire("b", 0, Ten, 500, isStrict: false, nowMs: 30_000));
+    }
+
+    [Fact]
+    public void New_records_wait_while_too_many_are_in_flight()
+    {
+        var partition = new SharePartition(Limits with { MaxRecordLocks = 10 }, 0, []);
+        partition.Acquire("a", 0, Ten, 500, isStrict: false, nowMs: 0);
+        Assert.Null(partition.NextOffset(0));
+        partition.Acknowledge("a", [new(0, 3, [1])], 0);
+        Assert.Equal(10, partition.NextOffset(0));
+    }
+
+    [Fact]
+    public void One_record_that_fails_its_consumers_does_not_take_others_with_it()
+    {
+        var partition = new SharePartition(Limits, 0, []);
+        var accepted = new HashSet<long>();
+        for (var crash = 0; crash < 100 && partition.StartOffset < 10; crash++)
+        {
+            while (partition.NextOffset(0) is { } from and < 10 && partition.Acquire("a", from, Ten, 10, isStrict: true, nowMs: 0) is [.. var taken])
+            {
+                if (taken.Exists(range => range.First <= 4 && range.Last >= 4))
+                {
+                    // The consumer dies of record 4, before it has answered for any of them.
+                    partition.Release("a", 0);
+                    break;
+                }
+
+                foreach (var range in taken)
+                {
+                    partition.Acknowledge("a", [new(range.First, range.Last, [1])], 0);
+                    accepted.UnionWith(Enumerable.Range((int)range.First, (int)(range.Last - range.First) + 1).Select(offset => (long)offset));
+                }
+            }
+        }
+
+        Assert.Equal([0, 1, 2, 3, 5, 6, 7, 8, 9], accepted.Order());
+    }
+
+    [Fact]
+    public void The_next_leader_begins_with_what_is_written_down()
+    {
+        var partition = new SharePartition(Limits, 0, []);
+        partition.Acquire("a", 0, Ten, 500, isStrict: false, nowMs: 0);
+        Assert.Null(partition.TakeChanges());
+        partition.Acknowledge("a", [new(3, 4, [1]), new(6, 8, [1, 2, 3])], 0);
+        var change = partition.TakeChanges()!;
+        Assert.Equal((0, 4), (change.StartOffset, change.CompleteCount));
+        Assert.Equal(
+            [
+                new(3, 4, DeliveryStates.Acknowledged, 1),
+                new(6, 6, DeliveryStates.Acknowledged, 1),
+                new(7, 7, DeliveryStates.Available, 1),
+                new(8, 8, DeliveryStates.Archived, 1)
+            ],
+            change.Batches);
+        var next = new SharePartition(Limits, change.StartOffset, change.Batches);
+        Assert.Equal(
+            [new(0, 2, 1), new(5, 5, 1), new(7, 7, 2), new(9, 9, 1)],
+            next.Acquire("b", next.NextOffset(0)!.Value, Ten, 500, isStrict: false, nowMs: 0));
+    }
+}

@@ -1,0 +1,122 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+using Milena.Metadata.Configs;
+using Milena.Model;
+using Milena.Replication;
+using Milena.Support;
+using Milena.Tier;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>The loops that look after the partitions in the tiered storage.</summary>
+public sealed class TierLoopTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
+
+    [Fact]
+    public async Task A_partition_that_fails_is_tried_less_and_less_often_and_holds_up_no_other()
+    {
+        var folder = Directory.CreateTempSubdirectory("milena-tier-");
+        var time = new FakeTimeProvider();
+        using var store = new WatchedTierStore(new FolderTierStore(folder.FullName), () => { }, Patience, time, NullLogger.Instance);
+        using var end = new CancellationTokenSource();
+        var (damaged, whole) = (0, 0);
+        var running = new TierLoop<string>(store, 2, name => name, time, NullLogger.Instance).RunAsync(
+            () => ["damaged", "whole"],
+            (name, _) => name == "whole"
+                ? Task.FromResult(Interlocked.Increment(ref whole) < 0)
+                : throw new InvalidDataException($"try {Interlocked.Increment(ref damaged)}"),
+            () => Moment,
+            end.Token);
+        for (var (tries, pause) = (1, TimeSpan.FromSeconds(1)); tries < 4; tries++, pause *= 2)
+        {
+            await UntilAsync(() => Volatile.Read(ref damaged) == tries);
+            await SomeRoundsAsync();
+            time.Advance(pause - Moment);
+            await SomeRoundsAsync();
+            Assert.Equal(tries, Volatile.Read(ref damaged));
+            time.Advance(Moment);
+        }
+
+        await end.CancelAsync();
+        await running.WaitAsync(Patience);
+        folder.Delete(recursive: true);
+
+        Task SomeRoundsAsync()
+        {
+            var before = Volatile.Read(ref whole);
+            return UntilAsync(() => Volatile.Read(ref whole) > before + 2);
+        }
+    }
+
+    [Fact]
+    public async Task A_copy_that_takes_long_holds_up_neither_new_leaders_nor_deletions()
+    {
+        var folder = Directory.CreateTempSubdirectory("milena-tier-");
+        await using var cluster = TestCluster.Start(partitions: 2);
+        cluster.Controller.Configure(TestCluster.Topic, "remote.storage.enable", "true");
+        var (copied, other) = (new TopicPartition(TestCluster.Topic, 0), new TopicPartition(TestCluster.Topic, 1));
+        for (var i = 0; i < 5; i++)
+        {
+            await cluster.AppendAsync(copied, Batches.Plain(1, 1000));
+        }
+
+        var host = cluster.Nodes[1].Host;
+        var store = new SlowStore(new FolderTierStore(folder.FullName));
+        var quotas = new TierQuotas(new ConfigResolver(cluster.Settings, 1), TimeProvider.System);
+        using (var upkeep = new TierUpkeep(host.Directory, host.Contact, store, quotas, TimeSpan.FromHours(1), TimeProvider.System, TimeProvider.System, NullLogger.Instance))
+        {
+            upkeep.Start();
+            await store.Copying.WaitAsync(Patience);
+
+            cluster.Controller.Elect(other, 1);
+            await UntilAsync(() => host.Find(other)!.Tier is not null);
+
+            var deleted = Guid.NewGuid();
+            var old = Directory.CreateDirectory(Path.Combine(folder.FullName, TierObject.FolderOf(deleted, 0)));
+            foreach (var i in Enumerable.Range(0, 50))
+            {
+                await File.WriteAllTextAsync(Path.Combine(old.FullName, $"{i}"), "");
+            }
+
+            upkeep.Delete(deleted);
+            await UntilAsync(() => !Directory.Exists(old.Parent!.FullName));
+        }
+
+        folder.Delete(recursive: true);
+    }
+
+    private static async Task UntilAsync(Func<bool> condition)
+    {
+        var began = TimeProvider.System.GetTimestamp();
+        while (!condition())
+        {
+            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}");
+            await Task.Delay(Moment);
+        }
+    }
+
+    /// <summary>Takes for ever to write an object.</summary>
+    private sealed class SlowStore(ITierStore store) : ITierStore
+    {
+        private readonly TaskCompletionSource _copying = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task Copying => _copying.Task;
+
+        public Task PutAsync(string name, Stream content, CancellationToken cancellation)
+        {
+            _copying.TrySetResult();
+            return Task.Delay(Timeout.Infinite, cancellation);
+        }
+
+        public Task<int> ReadAsync(string name, long position, Memory<byte> destination, CancellationToken cancellation) =>
+            store.ReadAsync(name, position, destination, cancellation);
+
+        public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) => store.ListAsync(prefix, cancellation);
+
+        public Task DeleteAsync(string name, CancellationToken cancellation) => store.DeleteAsync(name, cancellation);
+
+        public void Dispose() => store.Dispose();
+    }
+}

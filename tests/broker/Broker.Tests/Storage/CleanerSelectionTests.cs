@@ -1,0 +1,299 @@
+using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
+{
+    private const string Path = "/data";
+    private static readonly LogSettings Compacted = new() { CleanupPolicy = CleanupPolicies.Compact };
+
+    private readonly FaultyDisk _disk = new();
+    private readonly ManualTime _time = new();
+    private readonly List<string> _failed = [];
+    private readonly LogCleaner _cleaner;
+    private LogDirectory _directory;
+
+    public CleanerSelectionTests()
+    {
+        _directory = Open();
+        _directory.LoadLogs(_ => Compacted, threads: 1);
+        _cleaner = new LogCleaner(() => [_directory], () => new CleanerSettings(), _time, NullLogger.Instance);
+    }
+
+    public void Dispose()
+    {
+        _cleaner.Dispose();
+        _directory.Dispose();
+    }
+
+    void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => _failed.Add(logDirectory);
+
+    [Fact]
+    public void The_log_with_the_largest_part_of_new_records_comes_first()
+    {
+        var (much, little) = (Log("much"), Log("little"));
+        Write(much, 10);
+        Write(little, 10);
+        Assert.True(_cleaner.CleanNext());
+        Assert.True(_cleaner.CleanNext());
+        Write(much, 300);
+        Write(little, 100);
+        Assert.True(_cleaner.CleanNext());
+        Assert.Equal((310, 10), (much.CleanedOffset, little.CleanedOffset));
+        Assert.True(_cleaner.CleanNext());
+        Assert.Equal(110, little.CleanedOffset);
+        Assert.False(_cleaner.CleanNext());
+    }
+
+    [Fact]
+    public void A_log_waits_until_its_dirty_ratio_is_reached_or_its_records_are_old()
+    {
+        var log = Log("orders", Compacted with { MaxCompactionLagMs = 10_000 });
+        Write(log, 100, sameKey: false);
+        Assert.True(_cleaner.CleanNext());
+        Write(log, 50, sameKey: false);
+        Assert.False(_cleaner.CleanNext());
+        _time.AdvanceMs(20_000);
+        Assert.True(_cleaner.CleanNext());
+        Assert.Equal(150, log.CleanedOffset);
+    }
+
+    [Fact]
+    public void Logs_that_only_expire_are_left_alone()
+    {
+        Write(Log("orders", new LogSettings()), 100);
+        Assert.False(_cleaner.CleanNext());
+    }
+
+    [Fact]
+    public void The_next_start_goes_on_where_compaction_was()
+    {
+        Write(Log("orders"), 100);
+        Assert.True(_cleaner.CleanNext());
+        Assert.Contains("orders 0 100", Encoding.ASCII.GetString(_disk.Content($"{Path}/cleaner-offset-checkpoint")), StringComparison.Ordinal);
+        _directory.Dispose();
+        _directory = Open();
+        _directory.LoadLogs(_ => Compacted, threads: 1);
+        Assert.Equal(100, _directory.Logs[new TopicPartition("orders", 0)].CleanedOffset);
+    }
+
+    [Fact]
+    public void A_log_made_again_under_a_name_is_compacted_from_its_start()
+    {
+        Write(Log("orders"), 100);
+        Assert.True(_cleaner.CleanNext());
+        _directory.DeleteLog(new TopicPartition("orders", 0));
+        var again = Log("orders");
+        Write(again, 200);
+        Assert.Equal(0, again.CleanedOffset);
+        _directory.Dispose();
+        _directory = Open();
+        _directory.LoadLogs(_ => Compacted, threads: 1);
+        Assert.Equal(0, _directory.Logs[new TopicPartition("orders", 0)].CleanedOffset);
+    }
+
+    [Fact]
+    public void What_takes_the_place_of_damaged_records_is_compacted_though_they_were()
+    {
+        var log = Log("orders");
+        Write(log, 100);
+        Assert.True(_cleaner.CleanNext());
+        _directory.Dispose();
+        _disk.CorruptByte(LogFiles.Path(log.Folder, 0, LogFiles.LogSuffix), 70);
+        _directory = Open();
+        _directory.LoadLogs(_ => Compacted, threads: 1);
+        log = Log("orders");
+        Assert.Equal(0, log.LogEndOffset);
+        Write(log, 200);
+        _directory.Dispose();
+        _directory = Open();
+        _directory.LoadLogs(_ => Compacted, threads: 1);
+        Assert.Equal((0, 200), (Log("orders").CleanedOffset, Log("orders").LogEndOffset));
+    }
+
+    [Fact]
+    public void A_deleted_key_stays_deleted_in_a_directory_to_which_its_log_moves_slowly()
+    {
+        var log = Log("orders", Compacted with { DeleteRetentionMs = 1000, MinCleanableDirtyRatio = 0 });
+        Append(log, "deleted", "value");
+        using var target = Open("/target");
+        using var cleaner = new LogCleaner(() => [_directory, target], () => new CleanerSettings(), _time, NullLogger.Instance);
+        var copy = target.OpenFuture(log.TopicPartition, Guid.NewGuid(), Compacted);
+        var copying = new LogCopy(log, copy);
+        Assert.True(copying.Step(maxBytes: 1));
+        Append(log, "deleted", null);
+        for (var pass = 0; pass < 3; pass++)
+        {
+            Write(log, 1);
+            cleaner.CleanNext();
+            _time.AdvanceMs(1000);
+        }
+        copying.Finish(maxBytes: 1 << 20);
+        var isDeleted = false;
+        LogReplay.Run(copy, 0, copy.LogEndOffset, (in RecordBatchHeader _, in RecordView record) =>
+        {
+            if (record.Key.SequenceEqual("deleted"u8)) isDeleted = !record.HasValue;
+        });
+        Assert.True(isDeleted);
+        target.DeleteFuture(log.TopicPartition);
+        Assert.True(cleaner.CleanNext());
+    }
+
+    [Fact]
+    public async Task Its_thread_deletes_the_old_files_when_their_delay_is_over()
+    {
+        var log = Log("orders", Compacted with { FileDeleteDelayMs = 0 });
+        var deleted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _disk.Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Delete && path.EndsWith(".log.deleted", StringComparison.Ordinal)) deleted.TrySetResult();
+        };
+        Write(log, 100);
+        using var cleaner = new LogCleaner(
+            () => [_directory], () => new CleanerSettings { Backoff = TimeSpan.FromMilliseconds(1) }, _time, NullLogger.Instance);
+        cleaner.Start();
+        await deleted.Task.WaitAsync(TimeSpan.FromMinutes(1));
+    }
+
+    [Fact]
+    public void Damaged_records_end_the_compaction_of_their_log_and_of_no_other()
+    {
+        var (damaged, whole) = (Log("damaged"), Log("whole"));
+        Write(damaged, 300);
+        Write(whole, 100);
+        _disk.CorruptByte(LogFiles.Path(damaged.Folder, 0, LogFiles.LogSuffix), 70);
+        Assert.True(_cleaner.CleanNext());
+        Assert.True(_cleaner.CleanNext());
+        Assert.False(_cleaner.CleanNext());
+        Assert.Equal((0, 100), (damaged.CleanedOffset, whole.CleanedOffset));
+        Assert.Null(damaged.Failure);
+    }
+
+    [Fact]
+    public void Records_that_are_cut_off_during_a_pass_are_not_taken_for_damaged()
+    {
+        var log = Log("orders");
+        Write(log, 100);
+        var isCut = false;
+        _disk.Fault = (operation, path) =>
+        {
+            if (isCut || operation != DiskOperation.Read || !path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)) return;
+            isCut = true;
+            log.TruncateTo(50);
+        };
+        _cleaner.CleanNext();
+        Assert.True(isCut);
+        Write(log, 100);
+        Assert.True(_cleaner.CleanNext());
+        Assert.Equal(150, log.CleanedOffset);
+    }
+
+    [Fact]
+    public void A_disk_that_fails_while_a_log_is_chosen_is_reported()
+    {
+        Write(Log("orders", Compacted with { MaxCompactionLagMs = 10_000 }), 10);
+        _disk.Fault = (operation, _) =>
+        {
+            if (operation == DiskOperation.Read) throw new IOException("Input/output error.");
+        };
+        Assert.False(_cleaner.CleanNext());
+        Assert.Equal([Path], _failed);
+    }
+
+    [Fact]
+    public void A_log_whose_disk_is_full_keeps_no_other_from_being_compacted()
+    {
+        var (full, other) = (Log("full"), Log("other"));
+        Write(full, 10);
+        Write(other, 10);
+        Assert.True(_cleaner.CleanNext());
+        Assert.True(_cleaner.CleanNext());
+        Write(full, 300);
+        Write(other, 100);
+        full.Flush();
+        _disk.FailIn(full.Folder);
+        Assert.True(_cleaner.CleanNext());
+        Assert.Equal((10, 110), (full.CleanedOffset, other.CleanedOffset));
+        Assert.False(_cleaner.CleanNext());
+        _disk.Fault = null;
+        Assert.True(_cleaner.CleanNext());
+        Assert.Equal(310, full.CleanedOffset);
+    }
+
+    [Fact]
+    public void A_full_disk_puts_compaction_off_and_takes_no_log_offline()
+    {
+        var log = Log("orders");
+        Write(log, 100);
+        _disk.CapacityBytes = _disk.UsedBytes + 100;
+        Assert.False(_cleaner.CleanNext());
+        Assert.DoesNotContain(_disk.AllFiles, file => file.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal));
+        _disk.CapacityBytes = long.MaxValue;
+        _disk.Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Write
+                && path.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal)) throw new IOException("No space left on device.");
+        };
+        Assert.False(_cleaner.CleanNext());
+        _disk.Fault = null;
+        Assert.Equal((0, null), (log.CleanedOffset, log.Failure));
+        Assert.Empty(_failed);
+        Assert.True(_cleaner.CleanNext());
+        Assert.Equal(100, log.CleanedOffset);
+    }
+
+    [Fact]
+    public async Task A_higher_rate_ends_the_wait_that_a_lower_one_began()
+    {
+        var rate = 1.0;
+        var throttle = new CleanerThrottle(_time, () => rate, CancellationToken.None);
+        throttle.Take(1_000_000);
+        rate = 1_000_000;
+        _time.AdvanceMs(1000);
+        await Task.Run(() => throttle.Take(1)).WaitAsync(TimeSpan.FromMinutes(1));
+    }
+
+    [Fact]
+    public async Task A_rate_holds_for_what_is_read_and_written()
+    {
+        using var stopping = new CancellationTokenSource();
+        var throttle = new CleanerThrottle(_time, () => 1000, stopping.Token);
+        throttle.Take(500);
+        var second = Task.Run(() => throttle.Take(1));
+        while (!second.IsCompleted) _time.AdvanceMs(100);
+        await second;
+        var third = Task.Run(() => throttle.Take(1_000_000_000));
+        await third;
+        var last = Task.Run(() => throttle.Take(1));
+        await stopping.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => last);
+    }
+
+    private LogDirectory Open(string path = Path)
+    {
+        Assert.True(
+            LogDirectory.TryOpen(path, "cluster", 1, new LogEnvironment(_disk, _time, new Random(1), this), out var directory, out var problem),
+            problem);
+        return directory!;
+    }
+
+    private Log Log(string topic, LogSettings? settings = null) => _directory.OpenLog(new TopicPartition(topic, 0), settings ?? Compacted);
+
+    private void Write(Log log, int records, bool sameKey = true)
+    {
+        for (var i = 0; i < records; i++) Append(log, sameKey ? "key" : $"{log.LogEndOffset}", "value");
+        log.Roll();
+        log.OnHighWatermark(log.LogEndOffset);
+    }
+
+    private void Append(Log log, string key, string? value)
+    {
+        using var builder = new RecordBatchBuilder();
+        builder.Add(_time.GetUtcNow().ToUnixTimeMilliseconds(), Encoding.ASCII.GetBytes(key), value is null ? null : Encoding.ASCII.GetBytes(value));
+        log.Append(builder.Build(), leaderEpoch: 0);
+    }
+}

@@ -1,0 +1,141 @@
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+/// <summary>Seeded histories of a compacted log, in which the machine loses power at every single file operation of a pass.</summary>
+[Trait("Set", "Full")]
+public sealed class CompactionCrashTests
+{
+    private const int Steps = 40;
+
+    public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 5, nightly: 1_000));
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Readers_find_the_state_that_was_written_wherever_a_pass_is_cut_off(int seed)
+    {
+        var crashes = 0;
+        for (var cutAt = 1; new Run(seed).EndsAt(cutAt); cutAt++) crashes++;
+        Assert.InRange(crashes, 10, 10_000);
+    }
+
+    /// <summary>The disk works again afterwards, so that the cleaner can delete files while it tidies up.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Readers_find_the_state_that_was_written_whichever_single_operation_of_a_pass_fails(int seed)
+    {
+        var failures = 0;
+        for (var failAt = 1; new Run(seed).EndsAt(failAt, failsOnce: true); failAt++) failures++;
+        Assert.InRange(failures, 10, 10_000);
+    }
+
+    private sealed class Run
+    {
+        private readonly Random _random;
+        private readonly CompactedLog _log;
+        private long _checkpoint;
+
+        public Run(int seed)
+        {
+            _random = new Random(seed);
+            var settings = new LogSettings
+            {
+                SegmentBytes = _random.Next(600, 2500),
+                IndexIntervalBytes = _random.Next(300),
+                DeleteRetentionMs = 1000,
+                FileDeleteDelayMs = _random.Next(2) * 500,
+            };
+            _log = new CompactedLog(settings, seed)
+            {
+                Settings = new CleanerSettings { DedupeBufferSize = _random.Next(4, 60) * OffsetMap.EntryBytes }
+            };
+        }
+
+        /// <returns>False when the last pass came to its end before that many operations.</returns>
+        public bool EndsAt(int operations, bool failsOnce = false)
+        {
+            for (var round = _random.Next(1, 4); round > 0; round--)
+            {
+                Write();
+                Clean();
+                _log.AssertHoldsWhatWasWritten();
+            }
+            Write();
+            _log.Log.Flush();
+            var left = operations;
+            _log.Fixture.Disk.Fault = (operation, _) =>
+            {
+                // Once the power is gone, nothing works any more.
+                if (operation != DiskOperation.Read && --left <= 0 && !(failsOnce && left < 0)) throw new IOException("The power is gone.");
+            };
+            var isCutOff = !TryClean();
+            _log.Fixture.Disk.Fault = null;
+            Crash();
+            _log.AssertHoldsWhatWasWritten();
+            Write();
+            Clean();
+            _log.AssertHoldsWhatWasWritten();
+            return isCutOff;
+        }
+
+        private void Write()
+        {
+            for (var step = 0; step < Steps; step++)
+            {
+                switch (_random.Next(12))
+                {
+                    case < 7:
+                        _log.Put(Records(), (CompressionCodec)_random.Next(5));
+                        break;
+                    case < 10:
+                        _log.Transact(_random.Next(3), commit: _random.Next(2) == 0, Records());
+                        break;
+                    case 10:
+                        _log.Log.Roll();
+                        break;
+                    default:
+                        _log.Fixture.Time.AdvanceMs(_random.Next(700));
+                        _log.Log.DeleteFilesDue();
+                        break;
+                }
+            }
+        }
+
+        private (string Key, string? Value)[] Records() =>
+            [.. Enumerable.Range(0, _random.Next(1, 5)).Select(_ => ($"key {_random.Next(12)}", _random.Next(4) == 0 ? null : _log.NextValue()))];
+
+        private void Clean()
+        {
+            if (_log.Clean() is { } report && _random.Next(2) == 0) _checkpoint = report.Until;
+        }
+
+        private bool TryClean()
+        {
+            try
+            {
+                Clean();
+                return true;
+            }
+            catch (IOException)
+            {
+                return false;
+            }
+        }
+
+        private void Crash()
+        {
+            var fixture = _log.Fixture;
+            var (end, synced) = (_log.Log.LogEndOffset, _log.Log.RecoveryPoint);
+            _log.Log.Dispose();
+            fixture.Disk.Crash(_random);
+            // What the log directory's checkpoints say may be as old as one likes.
+            fixture.Replace(fixture.Open(cleanShutdown: false, recoveryPoint: _random.Next(2) * synced, cleanedOffset: _checkpoint));
+            Assert.Equal(end, _log.Log.LogEndOffset);
+            _log.Log.OnHighWatermark(end);
+            Assert.Null(_log.Log.FirstUnstableOffset);
+        }
+    }
+}

@@ -1,0 +1,40 @@
+using Milena.Storage;
+
+namespace Milena.Broker.Tests.Storage;
+
+public sealed class DiskThreadsTests
+{
+    private const int Most = 3;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    private readonly DiskThreads _threads = new("disk", Most);
+
+    [Fact]
+    public async Task As_many_things_are_done_at_once_as_there_may_be_threads()
+    {
+        using var begun = new CountdownEvent(Most);
+        using var end = new ManualResetEventSlim();
+        var later = 0;
+        var tasks = Enumerable.Range(0, Most).Select(_ => _threads.RunAsync(() =>
+        {
+            begun.Signal();
+            end.Wait(Patience);
+        })).ToList();
+        Assert.True(begun.Wait(Patience));
+        tasks.Add(_threads.RunAsync(() => later++));
+        Assert.Equal(0, Volatile.Read(ref later));
+        end.Set();
+        await Task.WhenAll(tasks).WaitAsync(Patience);
+        Assert.Equal(1, later);
+    }
+
+    [Fact]
+    public async Task What_fails_fails_for_who_waits_for_it_and_the_thread_goes_on()
+    {
+        await Assert.ThrowsAsync<IOException>(() => _threads.RunAsync(() => throw new IOException("broken")).WaitAsync(Patience));
+        var isPooled = true;
+        await _threads.RunAsync(() => isPooled = Thread.CurrentThread.IsThreadPoolThread).WaitAsync(Patience);
+        Assert.False(isPooled);
+    }
+}

@@ -1,0 +1,58 @@
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+/// <summary>
+/// A process that is killed while it rebuilds a damaged index leaves a part of it, which the next start must not take for the whole.
+/// </summary>
+public sealed class IndexRebuildTests
+{
+    private const int DamagedBytes = 5;
+
+    [Fact]
+    public void An_aborted_transaction_stays_aborted()
+    {
+        var fixture = new LogFixture();
+        fixture.Append(Batches.Idempotent(1, 0, sequence: 0, transactional: true));
+        fixture.Append(Batches.Marker(1, 0, commit: false), origin: AppendOrigin.Coordinator);
+        fixture.Log.Roll();
+        fixture.Append(Batches.Plain());
+        Interrupt(fixture, LogFiles.TransactionIndexSuffix, length => length != DamagedBytes);
+        Assert.Single(fixture.Open(cleanShutdown: true).AbortedTransactions(0, long.MaxValue));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1000)]
+    public void Records_are_found_by_their_time(int rebuiltBytes)
+    {
+        const int records = 1000;
+        var fixture = new LogFixture(new LogSettings { IndexIntervalBytes = 0 });
+        for (var i = 0; i < records; i++) fixture.Append(Batches.Plain(timestampMs: ManualTime.DefaultNowMs + i));
+        fixture.Log.Roll();
+        fixture.Append(Batches.Plain(timestampMs: ManualTime.DefaultNowMs + records));
+        Interrupt(fixture, LogFiles.TimeIndexSuffix, length => length != DamagedBytes && length >= rebuiltBytes);
+        var log = fixture.Open(cleanShutdown: true);
+        Assert.Equal(records - 1, log.FindByTimestamp(ManualTime.DefaultNowMs + records - 1, long.MaxValue).Offset);
+    }
+
+    /// <param name="isDue">Whether the process is killed when the index of the first segment has that length.</param>
+    private static void Interrupt(LogFixture fixture, string suffix, Func<long, bool> isDue)
+    {
+        var index = LogFiles.Path(LogFixture.Folder, 0, suffix);
+        fixture.Log.Close();
+        fixture.Disk.SetContent(index, new byte[DamagedBytes]);
+        fixture.Disk.Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Read && path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)
+                && isDue(fixture.Disk.FileLength(index)))
+            {
+                throw new OperationCanceledException("The process is killed.");
+            }
+        };
+        Assert.Throws<OperationCanceledException>(() => fixture.Open(cleanShutdown: true));
+        fixture.Disk.Fault = null;
+    }
+}

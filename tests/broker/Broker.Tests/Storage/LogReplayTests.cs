@@ -1,0 +1,98 @@
+using System.Text;
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+public sealed class LogReplayTests
+{
+    [Theory]
+    [InlineData(CompressionCodec.None)]
+    [InlineData(CompressionCodec.Zstd)]
+    public void Every_record_comes_once_and_in_order_across_segments(CompressionCodec codec)
+    {
+        var fixture = new LogFixture(new LogSettings { SegmentBytes = 4096 });
+        var log = fixture.Log;
+        for (var batch = 0; batch < 50; batch++) log.Append(BatchOf(batch * 4, codec), leaderEpoch: 1);
+
+        var seen = new List<string>();
+        LogReplay.Run(log, 6, log.LogEndOffset, (in RecordBatchHeader header, in RecordView record) =>
+        {
+            Assert.Equal(header.BaseOffset + record.OffsetDelta, seen.Count + 6);
+            seen.Add(Encoding.UTF8.GetString(record.Value));
+        });
+
+        Assert.Equal(Enumerable.Range(6, 194).Select(number => $"record {number}"), seen);
+    }
+
+    [Fact]
+    public void A_log_that_is_closed_meanwhile_is_not_taken_for_one_that_ends()
+    {
+        var log = LogOfTwoSegments();
+        Assert.Throws<ObjectDisposedException>(() => LogReplay.Run(log, 0, log.LogEndOffset, (in header, in record) => log.Close()));
+    }
+
+    [Fact]
+    public void Nor_is_one_that_is_closed_while_its_next_segment_is_looked_for()
+    {
+        var fixture = new LogFixture(new LogSettings { SegmentBytes = 200 });
+        fixture.Append(BatchOf(0, CompressionCodec.None));
+        // More offsets in between are gone, as by compaction, than a segment can span: a read looks into both segments.
+        using var later = new RecordBatchBuilder { BaseOffset = 1L << 32, LeaderEpoch = 0 };
+        Assert.Equal(ErrorCode.None, fixture.Log.AppendAsFollower(later.Add(1_000, null, new byte[100]).Build()).Error);
+        Assert.Equal(2, fixture.Log.SegmentCount);
+        fixture.Disk.Fault = (operation, _) =>
+        {
+            if (operation == DiskOperation.Read) fixture.Log.Dispose();
+        };
+        Assert.Throws<ObjectDisposedException>(() => LogReplay.Run(fixture.Log, 5, fixture.Log.LogEndOffset, (in header, in record) => { }));
+    }
+
+    [Fact]
+    public void A_log_whose_records_are_deleted_meanwhile_is_not_replayed_without_them()
+    {
+        var log = LogOfTwoSegments();
+        Assert.Throws<InvalidDataException>(
+            () => LogReplay.Run(log, 0, log.LogEndOffset, (in header, in record) => log.AdvanceLogStartOffset(log.LogEndOffset)));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_damaged_batch_is_not_passed_over_with_all_behind_it(int segment)
+    {
+        const int magicAt = 16;
+        var fixture = new LogFixture();
+        long[] bases = [0, 8];
+        foreach (var _ in bases)
+        {
+            fixture.Append(BatchOf(0, CompressionCodec.None));
+            fixture.Append(BatchOf(4, CompressionCodec.None));
+            fixture.Log.Roll();
+        }
+
+        fixture.Disk.CorruptByte(
+            LogFiles.Path(LogFixture.Folder, bases[segment], LogFiles.LogSuffix), BatchOf(0, CompressionCodec.None).Length + magicAt);
+        Assert.Null(fixture.Log.Read(bases[segment] + 4, long.MaxValue, 1000, atLeastOneBatch: true, out var info));
+        Assert.Equal(ErrorCode.CorruptMessage, info.Error);
+        Assert.Throws<InvalidDataException>(() => LogReplay.Run(fixture.Log, 0, fixture.Log.LogEndOffset, (in header, in record) => { }));
+        Assert.Empty(fixture.Failures);
+    }
+
+    private static Log LogOfTwoSegments()
+    {
+        var log = new LogFixture().Log;
+        log.Append(BatchOf(0, CompressionCodec.None), leaderEpoch: 1);
+        log.Roll();
+        log.Append(BatchOf(4, CompressionCodec.None), leaderEpoch: 1);
+        return log;
+    }
+
+    private static byte[] BatchOf(int first, CompressionCodec codec)
+    {
+        using var builder = new RecordBatchBuilder { Codec = codec };
+        for (var i = 0; i < 4; i++) builder.Add(1_000 + first + i, null, Encoding.UTF8.GetBytes($"record {first + i}"));
+        return builder.Build();
+    }
+}

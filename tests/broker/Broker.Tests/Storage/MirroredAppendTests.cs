@@ -1,0 +1,67 @@
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+public sealed class MirroredAppendTests
+{
+    private const long Producer = 7;
+
+    private readonly LogFixture _fixture = new(new LogSettings { OwnFromEpoch = 1 });
+
+    [Theory]
+    [InlineData("running")]
+    [InlineData("stopped")]
+    [InlineData("crashed")]
+    [InlineData("follower")]
+    public void A_producer_that_gets_the_id_of_a_foreign_one_is_neither_fenced_nor_taken_for_a_duplicate(string history)
+    {
+        Mirror(Batches.Idempotent(Producer, epoch: 0, sequence: 0), Batches.Idempotent(Producer, 0, 1), Batches.Idempotent(Producer, 0, 2));
+        Mirror(Batches.Idempotent(Producer + 1, epoch: 9, 0, transactional: true), Batches.Marker(Producer + 1, 9, true, coordinatorEpoch: 50));
+        Assert.Equal(5, _fixture.Append(Batches.Idempotent(Producer, 0, 0), leaderEpoch: 1).BaseOffset);
+        _fixture.Log.Flush();
+        var log = history switch
+        {
+            "stopped" => _fixture.Reopen(),
+            "crashed" => _fixture.CrashAndReopen(recoveryPoint: 0),
+            "follower" => new LogFixture(_fixture.Settings).Log,
+            _ => _fixture.Log,
+        };
+        log.AppendAsFollower(history == "follower" ? LogFixture.ReadAll(_fixture.Log) : []);
+
+        Assert.Equal((5, true), Result(Batches.Idempotent(Producer, 0, 0)));
+        Assert.Equal((6, false), Result(Batches.Idempotent(Producer, 0, 1)));
+        Assert.Equal((7, false), Result(Batches.Idempotent(Producer + 1, epoch: 0, 0, transactional: true)));
+        Assert.Equal((8, false), Result(Batches.Marker(Producer + 1, 0, commit: true), AppendOrigin.Coordinator));
+
+        (long, bool) Result(byte[] batch, AppendOrigin origin = AppendOrigin.Client)
+        {
+            var result = log.Append(batch, 1, origin);
+            return (result.BaseOffset, result.IsDuplicate);
+        }
+    }
+
+    [Fact]
+    public void An_open_foreign_transaction_outlasts_a_restart_and_is_aborted_by_its_marker()
+    {
+        Mirror(Batches.Plain(), Batches.Idempotent(Producer, 3, 0, transactional: true));
+        Assert.Equal(1, _fixture.Reopen().LastStableOffset(highWatermark: 2));
+
+        Mirror(Batches.Marker(Producer, 3, commit: false));
+        _fixture.Log.OnHighWatermark(3);
+        Assert.Equal(3, _fixture.Log.LastStableOffset(highWatermark: 3));
+        Assert.Equal(1, Assert.Single(_fixture.Log.AbortedTransactions(0, 3)).FirstOffset);
+        Assert.Equal(0, _fixture.Log.ProducerCount);
+    }
+
+    private void Mirror(params byte[][] batches)
+    {
+        foreach (var batch in batches)
+        {
+            RecordBatchHeader.SetBaseOffset(batch, _fixture.Log.LogEndOffset);
+            RecordBatchHeader.SetLeaderEpoch(batch, 40);
+            Assert.Equal(ErrorCode.None, _fixture.Log.AppendMirrored(batch, leaderEpoch: 0).Error);
+        }
+    }
+}

@@ -1,0 +1,141 @@
+using System.Runtime.InteropServices;
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+public sealed class OpenFileTests
+{
+    private const int Segments = 60;
+
+    [Fact]
+    public void A_log_that_was_opened_and_read_has_one_open_file_for_each_segment_at_most()
+    {
+        var fixture = FixtureOf(Segments);
+        Assert.InRange(fixture.Disk.Handles, 0, Segments);
+        fixture.Reopen();
+        Assert.InRange(fixture.Disk.Handles, 0, 1);
+        for (var offset = 0; offset < fixture.Log.LogEndOffset; offset++)
+        {
+            using var slice = fixture.Log.Read(offset, long.MaxValue, 1000, atLeastOneBatch: true, out _);
+            Assert.NotNull(slice);
+            fixture.Log.FindByTimestamp(ManualTime.DefaultNowMs + offset, long.MaxValue);
+        }
+        Assert.InRange(fixture.Disk.Handles, 0, Segments);
+    }
+
+    [Fact]
+    public void Files_that_are_used_least_are_closed_and_those_that_a_reader_holds_stay_readable_when_they_are_deleted()
+    {
+        var fixture = FixtureOf(Segments);
+        fixture.Reopen();
+        fixture.Disk.OpenFiles = new OpenFiles(most: 4);
+        using var held = fixture.Log.Read(0, long.MaxValue, 1000, atLeastOneBatch: true, out _);
+        var expected = fixture.Disk.Content(LogFiles.Path(LogFixture.Folder, 0, LogFiles.LogSuffix));
+        LogFixture.ReadAll(fixture.Log);
+        Assert.InRange(fixture.Disk.Handles, 1, 5);
+        fixture.Log.AdvanceLogStartOffset(fixture.Log.LogEndOffset);
+        fixture.Log.Dispose();
+        fixture.Disk.DeleteFolder(LogFixture.Folder);
+        Assert.Equal(expected, held!.ToArray());
+        Assert.Empty(fixture.Failures);
+    }
+
+    [Fact]
+    public void Records_that_have_gone_while_their_file_was_closed_are_a_fault_and_no_empty_file()
+    {
+        var fixture = FixtureOf(Segments);
+        LogFixture.ReadAll(fixture.Log);
+        while (fixture.Disk.OpenFiles.TryCloseOne())
+        {
+        }
+        Assert.Equal(0, fixture.Disk.Handles);
+        var path = LogFiles.Path(LogFixture.Folder, 0, LogFiles.LogSuffix);
+        fixture.Disk.DeleteFile(path);
+        Assert.Null(fixture.Log.Read(0, long.MaxValue, 1000, atLeastOneBatch: true, out var info));
+        Assert.Equal(ErrorCode.CorruptMessage, info.Error);
+        Assert.True(fixture.Log.NeedsRepair);
+        Assert.False(fixture.Disk.FileExists(path));
+    }
+
+    private static LogFixture FixtureOf(int segments)
+    {
+        var fixture = new LogFixture(new LogSettings { SegmentBytes = 200, IndexIntervalBytes = 0 });
+        for (var i = 0; fixture.Log.SegmentCount < segments; i++) fixture.Append(Batches.Plain(timestampMs: ManualTime.DefaultNowMs + i));
+        return fixture;
+    }
+}
+
+/// <summary>The limit is the process's own, so no other test runs beside this one.</summary>
+[CollectionDefinition(nameof(FileDescriptorLimitTests), DisableParallelization = true)]
+[Collection(nameof(FileDescriptorLimitTests))]
+public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposable
+{
+    private const int DescriptorLimit = 7;
+    private readonly string _directory = Directory.CreateTempSubdirectory("milena-descriptors-").FullName;
+    private readonly List<SafeHandle> _taken = [];
+    private readonly List<Exception> _failures = [];
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => _failures.Add(error);
+
+    [SkippableFact]
+    public void Logs_and_checkpoints_go_on_with_the_descriptors_of_idle_logs_and_without_any_the_disk_is_still_no_broken_one()
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "the number of this limit is Linux's");
+        var environment = new LogEnvironment(PhysicalDisk.Instance, new ManualTime(), new Random(1), this);
+        Assert.True(LogDirectory.TryOpen(_directory, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem), problem);
+        var logs = Enumerable.Range(0, 10).Select(i => directory!.OpenLog(new TopicPartition("orders", i), new LogSettings())).ToList();
+        foreach (var log in logs) log.Append(Batches.Plain(), leaderEpoch: 0);
+        // The runtime loads what these need from files, too.
+        Assert.NotEmpty(LogFixture.ReadAll(logs[0]));
+        directory!.WriteCheckpoints();
+
+        Assert.Equal(0, GetLimit(DescriptorLimit, out var before));
+        Assert.Equal(0, SetLimit(DescriptorLimit, before with { Current = 400 }));
+        try
+        {
+            TakeAll();
+            foreach (var log in logs) log.Append(Batches.Plain(), leaderEpoch: 0);
+            directory.WriteCheckpoints();
+            TakeAll();
+            while (PhysicalDisk.Instance.OpenFiles.TryCloseOne()) TakeAll();
+            Assert.Throws<LogIOException>(directory.WriteCheckpoints);
+            Assert.Throws<LogIOException>(() => logs[0].Read(0, long.MaxValue, 1000, atLeastOneBatch: true, out _));
+        }
+        finally
+        {
+            foreach (var handle in _taken) handle.Dispose();
+            Assert.Equal(0, SetLimit(DescriptorLimit, before));
+        }
+
+        Assert.Empty(_failures);
+        Assert.Equal(2, logs[0].LogEndOffset);
+        Assert.NotEmpty(LogFixture.ReadAll(logs[0]));
+        directory.Close();
+        Assert.Empty(_failures);
+    }
+
+    private void TakeAll()
+    {
+        try
+        {
+            while (true) _taken.Add(
+                File.OpenHandle(Path.Combine(_directory, "taken"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite));
+        }
+        catch (IOException error) when (FileDescriptors.AreExhausted(error))
+        {
+            // That was all of them.
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "getrlimit")]
+    private static partial int GetLimit(int resource, out ResourceLimit limit);
+
+    [LibraryImport("libc", EntryPoint = "setrlimit")]
+    private static partial int SetLimit(int resource, in ResourceLimit limit);
+
+    private record struct ResourceLimit(nuint Current, nuint Maximum);
+}

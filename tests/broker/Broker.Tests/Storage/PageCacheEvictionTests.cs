@@ -1,0 +1,97 @@
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+[Trait("Set", "Full")]
+public sealed class PageCacheEvictionTests
+{
+    private const int MiB = 1 << 20;
+
+    // In bytes from the log's beginning.
+    private readonly List<(long From, long To)> _evicted = [];
+    private long _cached = long.MaxValue;
+
+    [Fact]
+    public void Only_the_newest_records_of_a_follower_stay_in_memory_over_all_segments()
+    {
+        var log = Following(cachedBytes: 10 * MiB, new LogSettings { SegmentBytes = 15 * MiB });
+        var appended = Append(log, batches: 60);
+        Assert.True(log.SegmentCount > 3);
+        Assert.True(_cached >= 10 * MiB, $"Only {_cached} bytes stayed.");
+        // Between two steps as much may be added as a step takes.
+        Assert.InRange(appended - EvictedFromTheBeginning(), 10 * MiB, 19 * MiB);
+    }
+
+    [Fact]
+    public void Who_reads_from_a_follower_finds_in_memory_what_came_meanwhile()
+    {
+        var log = Following(cachedBytes: 0, new LogSettings());
+        for (var i = 0; i < 50; i++)
+        {
+            log.Read(0, long.MaxValue, 1000, atLeastOneBatch: false, out _)?.Dispose();
+            Append(log, batches: 1);
+        }
+        Assert.Empty(_evicted);
+        Append(log, batches: 20);
+        Assert.NotEmpty(_evicted);
+    }
+
+    [Theory]
+    [InlineData(LogSettings.Unlimited, CleanupPolicies.Delete)]
+    [InlineData(0, CleanupPolicies.Compact)]
+    [InlineData(0, CleanupPolicies.Compact | CleanupPolicies.Delete)]
+    public void Nothing_goes_of_a_compacted_topic_or_where_the_system_is_to_decide(long cachedBytes, CleanupPolicies policy)
+    {
+        Append(Following(cachedBytes, new LogSettings { CleanupPolicy = policy }), batches: 50);
+        Assert.Empty(_evicted);
+    }
+
+    [Fact]
+    public void A_real_file_is_the_same_afterwards()
+    {
+        var path = Path.GetTempFileName();
+        var bytes = new byte[3 * MiB];
+        new Random(1).NextBytes(bytes);
+        using (var file = PhysicalDisk.Instance.Open(path, FileOpening.ReadWrite))
+        {
+            file.Write(0, bytes);
+            file.Evict(MiB, MiB);
+            file.Sync();
+            file.Evict(0, bytes.Length);
+        }
+        Assert.Equal(bytes, File.ReadAllBytes(path));
+        File.Delete(path);
+    }
+
+    private Log Following(long cachedBytes, LogSettings settings)
+    {
+        var fixture = new LogFixture();
+        var log = Log.Open(
+            Path.GetFullPath("/data/followed-0"), settings, fixture.Environment with { CachedBytes = cachedBytes }, new LogRecovery(true, 0, 0));
+        fixture.Disk.Evicted = (path, position, length) =>
+        {
+            // All batches are of one size, with one record each.
+            var start = long.Parse(Path.GetFileNameWithoutExtension(path)) * (log.SizeInBytes / log.LogEndOffset);
+            _evicted.Add((start + position, start + position + length));
+            _cached = Math.Min(_cached, log.SizeInBytes - _evicted[^1].To);
+        };
+        return log;
+    }
+
+    /// <summary>Where the first byte lies that was never evicted.</summary>
+    private long EvictedFromTheBeginning() => _evicted.Order().Aggregate(0L, (end, one) => one.From <= end ? Math.Max(end, one.To) : end);
+
+    private static long Append(Log log, int batches)
+    {
+        for (var i = 0; i < batches; i++)
+        {
+            var batch = Batches.Plain(valueBytes: MiB);
+            RecordBatchHeader.SetBaseOffset(batch, log.LogEndOffset);
+            Assert.Equal(ErrorCode.None, log.AppendAsFollower(batch).Error);
+            log.EvictFollowed(batch.Length);
+        }
+        return log.SizeInBytes;
+    }
+}

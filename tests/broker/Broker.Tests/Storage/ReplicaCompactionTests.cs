@@ -1,0 +1,222 @@
+using System.Text;
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+/// <summary>
+/// Seeded histories of a partition on two brokers that each compact their own log, while transactions are open, records wait to be committed and the
+/// leader changes.
+/// </summary>
+public sealed class ReplicaCompactionTests
+{
+    private const int Steps = 400;
+
+    public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 20, nightly: 3_000));
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Both_give_readers_of_committed_records_the_state_that_was_written(int seed)
+    {
+        var run = new Run(seed);
+        for (var step = 0; step < Steps; step++) run.Step();
+        run.CatchUp();
+        run.AssertBothHoldWhatWasWritten();
+        Assert.InRange(run.Passes, 1, Steps);
+    }
+
+    /// <param name="ProducerId">-1 where the batch is no part of a transaction.</param>
+    /// <param name="Commits">Null for records; what a marker says.</param>
+    private sealed record Written(long Offset, long ProducerId, bool? Commits, string Key, string? Value);
+
+    private sealed class Run
+    {
+        private const long Hour = 3_600_000;
+
+        private readonly Random _random;
+        private readonly CleanerSettings _settings;
+        private readonly HashSet<long> _open = [];
+        private LogFixture _leader;
+        private LogFixture _follower;
+        private List<Written> _written = [];
+        private int _epoch;
+        private int _values;
+
+        public Run(int seed)
+        {
+            _random = new Random(seed);
+            _settings = new CleanerSettings { DedupeBufferSize = _random.Next(4, 60) * OffsetMap.EntryBytes };
+            (_leader, _follower) = (Replica(seed), Replica(seed + 1));
+        }
+
+        public int Passes { get; private set; }
+
+        public void Step()
+        {
+            switch (_random.Next(20))
+            {
+                case < 8:
+                    Write(producerId: -1);
+                    break;
+                case < 11:
+                    Write(_random.Next(3));
+                    break;
+                case < 13:
+                    EndOne();
+                    break;
+                case < 16:
+                    Copy(_random.Next(1, 600));
+                    break;
+                case 16:
+                    Clean(_random.Next(2) == 0 ? _leader : _follower);
+                    break;
+                case 17:
+                    (_random.Next(2) == 0 ? _leader : _follower).Log.Roll();
+                    break;
+                case 18:
+                    CatchUp();
+                    AssertBothHoldWhatWasWritten();
+                    break;
+                case 19 when _random.Next(2) == 0:
+                    // More than delete.retention.ms, however far the follower is behind.
+                    AdvanceMs(Hour);
+                    break;
+                default:
+                    ChangeLeader();
+                    break;
+            }
+        }
+
+        public void CatchUp()
+        {
+            do Copy(1000);
+            while (_follower.Log.LogEndOffset != _leader.Log.LogEndOffset);
+        }
+
+        public void AssertBothHoldWhatWasWritten()
+        {
+            foreach (var replica in (LogFixture[])[_leader, _follower])
+            {
+                var log = replica.Log;
+                var stable = log.LastStableOffset(log.HighWatermark);
+                Assert.Equal(StateOf(Committed(_written).Where(record => record.Offset < stable)), StateOf(Read(log, stable)));
+            }
+        }
+
+        private static LogFixture Replica(int seed)
+        {
+            var random = new Random(seed);
+            return new LogFixture(
+                new LogSettings
+                {
+                    CleanupPolicy = CleanupPolicies.Compact,
+                    SegmentBytes = random.Next(600, 2500),
+                    IndexIntervalBytes = random.Next(300),
+                    DeleteRetentionMs = Hour / 2,
+                },
+                seed);
+        }
+
+        private void Write(long producerId)
+        {
+            using var builder = producerId < 0
+                ? new RecordBatchBuilder()
+                : new RecordBatchBuilder { ProducerId = producerId, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
+            var records = Enumerable.Range(0, _random.Next(1, 4))
+                .Select(_ => (Key: $"key {_random.Next(12)}", Value: _random.Next(4) == 0 ? null : $"value {_values++}")).ToList();
+            foreach (var (key, value) in records) builder.Add(
+                _leader.Environment.NowMs, Encoding.ASCII.GetBytes(key), value is null ? null : Encoding.ASCII.GetBytes(value));
+            var first = Append(builder.Build());
+            _written.AddRange(records.Select((record, i) => new Written(first + i, producerId, Commits: null, record.Key, record.Value)));
+            if (producerId >= 0) _open.Add(producerId);
+        }
+
+        private void EndOne()
+        {
+            if (_open.Count == 0) return;
+            var (producerId, commits) = (_open.Order().First(), _random.Next(2) == 0);
+            _open.Remove(producerId);
+            _written.Add(
+                new Written(Append(Batches.Marker(producerId, 0, commits, timestampMs: _leader.Environment.NowMs)), producerId, commits, "", null));
+        }
+
+        // Sequences are not what this is about.
+        private long Append(byte[] batch)
+        {
+            var result = _leader.Append(batch, _epoch, AppendOrigin.Coordinator);
+            Assert.True(result.Error == ErrorCode.None, result.Message);
+            return result.BaseOffset;
+        }
+
+        private void Copy(int maxBytes)
+        {
+            new LogCopy(_leader.Log, _follower.Log).Step(maxBytes);
+            var committed = Math.Max(_leader.Log.HighWatermark, Math.Min(_leader.Log.LogEndOffset, _follower.Log.LogEndOffset));
+            _leader.Log.OnHighWatermark(committed);
+            _follower.Log.OnHighWatermark(Math.Max(_follower.Log.HighWatermark, Math.Min(committed, _follower.Log.LogEndOffset)));
+        }
+
+        private void Clean(LogFixture replica)
+        {
+            if (replica.Log.FindCleanable() is not { } cleanable) return;
+            using var cleaning = new LogCleaning(
+                replica.Log, cleanable, _settings, new CleanerThrottle(replica.Time, () => double.MaxValue, CancellationToken.None));
+            Assert.NotNull(cleaning.Run());
+            Passes++;
+        }
+
+        private void ChangeLeader()
+        {
+            if (_follower.Log.LogEndOffset < _leader.Log.HighWatermark || !LogCopy.IsPartOf(_follower.Log, _leader.Log)) return;
+            (_leader, _follower) = (_follower, _leader);
+            _leader.Log.AssignLeaderEpoch(++_epoch);
+            _written = _written.FindAll(record => record.Offset < _leader.Log.LogEndOffset);
+            _open.Clear();
+            foreach (var record in _written.Where(record => record.ProducerId >= 0))
+            {
+                if (record.Commits is null) _open.Add(record.ProducerId);
+                else _open.Remove(record.ProducerId);
+            }
+        }
+
+        private void AdvanceMs(long ms)
+        {
+            _leader.Time.AdvanceMs(ms);
+            _follower.Time.AdvanceMs(ms);
+        }
+
+        private static IEnumerable<Written> Committed(List<Written> written) => written.Where((record, i) =>
+            record.Commits is null
+                && (record.ProducerId < 0
+                    || written.Skip(i).FirstOrDefault(later => later.ProducerId == record.ProducerId && later.Commits is not null)?.Commits == true));
+
+        private static List<Written> Read(Log log, long stable)
+        {
+            var aborted = new CleanerTransactions(log.AbortedTransactions(0, stable));
+            var records = new List<Written>();
+            LogReplay.Run(log, log.LogStartOffset, stable, (in RecordBatchHeader header, in RecordView record) =>
+            {
+                if (!aborted.IsAborted(header)) records.Add(
+                    new Written(
+                        header.BaseOffset + record.OffsetDelta,
+                        -1,
+                        null,
+                        Encoding.ASCII.GetString(record.Key),
+                        record.HasValue ? Encoding.ASCII.GetString(record.Value) : null));
+            });
+            return records;
+        }
+
+        private static SortedDictionary<string, string> StateOf(IEnumerable<Written> records)
+        {
+            var state = new SortedDictionary<string, string>(StringComparer.Ordinal);
+            foreach (var record in records)
+            {
+                if (record.Value is null) state.Remove(record.Key);
+                else state[record.Key] = record.Value;
+            }
+            return state;
+        }
+    }
+}

@@ -1,0 +1,193 @@
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+/// <summary>A log under the name of one that is gone: the directory's files know partitions by name, and must not mix them up.</summary>
+public sealed class ReusedLogNameTests : IDiskErrorSink
+{
+    private static readonly TopicPartition Orders = new("orders", 0);
+
+    private readonly FaultyDisk _disk = new();
+
+    [Fact]
+    public void A_log_that_follows_a_deleted_one_is_whole_after_a_crash()
+    {
+        var directory = Load();
+        var old = Fill(directory, 10);
+        old.AdvanceLogStartOffset(7);
+        old.OnHighWatermark(10);
+        directory.WriteCheckpoints();
+        directory.DeleteLog(Orders);
+        Fill(directory, 3).Flush();
+        using var next = LoadAfterCrash(directory);
+        Assert.Equal((0, 3, 0), (next.Logs[Orders].LogStartOffset, next.Logs[Orders].LogEndOffset, next.Logs[Orders].HighWatermark));
+    }
+
+    [Fact]
+    public void A_log_that_follows_one_whose_process_died_starts_at_its_beginning()
+    {
+        var directory = Load();
+        Fill(directory, 10).AdvanceLogStartOffset(7);
+        directory.WriteCheckpoints();
+        directory.DeleteLog(Orders);
+        using var next = LoadAfterCrash(directory);
+        var log = next.OpenLog(Orders, new LogSettings());
+        Assert.Equal((0, 0), (log.LogStartOffset, log.LogEndOffset));
+    }
+
+    [Fact]
+    public void A_copy_that_a_deleted_topic_has_left_is_not_gone_on_with_for_the_next_topic()
+    {
+        using var directory = Load();
+        using var target = Load("/data2");
+        new LogCopy(Fill(directory, 5), target.OpenFuture(Orders, Guid.NewGuid(), new LogSettings())).Finish(1000);
+        directory.DeleteLog(Orders);
+        var log = directory.OpenLog(Orders, new LogSettings());
+        for (var i = 0; i < 8; i++) log.Append(Batches.Plain(valueBytes: 50), 0);
+        new LogCopy(log, target.OpenFuture(Orders, Guid.NewGuid(), new LogSettings())).Finish(1000);
+        Assert.Equal(LogFixture.ReadAll(log), LogFixture.ReadAll(target.PromoteFuture(log, new LogSettings())));
+    }
+
+    [Fact]
+    public void A_flush_that_outlasts_its_deleted_log_leaves_the_epochs_of_the_next_one()
+    {
+        var directory = Load();
+        var deleted = Fill(directory, 1);
+        deleted.Append(Batches.Plain(), 7);
+        WhileFlushing(deleted, () =>
+        {
+            directory.DeleteLog(Orders);
+            Fill(directory, 3).Flush();
+        });
+        directory.Close();
+        using var next = Load();
+        Assert.Equal([new EpochStart(0, 0)], next.Logs[Orders].LeaderEpochs.Starts.AsEnumerable());
+    }
+
+    [Fact]
+    public void A_flush_that_outlasts_its_deleted_log_hides_no_record_of_the_next_one()
+    {
+        const int records = 20;
+        using var directory = Load();
+        var settings = new LogSettings { IndexIntervalBytes = 0 };
+        var log = directory.OpenLog(Orders, settings);
+        for (var i = 0; i < records; i++) log.Append(Batches.Plain(), 0);
+        WhileFlushing(log, () =>
+        {
+            directory.DeleteLog(Orders);
+            log = directory.OpenLog(Orders, settings);
+            for (var i = 0; i < records; i++) log.Append(Batches.Plain(valueBytes: 500), 0);
+            log.Roll();
+            log.Flush();
+        });
+        for (var offset = 0; offset < records; offset++)
+        {
+            using var slice = log.Read(offset, long.MaxValue, 1, atLeastOneBatch: true, out var info);
+            Assert.Equal(offset, info.Start.Offset);
+            Assert.NotNull(slice);
+        }
+    }
+
+    [Fact]
+    public void A_log_that_starts_over_earlier_is_whole_after_a_crash()
+    {
+        var directory = Load();
+        var log = Fill(directory, 10);
+        log.AdvanceLogStartOffset(7);
+        directory.WriteCheckpoints();
+        log.TruncateFullyAndStartAt(0);
+        log.Flush();
+        directory.LowerCheckpoints(log);
+        Fill(directory, 5).Flush();
+        using var next = LoadAfterCrash(directory);
+        Assert.Equal((0, 5), (next.Logs[Orders].LogStartOffset, next.Logs[Orders].LogEndOffset));
+    }
+
+    [Fact]
+    public void Records_that_take_the_place_of_committed_ones_are_not_committed_after_a_crash()
+    {
+        var directory = Load();
+        for (var i = 0; i < 10; i++) Fill(directory, 1).OnHighWatermark(i + 1);
+        directory.WriteCheckpoints();
+        var log = directory.Logs[Orders];
+        log.TruncateTo(4);
+        log.Flush();
+        directory.LowerCheckpoints(log);
+        Fill(directory, 10).Flush();
+        using var next = LoadAfterCrash(directory);
+        Assert.Equal((14, 4), (next.Logs[Orders].LogEndOffset, next.Logs[Orders].HighWatermark));
+    }
+
+    [Fact]
+    public void What_is_committed_outlives_an_orderly_stop()
+    {
+        var directory = Load();
+        Fill(directory, 10).OnHighWatermark(8);
+        directory.Close();
+        using var next = Load();
+        Assert.Equal(8, next.Logs[Orders].HighWatermark);
+    }
+
+    [Fact]
+    public void A_process_that_ends_before_it_has_loaded_its_logs_leaves_them_as_clean_as_it_found_them()
+    {
+        Load().Close(brokerEpoch: 42);
+        var waiting = Open();
+        waiting.Dispose();
+        var registered = Open();
+        Assert.Equal((true, 42), (registered.WasCleanShutdown, registered.PreviousBrokerEpoch));
+        registered.Registered(brokerEpoch: 43);
+        registered.Dispose();
+        using var loaded = Load();
+        Assert.Equal((true, 43), (loaded.WasCleanShutdown, loaded.PreviousBrokerEpoch));
+        loaded.Registered(brokerEpoch: 44);
+        loaded.Dispose();
+        using var killed = Open();
+        Assert.False(killed.WasCleanShutdown);
+    }
+
+    void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail($"{logDirectory}: {error}");
+
+    /// <summary>Does something while the flush of a log waits for the disk. The flush may fail then.</summary>
+    private void WhileFlushing(Log log, Action action)
+    {
+        _disk.Fault = (operation, path) =>
+        {
+            if (operation != DiskOperation.Sync || !path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)) return;
+            _disk.Fault = null;
+            action();
+        };
+        _ = Record.Exception(() => log.Flush());
+        Assert.Null(_disk.Fault);
+    }
+
+    private static Log Fill(LogDirectory directory, int records)
+    {
+        var log = directory.OpenLog(Orders, new LogSettings());
+        log.Append(Batches.Plain(records), 0);
+        return log;
+    }
+
+    private LogDirectory LoadAfterCrash(LogDirectory directory)
+    {
+        directory.Dispose();
+        _disk.Crash(new Random(1));
+        return Load();
+    }
+
+    private LogDirectory Load(string path = "/data")
+    {
+        var directory = Open(path);
+        directory.LoadLogs(_ => new LogSettings(), 1);
+        return directory;
+    }
+
+    private LogDirectory Open(string path = "/data")
+    {
+        var environment = new LogEnvironment(_disk, new ManualTime(), new Random(1), this);
+        Assert.True(LogDirectory.TryOpen(path, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem), problem);
+        return directory!;
+    }
+}

@@ -1,0 +1,84 @@
+using System.Collections.Concurrent;
+using Milena.Tier;
+
+namespace Milena.Broker.Tests.Storage.Tiering;
+
+/// <summary>A store in memory that fails in every way that stores do, as long as it is told to.</summary>
+internal sealed class FaultyStore(Random random) : ITierStore
+{
+    private int _reads;
+
+    public ConcurrentDictionary<string, byte[]> Objects { get; } = new();
+
+    public int Reads => _reads;
+
+    /// <summary>How many of ten operations fail.</summary>
+    public int Faults { get; set; }
+
+    public async Task PutAsync(string name, Stream content, CancellationToken cancellation)
+    {
+        using var copy = new MemoryStream();
+        await content.CopyToAsync(copy, cancellation);
+        var bytes = copy.ToArray();
+        switch (Fault(5))
+        {
+            case 0:
+                throw new IOException("refused");
+            case 1:
+                Objects[name] = bytes[..(bytes.Length / 2)];
+                throw new IOException("broken off");
+            case 2:
+                Objects[name] = bytes[..(bytes.Length / 2)];
+                return;
+            case 3:
+                bytes[random.Next(bytes.Length)] ^= 1;
+                Objects[name] = bytes;
+                return;
+            case 4:
+                Objects[name] = bytes;
+                throw new TimeoutException("the answer is lost");
+        }
+
+        Objects[name] = bytes;
+    }
+
+    public Task<int> ReadAsync(string name, long position, Memory<byte> destination, CancellationToken cancellation)
+    {
+        Interlocked.Increment(ref _reads);
+        FailSometimes();
+        var left = Objects.TryGetValue(name, out var bytes)
+            ? bytes.AsMemory((int)Math.Min(position, bytes.Length))
+            : throw new FileNotFoundException(name);
+        var read = left[..Math.Min(left.Length, destination.Length)];
+        read.CopyTo(destination);
+        return Task.FromResult(read.Length);
+    }
+
+    public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation)
+    {
+        FailSometimes();
+        return Task.FromResult<IReadOnlyList<StoredObject>>(
+            [
+                .. Objects.Where(one => one.Key.StartsWith(prefix, StringComparison.Ordinal))
+                    .Select(one => new StoredObject(one.Key, one.Value.Length))
+            ]);
+    }
+
+    public Task DeleteAsync(string name, CancellationToken cancellation)
+    {
+        FailSometimes();
+        Objects.TryRemove(name, out _);
+        return Task.CompletedTask;
+    }
+
+    public void Dispose()
+    {
+    }
+
+    private void FailSometimes()
+    {
+        if (Fault(1) == 0) throw new IOException("no answer");
+    }
+
+    private int Fault(int kinds) => random.Next(10) < Faults ? random.Next(kinds) : -1;
+}

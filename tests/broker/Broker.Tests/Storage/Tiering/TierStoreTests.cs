@@ -1,0 +1,175 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Milena.Connectors.Tests.S3;
+using Milena.ObjectStorage;
+using Milena.Storage;
+using Milena.Tier;
+
+namespace Milena.Broker.Tests.Storage.Tiering;
+
+/// <summary>What copying relies on, of folders and of buckets alike.</summary>
+[Trait("Set", "Full")]
+public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectServer>, IDisposable
+{
+    private const string Folder = "folder";
+    private const string Bucket = "bucket";
+    private const int Large = ObjectStorage.Bucket.PartBytes + 1000;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-tier-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [SkippableTheory]
+    [InlineData(Folder)]
+    [InlineData(Bucket)]
+    public async Task Objects_are_read_in_pieces_listed_replaced_and_deleted(string kind)
+    {
+        using var store = kind == Folder ? new FolderTierStore(_folder) : (ITierStore)await OpenAsync();
+        var bytes = new byte[Large];
+        new Random(1).NextBytes(bytes);
+        await PutAsync(store, "a/0/large", bytes);
+        await PutAsync(store, "a/0/small", [1, 2, 3]);
+        await PutAsync(store, "a/1/other", [1]);
+        await PutAsync(store, "ab/0/other", []);
+        await PutAsync(store, "a/0/small", [4, 5]);
+
+        var piece = new byte[3000];
+        Assert.Equal(3000, await store.ReadAsync("a/0/large", ObjectStorage.Bucket.PartBytes - 2000, piece, default));
+        Assert.Equal(bytes[^3000..], piece);
+        Assert.Equal(2, await store.ReadAsync("a/0/small", 0, piece, default));
+        Assert.Equal(new byte[] { 4, 5 }, piece[..2]);
+        Assert.Equal(0, await store.ReadAsync("a/0/small", 2, piece, default));
+        await Assert.ThrowsAsync<FileNotFoundException>(() => store.ReadAsync("a/2/missing", 0, piece, default));
+
+        Assert.Equal(
+            [new StoredObject("a/0/large", Large), new StoredObject("a/0/small", 2), new StoredObject("a/1/other", 1)],
+            (await store.ListAsync("a/", default)).OrderBy(one => one.Name, StringComparer.Ordinal));
+        await store.DeleteAsync("a/0/small", default);
+        await store.DeleteAsync("a/0/small", default);
+        await store.DeleteAsync("a/2/missing", default);
+        Assert.Equal(["a/0/large"], (await store.ListAsync("a/0/", default)).Select(one => one.Name));
+        Assert.Empty(await store.ListAsync("b/", default));
+    }
+
+    [SkippableFact]
+    public async Task Parts_of_an_object_that_cannot_be_sent_are_removed()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        using var proxy = new Connectors.Tests.S3.FaultyStore(bucket.Url)
+        {
+            Fault = (_, path) => path.Contains("partNumber=2", StringComparison.Ordinal) ? (500, "InternalError") : null
+        };
+        using var store = StoreOf(bucket.Name, proxy.Url);
+        await Assert.ThrowsAsync<StoreException>(() => PutAsync(store, "a/large", new byte[Large]));
+        Assert.Contains(proxy.Requests, request => request.Contains("partNumber=1", StringComparison.Ordinal));
+        Assert.Empty(proxy.Unfinished);
+        Assert.Empty(await bucket.KeysAsync());
+    }
+
+    [Fact]
+    public Task A_folder_that_is_away_is_told_of_once()
+    {
+        var away = _folder + ".away";
+        return CheckAsync(new FolderTierStore(_folder), () => Directory.Move(_folder, away), () => Directory.Move(away, _folder));
+    }
+
+    [SkippableTheory]
+    [InlineData("refuses")]
+    [InlineData("lists alone")]
+    [InlineData("is silent")]
+    public async Task A_bucket_that_cannot_be_used_is_told_of_once(string trouble)
+    {
+        using var bucket = await server.CreateBucketAsync();
+        using var proxy = new Connectors.Tests.S3.FaultyStore(bucket.Url);
+        var gate = new TaskCompletionSource();
+        await CheckAsync(
+            StoreOf(bucket.Name, proxy.Url),
+            () =>
+            {
+                proxy.Gate = trouble == "is silent" ? gate.Task : proxy.Gate;
+                proxy.Fault = (_, path) =>
+                    trouble == "is silent" || (trouble == "lists alone" && path.Contains("list-type", StringComparison.Ordinal))
+                        ? null
+                        : (503, "SlowDown");
+            },
+            () =>
+            {
+                proxy.Fault = (_, _) => null;
+                gate.SetResult();
+            },
+            isAway: trouble != "lists alone");
+    }
+
+    /// <summary>Many partitions ask at once for what they have in the store, while it is away and when it is back.</summary>
+    private static async Task CheckAsync(ITierStore store, Action breakIt, Action mendIt, bool isAway = true)
+    {
+        var log = new Lines();
+        using var watched = new WatchedTierStore(store, () => { }, TimeSpan.FromSeconds(1), TimeProvider.System, log);
+        await PutAsync(store, "a/0", [1]);
+        breakIt();
+        await Task.WhenAll(
+            Enumerable.Range(0, 20).Select(_ => Assert.ThrowsAsync<TierStoreException>(() => watched.ReadAsync("a/0", 0, new byte[1], default))));
+        await Record.ExceptionAsync(() => watched.CheckAsync(default));
+        Assert.NotNull(watched.Trouble);
+        Assert.Equal(isAway, watched.IsAway);
+        Assert.Contains("cannot be used", Assert.Single(log.All), StringComparison.Ordinal);
+        mendIt();
+        var began = TimeProvider.System.GetTimestamp();
+        while (watched.Trouble is { } trouble)
+        {
+            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}: a store that works, and not: {trouble}");
+            try
+            {
+                await watched.ReadAsync("a/0", 0, new byte[1], default);
+                await watched.CheckAsync(default);
+            }
+            catch (TierStoreException)
+            {
+                // A busy machine can take longer than the second that the store has here.
+            }
+        }
+
+        Assert.Contains("can be used again", log.All.Last(), StringComparison.Ordinal);
+    }
+
+    private static Task PutAsync(ITierStore store, string name, byte[] bytes) => store.PutAsync(name, new MemoryStream(bytes), default);
+
+    private static BucketTierStore StoreOf(string bucket, string url) => new(new S3Bucket(
+        new S3Settings
+        {
+            Bucket = bucket,
+            Prefix = "some/where/",
+            Url = url,
+            Region = "us-west-2",
+            KeyId = ObjectServer.Key,
+            Secret = ObjectServer.Key,
+            Retries = 0,
+            PageSize = 2,
+        },
+        new S3SettingNames("", "", "", "")));
+
+    private async Task<BucketTierStore> OpenAsync()
+    {
+        using var bucket = await server.CreateBucketAsync();
+        return StoreOf(bucket.Name, bucket.Url);
+    }
+
+    private sealed class Lines : ILogger
+    {
+        public ConcurrentQueue<string> All { get; } = [];
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter) => All.Enqueue(formatter(state, exception));
+    }
+}

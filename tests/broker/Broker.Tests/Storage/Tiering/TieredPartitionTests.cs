@@ -1,0 +1,303 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+using Milena.Tier;
+
+namespace Milena.Broker.Tests.Storage.Tiering;
+
+/// <summary>A log of which only the newest segments are on the disk holds the same records as one that keeps them all.</summary>
+[Trait("Set", "Full")]
+public sealed class TieredPartitionTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly Guid Topic = Guid.NewGuid();
+
+    private static readonly LogSettings Settings = new()
+    {
+        RemoteStorageEnable = true,
+        SegmentBytes = 600,
+        IndexIntervalBytes = 100,
+        LocalRetentionMs = 50,
+        RetentionMs = LogSettings.Unlimited,
+        FileDeleteDelayMs = 0,
+    };
+
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestProfile.IsNightly ? 2000 : 30)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task Every_record_is_read_back_whatever_happens_to_leaders_and_store(int seed)
+    {
+        var random = new Random(seed);
+        var fixture = new LogFixture(Settings, seed);
+        var store = new FaultyStore(random);
+        // The records by their base offsets: what a log without a store would hold.
+        var kept = new SortedDictionary<long, byte[]>();
+        var epoch = 0;
+        fixture.Log.AssignLeaderEpoch(epoch);
+        TieredPartition? tier = null;
+        for (var step = 0; step < 150; step++)
+        {
+            store.Faults = step / 30 % 2 == 0 ? 3 : 0;
+            switch (random.Next(12))
+            {
+                case < 5:
+                    var batch = Batches.Plain(random.Next(1, 5), random.Next(1, 100), fixture.Time.NowMs);
+                    var appended = fixture.Append(batch, epoch);
+                    Assert.Equal(ErrorCode.None, appended.Error);
+                    kept[appended.BaseOffset] = LogFixture.ReadAll(fixture.Log, appended.BaseOffset);
+                    fixture.Time.AdvanceMs(10);
+                    break;
+                case < 9:
+                    await CopyAsync();
+                    break;
+                case 9:
+                    // Only a leader that knows the store deletes, and only what is there.
+                    fixture.Log.DeleteExpiredSegments(Math.Min(fixture.Log.RecoveryPoint, tier?.CopiedTo ?? 0));
+                    break;
+                case 10:
+                    fixture.CrashAndReopen();
+                    ChangeLeader();
+                    break;
+                default:
+                    // An unclean election: the next leader lacks some of what was committed and copied.
+                    if (random.Next(3) == 0) fixture.Log.TruncateTo(random.NextInt64(fixture.Log.LogStartOffset, fixture.Log.LogEndOffset + 1));
+                    fixture.Log.Flush();
+                    ChangeLeader();
+                    break;
+            }
+        }
+
+        store.Faults = 0;
+        Assert.Equal(kept.Values.SelectMany(bytes => bytes), await ReadAllAsync(fixture.Log, await OpenAsync(store, fixture, epoch)));
+
+        void ChangeLeader()
+        {
+            foreach (var lost in kept.Keys.Where(offset => offset >= fixture.Log.LogEndOffset).ToList()) kept.Remove(lost);
+            tier = null;
+            fixture.Log.AssignLeaderEpoch(++epoch);
+        }
+
+        async Task CopyAsync()
+        {
+            fixture.Log.Flush();
+            try
+            {
+                tier ??= await OpenAsync(store, fixture, epoch);
+                while (await tier.CopyNextAsync(fixture.Log, fixture.Log.RecoveryPoint, CancellationToken.None)) ;
+                await tier.ExpireAsync(fixture.Log, CancellationToken.None);
+            }
+            catch (Exception e) when (store.Faults > 0 && e is IOException or TimeoutException or InvalidDataException)
+            {
+                // The next step goes on, with this leader or another one.
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Aborted_transactions_and_timestamps_are_found_in_the_store()
+    {
+        var fixture = new LogFixture(Settings);
+        fixture.Append(Batches.Plain(3, timestampMs: fixture.Time.NowMs));
+        fixture.Append(Batches.Idempotent(7, 0, 0, records: 2, transactional: true, timestampMs: fixture.Time.NowMs + 100));
+        fixture.Append(Batches.Marker(7, 0, commit: false, timestampMs: fixture.Time.NowMs + 100), origin: AppendOrigin.Coordinator);
+        fixture.Append(Batches.Plain(1, timestampMs: fixture.Time.NowMs + 200));
+        var tier = await MoveAllAsync(fixture, new FaultyStore(fixture.Random));
+        var found = await ReadAsync(tier, 0, fixture.Log.LogStartOffset);
+        Assert.Equal((7, 3), (Assert.Single(found.Aborted).ProducerId, found.Aborted[0].FirstOffset));
+        Assert.Empty((await ReadAsync(tier, 6, fixture.Log.LogStartOffset)).Aborted);
+        var late = await tier.FindByTimestampAsync(fixture.Time.NowMs - Day + 101, fixture.Log.LogStartOffset, CancellationToken.None);
+        Assert.Equal(4, late.Offset);
+    }
+
+    [Fact]
+    public async Task What_retention_has_outlived_is_deleted_in_the_store()
+    {
+        var fixture = new LogFixture(Settings with { RetentionMs = 3 * Day });
+        var store = new FaultyStore(fixture.Random);
+        for (var i = 0; i < 10; i++) fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
+        var tier = await MoveAllAsync(fixture, store);
+        Assert.Equal(0, tier.StartOffset(fixture.Log.LogStartOffset));
+        await tier.ExpireAsync(fixture.Log, CancellationToken.None);
+        Assert.NotEmpty(store.Objects);
+        fixture.Time.AdvanceMs((2 * Day) + 10);
+        await tier.ExpireAsync(fixture.Log, CancellationToken.None);
+        Assert.Empty(store.Objects);
+        Assert.Equal(50, tier.StartOffset(fixture.Log.LogStartOffset));
+        Assert.Null(tier.Read(49, 50, 1000, atLeastOneBatch: true));
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(17)]
+    [InlineData(50)]
+    public async Task A_mark_deletes_the_records_below_it_for_later_leaders_too_and_no_others(int offset)
+    {
+        var fixture = new LogFixture(Settings);
+        var store = new FaultyStore(fixture.Random);
+        for (var i = 0; i < 10; i++) fixture.Append(Batches.Plain(5, 40, fixture.Time.NowMs));
+        var before = await MoveAllAsync(fixture, store);
+        TierStart[] marks = [new(2, before.LeaderEpoch), new(offset, before.LeaderEpoch)];
+        foreach (var mark in marks) store.Objects[mark.Name(TierObject.FolderOf(Topic, 0))] = [0];
+        await (await OpenAsync(store, fixture, before.LeaderEpoch + 1)).ExpireAsync(fixture.Log, CancellationToken.None);
+        Assert.Equal(1 + (2 * before.Map.Parts.Count(part => part.To > offset)), store.Objects.Count);
+        var tier = await OpenAsync(store, fixture, before.LeaderEpoch + 2);
+        Assert.Equal(offset, tier.StartOffset(50));
+        Assert.Null(tier.Read(offset - 1, 50, 1000, atLeastOneBatch: true));
+        for (var at = offset; at < 50; at++) Assert.False((await ReadAsync(tier, at, 50)).Records.IsEmpty);
+    }
+
+    [Fact]
+    public async Task An_unfinished_object_stays_while_it_may_be_the_only_copy_of_records_above_the_deleted_ones()
+    {
+        var fixture = new LogFixture(Settings);
+        var store = new FaultyStore(fixture.Random);
+        fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
+        store.Objects[new TierObject(0, 5, 0, 0, fixture.Time.NowMs, 1).RecordsName(TierObject.FolderOf(Topic, 0))] = [0];
+        var tier = await OpenAsync(store, fixture, 0);
+        fixture.Log.AdvanceLogStartOffset(3);
+        await tier.ExpireAsync(fixture.Log, CancellationToken.None);
+        Assert.Single(store.Objects);
+        fixture.Log.AdvanceLogStartOffset(5);
+        await tier.ExpireAsync(fixture.Log, CancellationToken.None);
+        Assert.Empty(store.Objects);
+    }
+
+    [Fact]
+    public void A_mark_spares_the_records_that_got_the_same_offsets_after_an_unclean_election()
+    {
+        var map = TierMap.Of([new(0, 100, 1, 1, 0, 1), new(40, 90, 2, 2, 0, 1)], new TierStart(80, LeaderEpoch: 1));
+        Assert.Equal((40, 2), (map.StartBelow(90), map.Find(60)!.Value.Object.LeaderEpoch));
+    }
+
+    [Fact]
+    public async Task While_copying_is_off_records_stay_on_the_disk_for_the_whole_retention_and_go_after_those_in_the_store()
+    {
+        var fixture = new LogFixture(Settings with { RetentionMs = 3 * Day });
+        var (log, store) = (fixture.Log, new FaultyStore(fixture.Random));
+        fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
+        var tier = await MoveAllAsync(fixture, store);
+        log.UpdateSettings(log.Settings with { RemoteLogCopyDisable = true });
+        for (var i = 0; i < 5; i++) fixture.Append(Batches.Plain(1, 400, fixture.Time.NowMs));
+        Assert.False(await tier.CopyNextAsync(log, log.LogEndOffset, CancellationToken.None));
+        Assert.Equal(5, tier.ExpendableTo(log));
+
+        fixture.Time.AdvanceMs((2 * Day) + 10);
+        await tier.ExpireAsync(log, CancellationToken.None);
+        Assert.Empty(store.Objects);
+        Assert.Equal(0, log.DeleteExpiredSegments(tier.ExpendableTo(log)));
+        fixture.Time.AdvanceMs(Day);
+        log.DeleteExpiredSegments(tier.ExpendableTo(log));
+        Assert.Equal(10, log.LogStartOffset);
+    }
+
+    [Fact]
+    public async Task A_log_keeps_its_newest_bytes_over_store_and_disk()
+    {
+        var fixture = new LogFixture(Settings with { RetentionBytes = 3000 });
+        var store = new FaultyStore(fixture.Random);
+        for (var i = 0; i < 20; i++) fixture.Append(Batches.Plain(1, 400, fixture.Time.NowMs));
+        var tier = await MoveAllAsync(fixture, store);
+        await tier.ExpireAsync(fixture.Log, CancellationToken.None);
+        Assert.InRange(store.Objects.Where(one => one.Key.EndsWith(".log", StringComparison.Ordinal)).Sum(one => one.Value.Length), 3000, 3600);
+    }
+
+    /// <summary>Without a time after which records are deleted, nothing else would ever delete it.</summary>
+    [Fact]
+    public async Task What_an_interrupted_leader_left_goes_with_the_records_around_it()
+    {
+        var fixture = new LogFixture(Settings with { RetentionBytes = 3000 });
+        var store = new FaultyStore(fixture.Random);
+        for (var i = 0; i < 20; i++) fixture.Append(Batches.Plain(1, 400, fixture.Time.NowMs));
+        var left = new TierObject(0, 1, 0, 0, fixture.Time.NowMs, 100).RecordsName(TierObject.FolderOf(Topic, 0));
+        var newer = new TierObject(18, 19, 0, 0, fixture.Time.NowMs, 100).RecordsName(TierObject.FolderOf(Topic, 0));
+        store.Objects[left] = store.Objects[$"{left}.{Guid.NewGuid():N}.part"] = store.Objects[newer] = new byte[100];
+        var tier = await MoveAllAsync(fixture, store);
+        Assert.True(store.Objects.ContainsKey(left));
+        await tier.ExpireAsync(fixture.Log, CancellationToken.None);
+        Assert.DoesNotContain(store.Objects.Keys, name => name.StartsWith(left, StringComparison.Ordinal));
+        Assert.True(store.Objects.ContainsKey(newer));
+    }
+
+    [Fact]
+    public async Task A_consumer_that_reads_on_gets_several_pieces_by_one_request_and_every_piece_before_a_damaged_one()
+    {
+        const int pieces = 11;
+        var fixture = new LogFixture(Settings with { SegmentBytes = 20 << 20 }, 1);
+        fixture.Log.AssignLeaderEpoch(0);
+        for (var i = 0; i < pieces; i++)
+        {
+            Assert.Equal(ErrorCode.None, fixture.Append(Batches.Plain(1, 600_000, fixture.Time.NowMs), 0).Error);
+        }
+
+        var (all, store) = (LogFixture.ReadAll(fixture.Log, 0), new FaultyStore(new Random(1)));
+        await MoveAllAsync(fixture, store);
+        var (tier, before) = (await OpenAsync(store, fixture, 0, 64 << 20), store.Reads);
+        Assert.Equal(all, await ReadAllAsync(fixture.Log, tier));
+        // The index, two single pieces, and three runs.
+        Assert.Equal(6, store.Reads - before);
+
+        store.Objects.Single(one => one.Key.EndsWith(".log", StringComparison.Ordinal)).Value[(all.Length / pieces * 5) + 1000] ^= 1;
+        tier = await OpenAsync(store, fixture, 0, 64 << 20);
+        foreach (var offset in Enumerable.Range(0, pieces).Where(offset => offset != 5))
+        {
+            var found = await ReadAsync(tier, offset, pieces);
+            Assert.True(found.Records.Span.SequenceEqual(all.AsSpan(all.Length / pieces * offset, all.Length / pieces)));
+        }
+
+        Assert.True(tier.Read(5, pieces, 1, atLeastOneBatch: true)!.Value.Records.IsEmpty);
+    }
+
+    private const long Day = 86_400_000;
+
+    /// <summary>Lets a day pass, after which nothing is left on the disk.</summary>
+    private static async Task<TieredPartition> MoveAllAsync(LogFixture fixture, FaultyStore store)
+    {
+        var tier = await OpenAsync(store, fixture, 0);
+        fixture.Time.AdvanceMs(Day);
+        var end = fixture.Log.LogEndOffset;
+        Assert.Equal(0, fixture.Log.DeleteExpiredSegments(tier.CopiedTo));
+        while (await tier.CopyNextAsync(fixture.Log, end, CancellationToken.None)) ;
+        fixture.Log.DeleteExpiredSegments(tier.CopiedTo);
+        Assert.Equal((end, end), (tier.CopiedTo, fixture.Log.LogStartOffset));
+        return tier;
+    }
+
+    private static Task<TieredPartition> OpenAsync(FaultyStore store, LogFixture fixture, int epoch, int cacheBytes = 1 << 20)
+    {
+        var cache = new TierCache(cacheBytes, TimeProvider.System, NullLogger.Instance);
+        var context = new TierContext(store, cache, fixture.Time, NullLogger.Instance);
+        return TieredPartition.OpenAsync(context, Topic, 0, epoch, fixture.Log, () => { }, CancellationToken.None);
+    }
+
+    /// <summary>As a consumer does: from the first offset, through the store, and on in the log.</summary>
+    private static async Task<byte[]> ReadAllAsync(Log log, TieredPartition tier)
+    {
+        var bytes = new List<byte>();
+        var offset = tier.StartOffset(log.LogStartOffset);
+        while (offset < log.LogStartOffset)
+        {
+            var found = await ReadAsync(tier, offset, log.LogStartOffset);
+            Assert.False(found.IsBehind, $"Nothing at {offset}.");
+            var headers = LogFixture.Headers(found.Records.ToArray());
+            bytes.AddRange(found.Records.ToArray());
+            offset = headers[^1].NextOffset;
+        }
+
+        return [.. bytes, .. LogFixture.ReadAll(log, offset)];
+    }
+
+    private static async Task<TierRecords> ReadAsync(TieredPartition tier, long offset, long localStart)
+    {
+        var began = TimeProvider.System.GetTimestamp();
+        while (true)
+        {
+            var found = tier.Read(offset, localStart, 1, atLeastOneBatch: true)
+                ?? throw new InvalidOperationException($"{offset} is not in the store.");
+            if (found.IsBehind || !found.Records.IsEmpty) return found;
+            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}: the records at {offset}");
+            await Task.Yield();
+        }
+    }
+}

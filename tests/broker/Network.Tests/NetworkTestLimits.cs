@@ -1,6 +1,0 @@
-namespace Milena.Network.Tests;
-
-internal static class NetworkTestLimits
-{
-    public const int MaxRequestBytes = 1 << 20;
-}

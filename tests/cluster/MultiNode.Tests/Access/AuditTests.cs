@@ -1,0 +1,214 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.Time.Testing;
+using Milena.Client;
+using Milena.Node;
+using Milena.Node.Services;
+using Milena.Security;
+using Milena.Security.Auditing;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>A topic tells which client did what, and from where, also over HTTP.</summary>
+public sealed class AuditTests : IDisposable
+{
+    private const string Topic = "who-did-what";
+
+    private readonly TestCertificates _certificates = new();
+
+    public void Dispose() => _certificates.Dispose();
+
+    [Fact]
+    public async Task The_topic_has_changes_refusals_and_failed_logins_and_nothing_about_itself()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, join: "", more:
+        [
+            "--rest-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0",
+            "--set", $"milena.audit.topic={Topic}",
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "super.users=User:ANONYMOUS;Service:connect",
+            "--set", "milena.http.authentication=basic",
+            "--set", "group.initial.rebalance.delay.ms=0",
+            "--set", "offsets.topic.num.partitions=1",
+        ]);
+        await using var client = node.CreateClient();
+        await client.Admin.CreateTopicAsync("orders");
+        await client.Admin.SetScramPasswordAsync("alice", "a secret");
+        await client.Admin.CreateAclsAsync([new AclRule(AclResourceType.Topic, "orders", "User:bob", AclOperation.Read)]);
+        await client.Admin.AlterQuotasAsync(
+            new QuotaEntity("bob", QuotaEntity.Default), new Dictionary<string, double?> { ["producer_byte_rate"] = 1_000_000 });
+        await client.SendAsync("orders", "key", "2 apples");
+        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(http, node.RestAddress!, HttpMethod.Get, "/topics", "alice:a wrong one"));
+        Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(http, node.RestAddress!, HttpMethod.Post, "/topics/orders", "alice:a secret"));
+        Assert.Equal(
+            HttpStatusCode.Forbidden,
+            await StatusAsync(http, node.ConnectAddress!, HttpMethod.Delete, "/connectors/none?token=hidden", "alice:a secret"));
+        await client.Admin.DeleteTopicAsync("orders");
+
+        var events = new List<string>();
+        var whole = new StringBuilder();
+        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        while (!await IsThereAsync(client))
+        {
+            patience.Token.ThrowIfCancellationRequested();
+        }
+
+        await foreach (var record in client.ConsumeAsync<string, string>(Topic, group: "auditors", cancellation: patience.Token))
+        {
+            var json = JsonNode.Parse(record.Value!)!;
+            var data = json["data"]!;
+            Assert.Equal(
+                "application/cloudevents+json; charset=UTF-8",
+                Encoding.UTF8.GetString(record.Headers.Single(header => header.Key == "content-type").Value!));
+            Assert.Equal("127.0.0.1", (string?)data["requestMetadata"]!["clientAddress"]![0]!["ip"]);
+            events.Add(data["authorizationInfo"] is { } decision
+                ? $"{data["authenticationInfo"]!["principal"]} {decision["operation"]} {decision["resourceName"]} {decision["granted"]}"
+                : $"{data["methodName"]} {data["result"]!["status"]}");
+            whole.Append(record.Value);
+            if ((string?)data["methodName"] == "kafka.DeleteTopics")
+            {
+                break;
+            }
+        }
+
+        Assert.Equal(
+        [
+            "User:ANONYMOUS Create orders true",
+            "User:ANONYMOUS Alter kafka-cluster true",
+            "User:ANONYMOUS AlterConfigs kafka-cluster true",
+            "http.Authentication UNAUTHENTICATED",
+            "User:alice Describe orders false",
+            "User:alice Alter kafka-cluster false",
+            "User:ANONYMOUS Delete orders true",
+        ], events.Distinct());
+        Assert.Contains("Connect.DELETE /connectors/{connector}", whole.ToString(), StringComparison.Ordinal);
+        Assert.Contains("\"about\":[\"User:alice\"]", whole.ToString(), StringComparison.Ordinal);
+        Assert.Contains("\"about\":[\"Allow User:bob Read on Literal Topic 'orders' from *\"]", whole.ToString(), StringComparison.Ordinal);
+        Assert.Contains("\"about\":[\"user bob, client-id <default>\"]", whole.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", whole.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("a wrong one", whole.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("hidden", whole.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Events_that_cannot_be_written_wait_for_the_right_and_those_before_a_stop_are_written()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, join: "", more:
+        [
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "allow.everyone.if.no.acl.found=true",
+            "--set", "group.initial.rebalance.delay.ms=0",
+            "--set", "offsets.topic.num.partitions=1",
+        ]);
+        await using var client = node.CreateClient();
+        await client.Admin.CreateTopicAsync(Topic);
+        // The topic is there, and closed to all that a rule does not name.
+        await client.Admin.CreateAclsAsync([Rule(AclOperation.Read)]);
+        var time = new FakeTimeProvider();
+        using var logs = new KeptLogs();
+        var trail = new AuditTrail(Topic, AuditedKinds.Management, time);
+        var service = new AuditService(trail, "cluster", () => node.CreateClient(), () => Task.CompletedTask, time, logs);
+        await service.StartAsync(default);
+        Add("first");
+        await cluster.UntilAsync(() => logs.Messages.Any(line => line.Contains("wait", StringComparison.Ordinal)), "the log tells that events wait");
+        // Refusals have half of the room.
+        const int room = AuditTrail.MaxWaiting / 2;
+        for (var number = 0; number < room + 3; number++)
+        {
+            Add($"{number}");
+        }
+
+        await client.Admin.CreateAclsAsync([Rule(AclOperation.Write)]);
+        // It ends the pause after the failure. The clock is slow, so that the service has a minute.
+        var stopped = service.StopAsync();
+        await cluster.UntilAsync(
+            () =>
+            {
+                time.Advance(TimeSpan.FromMilliseconds(4));
+                return stopped.IsCompleted;
+            },
+            "the service has stopped");
+        await stopped;
+
+        Assert.Contains(
+            "lost: 3 ",
+            Assert.Single(logs.Messages, line => line.Contains($"{Topic} could not be written: ", StringComparison.Ordinal)),
+            StringComparison.Ordinal);
+        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        var names = new List<string?>();
+        await foreach (var record in client.ConsumeAsync<string, string>(Topic, group: "auditors", cancellation: patience.Token))
+        {
+            names.Add((string?)JsonNode.Parse(record.Value!)!["data"]!["authorizationInfo"]!["resourceName"]);
+            if (names.Count == room + 1)
+            {
+                break;
+            }
+        }
+
+        Assert.Equal(["first", .. Enumerable.Range(0, room).Select(number => $"{number}")], names);
+
+        void Add(string topic) =>
+            trail.Add(
+                new AuditEvent.Decision(
+                    trail.Now, "kafka.DeleteTopics", Principal.User("alice"), "10.0.0.1", Operation.Delete, Resource.Topic(topic), IsGranted: false));
+    }
+
+    [Fact]
+    public async Task A_certificate_makes_the_same_user_over_http_as_at_a_listener()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, join: "", more:
+        [
+            "--registry-listen", "127.0.0.1:0",
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "super.users=User:ANONYMOUS",
+            "--set", "milena.http.tls=true",
+            "--set", $"ssl.keystore.location={_certificates.IssueFile("node.pem", "CN=node")}",
+            "--set", $"ssl.truststore.location={_certificates.Authority}",
+            "--set", "ssl.client.auth=required",
+            "--set", "ssl.principal.mapping.rules=RULE:^CN=(.*?),.*$/$1/L",
+        ]);
+        await using var client = node.CreateClient();
+        await client.Admin.CreateTopicAsync("orders");
+        await client.Admin.CreateAclsAsync([new AclRule(AclResourceType.Topic, "orders", "User:alice", AclOperation.Write)]);
+        Assert.Equal(HttpStatusCode.OK, await RegisterAsync(node, "CN=Alice,O=Acme"));
+        Assert.Equal(HttpStatusCode.Forbidden, await RegisterAsync(node, "CN=Bob,O=Acme"));
+        // No rule makes a name of it.
+        Assert.Equal(HttpStatusCode.Unauthorized, await RegisterAsync(node, "O=Acme"));
+        await Assert.ThrowsAsync<HttpRequestException>(() => RegisterAsync(node, null));
+    }
+
+    private static AclRule Rule(AclOperation operation) => new(AclResourceType.Topic, Topic, "User:ANONYMOUS", operation);
+
+    private static async Task<bool> IsThereAsync(MilenaClient client) => (await client.Admin.DescribeTopicsAsync([Topic])).Errors.Count == 0;
+
+    private async Task<HttpStatusCode> RegisterAsync(MilenaNode node, string? subject)
+    {
+        using var certificate = subject is null ? null : _certificates.Issue(subject);
+        using var handler = new SocketsHttpHandler();
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => shown?.Subject == "CN=node";
+        handler.SslOptions.ClientCertificates = certificate is null ? [] : [certificate];
+        using var http = new HttpClient(handler) { Timeout = InProcessCluster.Patience };
+        using var body = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");
+        using var answer = await http.PostAsync(new Uri(node.RegistryAddress!, "/subjects/orders-value/versions"), body);
+        return answer.StatusCode;
+    }
+
+    private static async Task<HttpStatusCode> StatusAsync(HttpClient http, Uri address, HttpMethod method, string path, string login)
+    {
+        using var request = new HttpRequestMessage(method, new Uri(address, path));
+        request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
+        request.Content = method == HttpMethod.Post
+            ? new StringContent("""{"records":[{"value":"MQ=="}]}""", Encoding.UTF8, "application/vnd.kafka.binary.v2+json")
+            : null;
+        using var answer = await http.SendAsync(request);
+        return answer.StatusCode;
+    }
+}

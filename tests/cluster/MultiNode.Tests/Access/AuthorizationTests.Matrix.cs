@@ -1,0 +1,183 @@
+using System.Collections;
+using Milena.Broker;
+using Milena.Model;
+using Milena.Network;
+using Milena.Protocol;
+using Milena.Security;
+using Milena.Security.Rules;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>
+/// Every API, asked by an anonymous client, a user without rights, one with just the right ones, one of whose rights is denied, and an administrator.
+/// </summary>
+[Trait("Set", "Full")]
+public sealed partial class AuthorizationTests
+{
+    /// <summary>
+    /// The API, the rules that its request in <see cref="Requests"/> needs, and the error for a client that lacks the first of them. "hidden" stands
+    /// for APIs that tell such a client nothing, and have no error for it.
+    /// </summary>
+    private const string Matrix = """
+        Produce                       Write Topic secret                                                  TopicAuthorizationFailed
+        Fetch                         Read Topic secret                                                   TopicAuthorizationFailed
+        FetchCompressed               Read Topic secret                                                   TopicAuthorizationFailed
+        ListOffsets                   Describe Topic secret                                               TopicAuthorizationFailed
+        Metadata                      Describe Topic secret                                               TopicAuthorizationFailed
+        OffsetCommit                  Read Group group, Read Topic open                                   GroupAuthorizationFailed
+        OffsetFetch                   Describe Group group                                                GroupAuthorizationFailed
+        FindCoordinator               Describe Group group                                                GroupAuthorizationFailed
+        JoinGroup                     Read Group group                                                    GroupAuthorizationFailed
+        Heartbeat                     Read Group group                                                    GroupAuthorizationFailed
+        LeaveGroup                    Read Group group                                                    GroupAuthorizationFailed
+        SyncGroup                     Read Group group                                                    GroupAuthorizationFailed
+        DescribeGroups                Describe Group group                                                GroupAuthorizationFailed
+        ListGroups                    Describe Group group                                                hidden
+        CreateTopics                  Create Topic new                                                    TopicAuthorizationFailed
+        DeleteTopics                  Delete Topic secret                                                 TopicAuthorizationFailed
+        DeleteRecords                 Delete Topic secret                                                 TopicAuthorizationFailed
+        InitProducerId                Write Topic open                                                    ClusterAuthorizationFailed
+        AddPartitionsToTxn            Write TransactionalId secret, Write Topic open                      TransactionalIdAuthorizationFailed
+        AddOffsetsToTxn               Write TransactionalId secret, Read Group group                      TransactionalIdAuthorizationFailed
+        EndTxn                        Write TransactionalId secret                                        TransactionalIdAuthorizationFailed
+        ReadReplica                   ClusterAction Cluster kafka-cluster                                 ClusterAuthorizationFailed
+        WriteTxnMarkers               ClusterAction Cluster kafka-cluster                                 ClusterAuthorizationFailed
+        TxnOffsetCommit               Write TransactionalId secret, Read Group group, Read Topic open     TransactionalIdAuthorizationFailed
+        DescribeProducers             Read Topic secret                                                   TopicAuthorizationFailed
+        DescribeTransactions          Describe TransactionalId secret                                     TransactionalIdAuthorizationFailed
+        ListTransactions              Describe TransactionalId secret                                     hidden
+        OffsetForLeaderEpoch          Describe Topic secret                                               TopicAuthorizationFailed
+        DescribeConfigs               DescribeConfigs Topic secret                                        TopicAuthorizationFailed
+        AlterConfigs                  AlterConfigs Topic secret                                           TopicAuthorizationFailed
+        AlterReplicaLogDirs           Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        DescribeLogDirs               Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
+        CreatePartitions              Alter Topic secret                                                  TopicAuthorizationFailed
+        DeleteGroups                  Delete Group group                                                  GroupAuthorizationFailed
+        ElectLeaders                  Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        IncrementalAlterConfigs       AlterConfigs Cluster kafka-cluster                                  ClusterAuthorizationFailed
+        AlterPartitionReassignments   Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        ListPartitionReassignments    Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
+        OffsetDelete                  Delete Group group                                                  GroupAuthorizationFailed
+        DescribeQuorum                Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
+        UpdateFeatures                Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        DescribeCluster               Describe Cluster kafka-cluster                                      hidden
+        DescribeMirrors               Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
+        AlterMirror                   Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        CopyGroupOffsets              Read Group group                                                    GroupAuthorizationFailed
+        DescribeScramKeys             Alter Cluster kafka-cluster, ClusterAction Cluster kafka-cluster    ClusterAuthorizationFailed
+        SetScramKeys                  Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        DescribeUserScramCredentials  Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
+        AlterUserScramCredentials     Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        DescribeAcls                  Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
+        CreateAcls                    Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        DeleteAcls                    Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        DescribeClientQuotas          DescribeConfigs Cluster kafka-cluster                               ClusterAuthorizationFailed
+        AlterClientQuotas             AlterConfigs Cluster kafka-cluster                                  ClusterAuthorizationFailed
+        UnregisterBroker              Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        ListConfigResources           DescribeConfigs Cluster kafka-cluster                               ClusterAuthorizationFailed
+        DescribeTopicPartitions       Describe Topic secret                                               TopicAuthorizationFailed
+        AddRaftVoter                  Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        RemoveRaftVoter               Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        ConsumerGroupHeartbeat        Read Group group                                                    GroupAuthorizationFailed
+        ConsumerGroupDescribe         Describe Group group                                                GroupAuthorizationFailed
+        ShareGroupHeartbeat           Read Group group                                                    GroupAuthorizationFailed
+        ShareGroupDescribe            Describe Group group                                                GroupAuthorizationFailed
+        StreamsGroupHeartbeat         Read Group group                                                    GroupAuthorizationFailed
+        StreamsGroupDescribe          Describe Group group                                                GroupAuthorizationFailed
+        ShareFetch                    Read Group group                                                    GroupAuthorizationFailed
+        ShareAcknowledge              Read Group group                                                    GroupAuthorizationFailed
+        InitializeShareGroupState     ClusterAction Cluster kafka-cluster                                 ClusterAuthorizationFailed
+        ReadShareGroupState           ClusterAction Cluster kafka-cluster                                 ClusterAuthorizationFailed
+        WriteShareGroupState          ClusterAction Cluster kafka-cluster                                 ClusterAuthorizationFailed
+        DeleteShareGroupState         ClusterAction Cluster kafka-cluster                                 ClusterAuthorizationFailed
+        ReadShareGroupStateSummary    ClusterAction Cluster kafka-cluster                                 ClusterAuthorizationFailed
+        DescribeShareGroupOffsets     Describe Group group                                                GroupAuthorizationFailed
+        AlterShareGroupOffsets        Read Group group                                                    GroupAuthorizationFailed
+        DeleteShareGroupOffsets       Delete Group group                                                  GroupAuthorizationFailed
+        """;
+
+    private const string Hidden = "hidden";
+    private const string Allowed = "allowed";
+
+    private static readonly (string Api, string[] Rights, string Refusal)[] Rows =
+        [
+            .. Matrix.ReplaceLineEndings("\n").Split('\n')
+                .Select(line => line.Split("  ", StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+                .Select(row => (row[0], row[1].Split(", "), row[2]))
+        ];
+
+    [Fact]
+    public void Every_api_has_a_row_in_the_matrix() =>
+        Assert.Equal(Requests.Select(one => $"{one.Key}").Order(StringComparer.Ordinal), Rows.Select(row => row.Api).Order(StringComparer.Ordinal));
+
+    [Fact]
+    public async Task Each_api_answers_each_kind_of_client_as_the_matrix_says()
+    {
+        var wrong = new List<string>();
+        foreach (var (api, rights, refusal) in Rows)
+        {
+            var rules = new List<AccessRule> { Rule("Describe Topic other", "nobody") };
+            rules.AddRange(rights.SelectMany(right => new[] { Rule(right, "right"), Rule(right, "denied") }));
+            rules.Add(Rule(rights[0], "denied") with { Permission = RulePermission.Deny });
+            var byId = rules.ToDictionary(_ => Guid.NewGuid());
+            _rules.Instead = new RuleAuthorizer(() => byId, ["User:administrator"], allowWithoutRule: false);
+            foreach (var (client, expected)
+                in new[] { ("ANONYMOUS", refusal), ("nobody", refusal), ("right", Allowed), ("denied", refusal), ("administrator", Allowed) })
+            {
+                var answer = await JudgeAsync(Enum.Parse<ApiKey>(api), Principal.User(client));
+                if (answer != expected)
+                {
+                    wrong.Add($"{api} as {client}: {answer}, and not {expected}");
+                }
+            }
+        }
+
+        Assert.True(wrong.Count == 0, string.Join('\n', wrong));
+    }
+
+    private static AccessRule Rule(string right, string user) => right.Split(' ') is [var operation, var type, var name]
+        ? new(Enum.Parse<ResourceType>(type), name, RulePattern.Literal, $"User:{user}", "*", Enum.Parse<Operation>(operation), RulePermission.Allow)
+        : throw new ArgumentException($"'{right}' is no right.");
+
+    /// <returns>"allowed", "hidden", or the error that is about permissions.</returns>
+    private async Task<string> JudgeAsync(ApiKey key, Principal client)
+    {
+        var (_, version, request) = Requests.Single(one => one.Key == key);
+        var context = new RequestContext(
+            new ClientConnection("test", "PLAINTEXT", "10.0.0.1", default) { Principal = client },
+            (short)key,
+            version,
+            1,
+            null)
+        { Authorizer = _rules };
+        if (_broker.Dispatcher.Handlers.Single(handler => handler.Key == key) is IGuardedApiHandler guarded
+            && context.Check(guarded.Permissions[0].Operation, guarded.ResourceOf(request)) == ErrorCode.None)
+        {
+            // The rest is about what this broker does not have, such as a quorum.
+            return Allowed;
+        }
+
+        var response = (await _broker.Dispatcher.DispatchAsync(context, request).AsTask().WaitAsync(Support.Nodes.InProcessCluster.Patience))!;
+        response = response is FetchCompressedResponse packed ? Unpacked(packed) : response;
+        return response switch
+        {
+            // There are no groups and transactions here that could be shown.
+            ListGroupsResponse or ListTransactionsResponse =>
+                context.Allows(Operation.Describe, response is ListGroupsResponse ? Resource.Group(Group) : Resource.TransactionalId(Secret))
+                ? Allowed
+                : Hidden,
+            DescribeClusterResponse cluster => cluster.ClusterAuthorizedOperations == 0 ? Hidden : Allowed,
+            _ => ErrorsIn(response).Where(Refusals.Contains).Select(error => $"{error}").FirstOrDefault(Allowed),
+        };
+    }
+
+    private static IEnumerable<ErrorCode> ErrorsIn(object message) =>
+        message.GetType().GetProperties().Where(property => property.GetIndexParameters().Length == 0)
+        .Select(property => property.GetValue(message)).SelectMany(value => value switch
+        {
+            ErrorCode error => [error],
+            string => [],
+            IEnumerable parts => parts.Cast<object>().Where(part => part.GetType().IsClass).SelectMany(ErrorsIn),
+            _ => Enumerable.Empty<ErrorCode>(),
+        });
+}

@@ -1,0 +1,527 @@
+using System.Collections;
+using Milena.Broker;
+using Milena.Metadata.Image;
+using Milena.Model;
+using Milena.Network;
+using Milena.Node;
+using Milena.Protocol;
+using Milena.Security;
+using Milena.Settings;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>
+/// What each API asks of the authorizer, and what a client hears that lacks a permission. The broker has metadata, and nothing else.
+/// </summary>
+public sealed partial class AuthorizationTests : IDisposable
+{
+    private const string Secret = "secret";
+    private const string Open = "open";
+    private const string Group = "group";
+
+    /// <summary>Kafka's table "Operations and Resources on Protocols", and what its broker asks for beyond it.</summary>
+    private const string Table = """
+        Produce: Write Topic, Write TransactionalId
+        Fetch: Read Topic, ClusterAction Cluster
+        FetchCompressed: Read Topic
+        ListOffsets: Describe Topic
+        Metadata: Describe Topic, Create Cluster, Create Topic, Describe Cluster
+        OffsetCommit: Read Group, Read Topic
+        OffsetFetch: Describe Group, Describe Topic
+        FindCoordinator: Describe Group, Describe TransactionalId, ClusterAction Cluster
+        JoinGroup: Read Group
+        Heartbeat: Read Group
+        LeaveGroup: Read Group
+        SyncGroup: Read Group
+        DescribeGroups: Describe Group
+        ListGroups: Describe Cluster, Describe Group
+        CreateTopics: Create Cluster, Create Topic, DescribeConfigs Topic
+        DeleteTopics: Delete Cluster, Delete Topic, Describe Topic
+        DeleteRecords: Delete Topic
+        InitProducerId: Write TransactionalId, IdempotentWrite Cluster, Write Topic
+        AddPartitionsToTxn: Write TransactionalId, Write Topic, ClusterAction Cluster
+        AddOffsetsToTxn: Write TransactionalId, Read Group
+        EndTxn: Write TransactionalId
+        ReadReplica: ClusterAction Cluster
+        WriteTxnMarkers: ClusterAction Cluster
+        TxnOffsetCommit: Write TransactionalId, Read Group, Read Topic
+        DescribeProducers: Read Topic
+        DescribeTransactions: Describe TransactionalId, Describe Topic
+        ListTransactions: Describe TransactionalId
+        OffsetForLeaderEpoch: ClusterAction Cluster, Describe Topic
+        DescribeConfigs: DescribeConfigs Cluster, DescribeConfigs Topic, DescribeConfigs Group
+        AlterConfigs: AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group
+        AlterReplicaLogDirs: Alter Cluster
+        DescribeLogDirs: Describe Cluster
+        CreatePartitions: Alter Topic
+        DeleteGroups: Delete Group
+        ElectLeaders: Alter Cluster
+        IncrementalAlterConfigs: AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group
+        AlterPartitionReassignments: Alter Cluster
+        ListPartitionReassignments: Describe Cluster
+        OffsetDelete: Delete Group, Read Topic
+        DescribeQuorum: Describe Cluster
+        UpdateFeatures: Alter Cluster
+        DescribeMirrors: Describe Cluster
+        AlterMirror: Alter Cluster
+        CopyGroupOffsets: Read Group, Read Topic
+        DescribeScramKeys: Alter Cluster, ClusterAction Cluster
+        SetScramKeys: Alter Cluster
+        DescribeCluster: Describe Cluster
+        DescribeUserScramCredentials: Describe Cluster
+        AlterUserScramCredentials: Alter Cluster
+        DescribeAcls: Describe Cluster
+        ConsumerGroupDescribe: Describe Group, Describe Topic
+        ConsumerGroupHeartbeat: Read Group, Describe Topic
+        CreateAcls: Alter Cluster
+        DeleteAcls: Alter Cluster
+        DescribeClientQuotas: DescribeConfigs Cluster
+        AlterClientQuotas: AlterConfigs Cluster
+        UnregisterBroker: Alter Cluster
+        ListConfigResources: DescribeConfigs Cluster
+        DescribeTopicPartitions: Describe Topic
+        AddRaftVoter: Alter Cluster
+        RemoveRaftVoter: Alter Cluster
+        ShareGroupHeartbeat: Read Group, Describe Topic
+        ShareGroupDescribe: Describe Group, Describe Topic
+        StreamsGroupHeartbeat: Read Group, Describe Topic, Create Cluster, Create Topic
+        StreamsGroupDescribe: Describe Group, Describe Topic
+        ShareFetch: Read Group, Read Topic
+        ShareAcknowledge: Read Group, Read Topic
+        InitializeShareGroupState: ClusterAction Cluster
+        ReadShareGroupState: ClusterAction Cluster
+        WriteShareGroupState: ClusterAction Cluster
+        DeleteShareGroupState: ClusterAction Cluster
+        ReadShareGroupStateSummary: ClusterAction Cluster
+        DescribeShareGroupOffsets: Describe Group, Describe Topic
+        AlterShareGroupOffsets: Read Group, Read Topic
+        DeleteShareGroupOffsets: Delete Group, Read Topic
+        """;
+
+    /// <summary>
+    /// A request of each API that names a topic, a group or nothing, in a version that names topics and not their ids. New ones each time: handlers
+    /// take out what they refuse.
+    /// </summary>
+    private static (ApiKey Key, short Version, IRequestMessage Request)[] Requests =>
+    [
+        (ApiKey.Produce, 12,
+            new ProduceRequest
+            {
+                Acks = -1, TopicData = [new() { Name = Secret, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }]
+            }),
+        (ApiKey.Fetch, 12, new FetchRequest { ReplicaId = -1, MaxBytes = 1, Topics = [new() { Topic = Secret, Partitions = [new()] }] }),
+        (ApiKey.FetchCompressed, 0, Packed(new FetchRequest { MaxBytes = 1, Topics = [new() { Topic = Secret, Partitions = [new()] }] })),
+        (ApiKey.ListOffsets, 9,
+            new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = Secret, Partitions = [new() { Timestamp = -1 }] }] }),
+        (ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = Secret }] }),
+        (ApiKey.OffsetCommit, 9, Commit()),
+        (ApiKey.OffsetFetch, 9, new OffsetFetchRequest { Groups = [new() { GroupId = Group, Topics = null }] }),
+        (ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { CoordinatorKeys = [Group] }),
+        (ApiKey.JoinGroup, 9, new JoinGroupRequest { GroupId = Group }),
+        (ApiKey.Heartbeat, 4, new HeartbeatRequest { GroupId = Group }),
+        (ApiKey.LeaveGroup, 5, new LeaveGroupRequest { GroupId = Group }),
+        (ApiKey.SyncGroup, 5, new SyncGroupRequest { GroupId = Group, ProtocolName = "range", ProtocolType = "consumer" }),
+        (ApiKey.DescribeGroups, 5, new DescribeGroupsRequest { Groups = [Group] }),
+        (ApiKey.ListGroups, 5, new ListGroupsRequest()),
+        (ApiKey.CreateTopics, 7, new CreateTopicsRequest { Topics = [new() { Name = "new" }] }),
+        (ApiKey.DeleteTopics, 6, new DeleteTopicsRequest { Topics = [new() { Name = Secret }] }),
+        (ApiKey.DeleteRecords, 2, new DeleteRecordsRequest { Topics = [new() { Name = Secret, Partitions = [new()] }] }),
+        (ApiKey.InitProducerId, 5, new InitProducerIdRequest { TransactionalId = null }),
+        (ApiKey.AddPartitionsToTxn, 3,
+            new AddPartitionsToTxnRequest { V3AndBelowTransactionalId = Secret, V3AndBelowTopics = [new() { Name = Open, Partitions = [0] }] }),
+        (ApiKey.AddOffsetsToTxn, 4, new AddOffsetsToTxnRequest { TransactionalId = Secret, GroupId = Group }),
+        (ApiKey.EndTxn, 4, new EndTxnRequest { TransactionalId = Secret }),
+        (ApiKey.ReadReplica, 0, new ReadReplicaRequest()),
+        (ApiKey.WriteTxnMarkers, 1, new WriteTxnMarkersRequest { Markers = [new() { Topics = [new() { Name = Open, PartitionIndexes = [0] }] }] }),
+        (ApiKey.TxnOffsetCommit, 4,
+            new TxnOffsetCommitRequest { TransactionalId = Secret, GroupId = Group, Topics = [new() { Name = Open, Partitions = [new()] }] }),
+        (ApiKey.DescribeProducers, 0, new DescribeProducersRequest { Topics = [new() { Name = Secret, PartitionIndexes = [0] }] }),
+        (ApiKey.DescribeTransactions, 0, new DescribeTransactionsRequest { TransactionalIds = [Secret] }),
+        (ApiKey.ListTransactions, 0, new ListTransactionsRequest()),
+        (ApiKey.OffsetForLeaderEpoch, 4, new OffsetForLeaderEpochRequest { Topics = [new() { Topic = Secret, Partitions = [new()] }] }),
+        (ApiKey.DescribeConfigs, 4,
+            new DescribeConfigsRequest { Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Topic, ResourceName = Secret }] }),
+        (ApiKey.AlterConfigs, 2,
+            new AlterConfigsRequest { Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Topic, ResourceName = Secret }] }),
+        (ApiKey.AlterReplicaLogDirs, 2,
+            new AlterReplicaLogDirsRequest { Dirs = [new() { Path = "/data", Topics = [new() { Name = Secret, Partitions = [0] }] }] }),
+        (ApiKey.DescribeLogDirs, 4, new DescribeLogDirsRequest()),
+        (ApiKey.CreatePartitions, 3, new CreatePartitionsRequest { Topics = [new() { Name = Secret, Count = 2 }] }),
+        (ApiKey.DeleteGroups, 2, new DeleteGroupsRequest { GroupsNames = [Group] }),
+        (ApiKey.ElectLeaders, 2, new ElectLeadersRequest()),
+        (ApiKey.IncrementalAlterConfigs, 1,
+            new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Broker, ResourceName = "1" }] }),
+        (ApiKey.AlterPartitionReassignments, 1, new AlterPartitionReassignmentsRequest()),
+        (ApiKey.ListPartitionReassignments, 0, new ListPartitionReassignmentsRequest()),
+        (ApiKey.OffsetDelete, 0, new OffsetDeleteRequest { GroupId = Group }),
+        (ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest()),
+        (ApiKey.UpdateFeatures, 2, new UpdateFeaturesRequest()),
+        (ApiKey.DescribeMirrors, 0, new DescribeMirrorsRequest()),
+        (ApiKey.AlterMirror, 0, new AlterMirrorRequest()),
+        (ApiKey.CopyGroupOffsets, 0, new CopyGroupOffsetsRequest { Groups = [new() { GroupId = Group }] }),
+        (ApiKey.DescribeScramKeys, 0, new DescribeScramKeysRequest()),
+        (ApiKey.SetScramKeys, 0, new SetScramKeysRequest()),
+        (ApiKey.DescribeCluster, 2, new DescribeClusterRequest { EndpointType = 1, IncludeClusterAuthorizedOperations = true }),
+        (ApiKey.UnregisterBroker, 0, new UnregisterBrokerRequest()),
+        (ApiKey.DescribeUserScramCredentials, 0, new DescribeUserScramCredentialsRequest()),
+        (ApiKey.AlterUserScramCredentials, 0, new AlterUserScramCredentialsRequest { Deletions = [new() { Name = "alice", Mechanism = 1 }] }),
+        (ApiKey.DescribeAcls, 3, new DescribeAclsRequest()),
+        (ApiKey.CreateAcls, 3, new CreateAclsRequest { Creations = [new()] }),
+        (ApiKey.DeleteAcls, 3, new DeleteAclsRequest { Filters = [new()] }),
+        (ApiKey.DescribeClientQuotas, 1, new DescribeClientQuotasRequest()),
+        (ApiKey.AlterClientQuotas, 1, new AlterClientQuotasRequest { Entries = [new()] }),
+        (ApiKey.ListConfigResources, 1, new ListConfigResourcesRequest()),
+        (ApiKey.DescribeTopicPartitions, 0, new DescribeTopicPartitionsRequest { Topics = [new() { Name = Secret }], ResponsePartitionLimit = 10 }),
+        (ApiKey.AddRaftVoter, 1, new AddRaftVoterRequest()),
+        (ApiKey.RemoveRaftVoter, 0, new RemoveRaftVoterRequest()),
+        (ApiKey.ConsumerGroupHeartbeat, 1, new ConsumerGroupHeartbeatRequest { GroupId = Group, MemberId = "member" }),
+        (ApiKey.ConsumerGroupDescribe, 1, new ConsumerGroupDescribeRequest { GroupIds = [Group] }),
+        (ApiKey.ShareGroupHeartbeat, 1, new ShareGroupHeartbeatRequest { GroupId = Group }),
+        (ApiKey.ShareGroupDescribe, 1, new ShareGroupDescribeRequest { GroupIds = [Group] }),
+        (ApiKey.StreamsGroupHeartbeat, 0, new StreamsGroupHeartbeatRequest { GroupId = Group }),
+        (ApiKey.StreamsGroupDescribe, 0, new StreamsGroupDescribeRequest { GroupIds = [Group] }),
+        (ApiKey.ShareFetch, 2, new ShareFetchRequest { GroupId = Group, MemberId = "member" }),
+        (ApiKey.ShareAcknowledge, 2, new ShareAcknowledgeRequest { GroupId = Group, MemberId = "member" }),
+        (ApiKey.InitializeShareGroupState, 0, new InitializeShareGroupStateRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
+        (ApiKey.ReadShareGroupState, 0, new ReadShareGroupStateRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
+        (ApiKey.WriteShareGroupState, 1, new WriteShareGroupStateRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
+        (ApiKey.DeleteShareGroupState, 0, new DeleteShareGroupStateRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
+        (ApiKey.ReadShareGroupStateSummary, 1, new ReadShareGroupStateSummaryRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
+        (ApiKey.DescribeShareGroupOffsets, 1, new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = Group }] }),
+        (ApiKey.AlterShareGroupOffsets, 0, new AlterShareGroupOffsetsRequest { GroupId = Group }),
+        (ApiKey.DeleteShareGroupOffsets, 0, new DeleteShareGroupOffsetsRequest { GroupId = Group }),
+    ];
+
+    /// <summary>What a client may ask before it is known, and the two APIs for its own metrics.</summary>
+    private static readonly ApiKey[] OfEveryone =
+        [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate, ApiKey.GetTelemetrySubscriptions, ApiKey.PushTelemetry];
+
+    private static readonly ErrorCode[] Refusals =
+    [
+        ErrorCode.TopicAuthorizationFailed, ErrorCode.GroupAuthorizationFailed, ErrorCode.ClusterAuthorizationFailed,
+        ErrorCode.TransactionalIdAuthorizationFailed,
+    ];
+
+    private readonly Rules _rules = new();
+    private readonly LoneBroker _broker;
+
+    public AuthorizationTests() => _broker = new LoneBroker(_rules, [], Secret, Open);
+
+    public void Dispose() => _broker.Dispose();
+
+    [Fact]
+    public void Every_api_but_those_of_all_clients_declares_the_permissions_that_Kafka_asks_for()
+    {
+        var declared = _broker.Dispatcher.Handlers.Where(handler => !OfEveryone.Contains(handler.Key))
+            .Select(handler => $"{handler.Key}: {string.Join(", ", handler.Permissions.Select(one => $"{one.Operation} {one.Resource}"))}");
+        Assert.Equal(Table.ReplaceLineEndings("\n").Split('\n').Order(StringComparer.Ordinal), declared.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void Every_api_serves_versions_that_there_are_codecs_for() => Assert.All(_broker.Dispatcher.Handlers, handler =>
+    {
+        var codecs = ApiCatalog.Find((short)handler.Key)!;
+        Assert.InRange(handler.Versions.Min, codecs.MinVersion, handler.Versions.Max);
+        Assert.InRange(handler.Versions.Max, handler.Versions.Min, codecs.MaxVersion);
+    });
+
+    [Fact]
+    public async Task Every_api_asks_for_a_permission_that_it_declares_and_refuses_a_client_without_any()
+    {
+        Assert.Equal(_broker.Dispatcher.Handlers.Select(handler => handler.Key).Except(OfEveryone).Order(), Requests.Select(one => one.Key).Order());
+        _rules.Allows = (_, _) => false;
+        foreach (var (key, version, request) in Requests)
+        {
+            _rules.Asked.Clear();
+            var response = await AskAsync<IResponseMessage>(key, version, request);
+            Assert.True(_rules.Asked.Count > 0, $"{key} asks for no permission.");
+            Assert.Empty(_rules.Asked.Except(_broker.Dispatcher.Handlers.Single(handler => handler.Key == key).Permissions));
+            Assert.True(IsRefusal(response), $"{key} is answered as if the client were allowed to ask.");
+        }
+    }
+
+    [Fact]
+    public async Task A_denied_produce_and_fetch_are_answered_for_each_partition()
+    {
+        _rules.Allows = (_, resource) => resource.Name != Secret;
+        var produced = await AskAsync<ProduceResponse>(ApiKey.Produce, 12, new ProduceRequest
+        {
+            Acks = -1,
+            TopicData = [Produced(Secret), Produced(Open)],
+        });
+        Assert.Equal(
+            [ErrorCode.TopicAuthorizationFailed, ErrorCode.NotLeaderOrFollower],
+            produced.Responses.Select(topic => topic.PartitionResponses.Single().ErrorCode));
+        var fetched = await AskAsync<FetchResponse>(ApiKey.Fetch, 12, new FetchRequest
+        {
+            ReplicaId = -1,
+            MaxBytes = 1,
+            Topics = [new() { Topic = Secret, Partitions = [new()] }, new() { Topic = Open, Partitions = [new()] }],
+        });
+        Assert.Equal(
+            [ErrorCode.TopicAuthorizationFailed, ErrorCode.NotLeaderOrFollower],
+            fetched.Responses.Select(topic => topic.Partitions.Single().ErrorCode));
+
+        static ProduceRequest.TopicProduceData Produced(string topic) =>
+            new() { Name = topic, PartitionData = [new() { Records = new Records(Batches.Plain()) }] };
+    }
+
+    [Fact]
+    public async Task A_cluster_without_the_feature_level_has_no_streams_groups()
+    {
+        _rules.Allows = (_, _) => true;
+        var response = await AskAsync<StreamsGroupHeartbeatResponse>(
+            ApiKey.StreamsGroupHeartbeat, 0, new StreamsGroupHeartbeatRequest { GroupId = Group });
+        Assert.Equal(ErrorCode.UnsupportedVersion, response.ErrorCode);
+    }
+
+    [Fact]
+    public async Task A_follower_fetches_with_the_permission_of_a_broker_and_no_other()
+    {
+        _rules.Allows = (operation, _) => operation == Operation.Read;
+        var request = new FetchRequest { ReplicaId = 2, MaxBytes = 1, Topics = [new() { Topic = Open, Partitions = [new()] }] };
+        Assert.Equal(
+            ErrorCode.TopicAuthorizationFailed, (await AskAsync<FetchResponse>(ApiKey.Fetch, 12, request)).Responses[0].Partitions[0].ErrorCode);
+        _rules.Allows = (operation, _) => operation == Operation.ClusterAction;
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, (await AskAsync<FetchResponse>(ApiKey.Fetch, 12, request)).Responses[0].Partitions[0].ErrorCode);
+    }
+
+    [Fact]
+    public async Task Metadata_hides_whether_a_topic_exists_that_the_client_may_not_describe()
+    {
+        _rules.Allows = (_, resource) => resource.Name == Open;
+        var named = await AskAsync<MetadataResponse>(
+            ApiKey.Metadata,
+            12,
+            new MetadataRequest
+            {
+                AllowAutoTopicCreation = true,
+                Topics = [new() { Name = Secret }, new() { Name = "missing" }, new() { Name = Open }]
+            });
+        Assert.Equal(
+            [ErrorCode.TopicAuthorizationFailed, ErrorCode.TopicAuthorizationFailed, ErrorCode.None], named.Topics.Select(topic => topic.ErrorCode));
+        Assert.All(named.Topics.Take(2), topic => Assert.Equal((Guid.Empty, 0), (topic.TopicId, topic.Partitions.Count)));
+        var all = await AskAsync<MetadataResponse>(ApiKey.Metadata, 12, new MetadataRequest { Topics = null });
+        Assert.Equal([Open], all.Topics.Select(topic => topic.Name));
+        var pages = await AskAsync<DescribeTopicPartitionsResponse>(
+            ApiKey.DescribeTopicPartitions, 0, new DescribeTopicPartitionsRequest { ResponsePartitionLimit = 10 });
+        Assert.Equal([Open], pages.Topics.Select(topic => topic.Name));
+    }
+
+    [Fact]
+    public async Task A_page_of_topics_names_none_that_the_client_may_not_describe_as_the_next_one()
+    {
+        _rules.Allows = (_, resource) => resource.Name == Open;
+        var page = await AskAsync<DescribeTopicPartitionsResponse>(
+            ApiKey.DescribeTopicPartitions, 0, new DescribeTopicPartitionsRequest { ResponsePartitionLimit = 1 });
+        Assert.Equal([Open], page.Topics.Select(topic => topic.Name));
+        Assert.Null(page.NextCursor);
+    }
+
+    [Fact]
+    public async Task A_topic_that_a_client_may_describe_and_not_create_is_not_made_when_it_asks_for_it()
+    {
+        _rules.Allows = (operation, _) => operation == Operation.Describe;
+        var response = await AskAsync<MetadataResponse>(
+            ApiKey.Metadata, 12, new MetadataRequest { AllowAutoTopicCreation = true, Topics = [new() { Name = "missing" }] });
+        Assert.Equal(ErrorCode.TopicAuthorizationFailed, response.Topics.Single().ErrorCode);
+    }
+
+    [Fact]
+    public async Task Topics_are_created_with_a_permission_on_the_cluster_or_on_their_names()
+    {
+        var request = new CreateTopicsRequest { Topics = [new() { Name = "a" }, new() { Name = "b" }] };
+        _rules.Allows = (operation, resource) => operation == Operation.Create && resource.Name == "a";
+        // There is no controller that could make what is allowed.
+        Assert.Equal([("a", ErrorCode.NotController), ("b", ErrorCode.TopicAuthorizationFailed)], await CreateAsync());
+        request.Topics = [new() { Name = "a" }, new() { Name = "b" }];
+        _rules.Allows = (operation, resource) => operation == Operation.Create && resource == Resource.Cluster;
+        Assert.Equal([("a", ErrorCode.NotController), ("b", ErrorCode.NotController)], await CreateAsync());
+
+        async Task<IEnumerable<(string, ErrorCode)>> CreateAsync() =>
+            (await AskAsync<CreateTopicsResponse>(ApiKey.CreateTopics, 7, request)).Topics.Select(topic => (topic.Name, topic.ErrorCode));
+    }
+
+    [Fact]
+    public async Task A_topic_is_deleted_by_clients_that_may_and_named_to_those_that_may_describe_it()
+    {
+        _rules.Allows = (operation, _) => operation == Operation.Describe;
+        var response = await AskAsync<DeleteTopicsResponse>(
+            ApiKey.DeleteTopics, 6, new DeleteTopicsRequest { Topics = [new() { Name = Secret }, new() { Name = "missing" }] });
+        Assert.Equal(
+            [(Secret, ErrorCode.TopicAuthorizationFailed), ("missing", ErrorCode.UnknownTopicOrPartition)],
+            response.Responses.Select(topic => (topic.Name, topic.ErrorCode)));
+        _rules.Allows = (_, _) => false;
+        response = await AskAsync<DeleteTopicsResponse>(
+            ApiKey.DeleteTopics, 6, new DeleteTopicsRequest { Topics = [new() { Name = Secret }, new() { Name = "missing" }] });
+        Assert.All(response.Responses, topic => Assert.Equal(ErrorCode.TopicAuthorizationFailed, topic.ErrorCode));
+    }
+
+    [Fact]
+    public async Task A_topic_that_this_broker_has_yet_to_hear_of_is_deleted_only_by_a_name_that_the_client_may_delete()
+    {
+        // There is no controller that could delete what goes there.
+        _rules.Allows = (operation, resource) => resource.Type == ResourceType.Topic && (operation == Operation.Describe || resource.Name == "new");
+        var response = await AskAsync<DeleteTopicsResponse>(
+            ApiKey.DeleteTopics, 6,
+            new DeleteTopicsRequest { Topics = [new() { Name = "new" }, new() { Name = "missing" }, new() { TopicId = Guid.NewGuid() }] });
+        Assert.Equal(
+            [ErrorCode.NotController, ErrorCode.UnknownTopicOrPartition, ErrorCode.UnknownTopicId],
+            response.Responses.Select(topic => topic.ErrorCode));
+    }
+
+    [Fact]
+    public async Task An_offset_commit_needs_the_group_and_each_topic()
+    {
+        _rules.Allows = (_, resource) => resource.Type != ResourceType.Group;
+        Assert.Equal(ErrorCode.GroupAuthorizationFailed, await CommitAsync());
+        _rules.Allows = (_, resource) => resource.Type == ResourceType.Group;
+        Assert.Equal(ErrorCode.TopicAuthorizationFailed, await CommitAsync());
+        _rules.Allows = (_, _) => true;
+        Assert.Equal(ErrorCode.NotCoordinator, await CommitAsync());
+
+        async Task<ErrorCode> CommitAsync() =>
+            (await AskAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, 9, Commit())).Topics.Single().Partitions.Single().ErrorCode;
+    }
+
+    [Fact]
+    public async Task A_client_that_may_not_read_a_group_cannot_join_it()
+    {
+        _rules.Allows = (operation, _) => operation != Operation.Read;
+        Assert.Equal(
+            ErrorCode.GroupAuthorizationFailed,
+            (await AskAsync<JoinGroupResponse>(ApiKey.JoinGroup, 9, new JoinGroupRequest { GroupId = Group })).ErrorCode);
+    }
+
+    [Theory]
+    [InlineData(ConfigResourceType.Topic, Secret, ErrorCode.TopicAuthorizationFailed)]
+    [InlineData(ConfigResourceType.Broker, "1", ErrorCode.ClusterAuthorizationFailed)]
+    [InlineData(ConfigResourceType.Group, Group, ErrorCode.GroupAuthorizationFailed)]
+    public async Task Settings_are_described_with_the_permission_of_their_resource(ConfigResourceType type, string name, ErrorCode expected)
+    {
+        _rules.Allows = (operation, _) => operation != Operation.DescribeConfigs;
+        var response = await AskAsync<DescribeConfigsResponse>(
+            ApiKey.DescribeConfigs, 4, new DescribeConfigsRequest { Resources = [new() { ResourceType = (sbyte)type, ResourceName = name }] });
+        Assert.Equal((expected, 0), (response.Results.Single().ErrorCode, response.Results.Single().Configs.Count));
+    }
+
+    [Fact]
+    public async Task The_operations_that_a_client_is_told_are_those_that_the_authorizer_allows()
+    {
+        _rules.Allows = (operation, _) => operation is Operation.Describe or Operation.Read;
+        var topics = await AskAsync<MetadataResponse>(
+            ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = Open }], IncludeTopicAuthorizedOperations = true });
+        Assert.Equal((1 << (int)Operation.Describe) | (1 << (int)Operation.Read), topics.Topics.Single().TopicAuthorizedOperations);
+        var cluster = await AskAsync<DescribeClusterResponse>(
+            ApiKey.DescribeCluster, 2, new DescribeClusterRequest { EndpointType = 1, IncludeClusterAuthorizedOperations = true });
+        Assert.Equal(1 << (int)Operation.Describe, cluster.ClusterAuthorizedOperations);
+    }
+
+    [Fact]
+    public void Services_that_need_no_rules_change_neither_rules_nor_users()
+    {
+        var authorizer = NodeAuthorizer.Of(
+            new StaticSettings([new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")]), new MetadataStore());
+        var registry = Principal.Service("schema-registry");
+        Assert.True(authorizer.IsAllowed(registry, "10.0.0.1", Operation.Write, Resource.Topic("_schemas")));
+        Assert.False(authorizer.IsAllowed(registry, "10.0.0.1", Operation.Read, Resource.Topic(Secret)));
+        Assert.False(authorizer.IsAllowed(registry, "10.0.0.1", Operation.Alter, Resource.Cluster));
+        Assert.False(authorizer.IsAllowed(Principal.Service("metrics"), "10.0.0.1", Operation.Alter, Resource.Cluster));
+    }
+
+    [Fact]
+    public async Task A_client_that_has_not_said_which_user_it_is_is_anonymous()
+    {
+        await AskAsync<JoinGroupResponse>(ApiKey.JoinGroup, 9, new JoinGroupRequest { GroupId = Group });
+        Assert.Equal(("User:ANONYMOUS", "10.0.0.1"), (_rules.Client.Principal?.ToString(), _rules.Client.Host));
+    }
+
+    [Fact]
+    public void Where_everything_is_allowed_a_question_allocates_nothing()
+    {
+        var context = RequestOf(ApiKey.Produce, 12);
+        context.Authorizer = AllowEverything.Instance;
+        Assert.Equal(ErrorCode.None, context.Check(Operation.Write, Resource.Topic(Open)));
+        Assert.Equal(0, Allocation.Of(() =>
+        {
+            for (var count = 0; count < 1000; count++)
+            {
+                context.Check(Operation.Write, Resource.Topic(Open));
+            }
+        }));
+    }
+
+    private static OffsetCommitRequest Commit() =>
+        new() { GroupId = Group, Topics = [new() { Name = Open, Partitions = [new() { CommittedOffset = 1 }] }] };
+
+    private static RequestContext RequestOf(ApiKey key, short version) =>
+        new(new ClientConnection("test", "PLAINTEXT", "10.0.0.1", default), (short)key, version, 1, null);
+
+    private async Task<TResponse> AskAsync<TResponse>(ApiKey key, short version, IRequestMessage request) =>
+        (TResponse)(await _broker.Dispatcher.DispatchAsync(RequestOf(key, version), request).AsTask().WaitAsync(InProcessCluster.Patience))!;
+
+    /// <summary>Whether an answer has one of Kafka's codes for a missing permission, or tells nothing where Kafka has no code for it.</summary>
+    private static bool IsRefusal(IResponseMessage response) => response switch
+    {
+        ListGroupsResponse groups => groups.Groups.Count == 0,
+        ListTransactionsResponse transactions => transactions.TransactionStates.Count == 0,
+        DescribeClusterResponse cluster => cluster.ClusterAuthorizedOperations == 0,
+        FetchCompressedResponse packed => HasRefusal(Unpacked(packed)),
+        _ => HasRefusal(response),
+    };
+
+    private static FetchCompressedRequest Packed(FetchRequest fetch)
+    {
+        using var buffer = new MessageBuffer();
+        var writer = new ProtocolWriter(buffer);
+        fetch.Write(ref writer, 12);
+        return new FetchCompressedRequest { FetchVersion = 12, Fetch = buffer.ToArray() };
+    }
+
+    private static FetchResponse Unpacked(FetchCompressedResponse packed)
+    {
+        Assert.True(Compression.TryDecompress(CompressionCodec.Zstd, packed.Fetch.Span, 1 << 20, out var plain, out var reason), reason);
+        using (plain)
+        {
+            var reader = new ProtocolReader(plain!.Span.ToArray());
+            Assert.True(FetchResponse.TryRead(ref reader, 12, out var fetched));
+            return fetched;
+        }
+    }
+
+    private static bool HasRefusal(object message) => message.GetType().GetProperties().Where(property => property.GetIndexParameters().Length == 0).Select(property => property.GetValue(message)).Any(value => value switch
+    {
+        ErrorCode error => Refusals.Contains(error),
+        string => false,
+        IEnumerable parts => parts.Cast<object>().Where(part => part.GetType().IsClass).Any(HasRefusal),
+        _ => false,
+    });
+
+    /// <summary>An authorizer that a test gives its rules, and that remembers what it was asked.</summary>
+    private sealed class Rules : IAuthorizer
+    {
+        public Func<Operation, Resource, bool> Allows { get; set; } = (_, _) => true;
+
+        public HashSet<Permission> Asked { get; } = [];
+
+        public (Principal? Principal, string Host) Client { get; private set; }
+
+        /// <summary>Decides instead of <see cref="Allows"/> where it is set.</summary>
+        public IAuthorizer? Instead { get; set; }
+
+        public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource)
+        {
+            Client = (principal, host);
+            Asked.Add(new(operation, resource.Type));
+            return Instead?.IsAllowed(principal, host, operation, resource) ?? Allows(operation, resource);
+        }
+
+        public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type)
+        {
+            Asked.Add(new(operation, type));
+            return Instead?.IsAllowedOnAny(principal, host, operation, type) ?? Allows(operation, new(type, ""));
+        }
+    }
+}

@@ -1,0 +1,33 @@
+using System.Net;
+using System.Text;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>Without an authorizer; each broker logs in to the others under its own name.</summary>
+public sealed class BrokerLoginTests
+{
+    /// <summary>One of the two nodes does not lead the registry's topic.</summary>
+    [Fact]
+    public async Task A_service_reaches_its_topic_on_another_broker()
+    {
+        await using var cluster = new InProcessCluster(1, 2);
+        static string[] SettingsOf(int id) =>
+        [
+            "--registry-listen", "127.0.0.1:0",
+            "--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+            "--set", "sasl.enabled.mechanisms=PLAIN",
+            "--set", "sasl.mechanism.inter.broker.protocol=PLAIN",
+            "--set", "super.users=User:broker1;User:broker2",
+            "--set", $"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker{id}\" password=\"secret{id}\" user_broker1=\"secret1\" user_broker2=\"secret2\";",
+        ];
+        await Task.WhenAll(cluster.StartAsync(1, more: SettingsOf(1)), cluster.StartAsync(2, more: SettingsOf(2)));
+        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        foreach (var id in new[] { 1, 2 })
+        {
+            using var schema = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");
+            using var answer = await http.PostAsync(new Uri(cluster[id].RegistryAddress!, $"/subjects/of-node-{id}/versions"), schema);
+            Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
+        }
+    }
+}

@@ -1,0 +1,129 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.Sockets;
+using System.Text;
+using Milena.Client;
+using Milena.Node;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>Clients are taken for who they are, from wherever they ask, and the audit keeps it.</summary>
+[Trait("Set", "Full")]
+public sealed class ClientIdentityTests : IDisposable
+{
+    private readonly TestCertificates _clients = new();
+    private readonly TestCertificates _nodes = new("CA of the nodes");
+
+    public void Dispose()
+    {
+        _clients.Dispose();
+        _nodes.Dispose();
+    }
+
+    [Theory]
+    [InlineData("Service:audit")]
+    [InlineData("From:10.0.0.7/User:bob")]
+    public async Task Without_rules_too_a_client_acts_as_nobody_else(string actAs)
+    {
+        const string login = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"among brokers\" user_broker=\"among brokers\" user_alice=\"secret\";";
+        await using var cluster = new InProcessCluster(1);
+        await cluster.StartAsync(1, join: "", more:
+        [
+            "--set", "milena.audit.topic=audit",
+            "--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+            "--set", "sasl.enabled.mechanisms=PLAIN",
+            "--set", "sasl.mechanism.inter.broker.protocol=PLAIN",
+            "--set", $"sasl.jaas.config={login}",
+        ]);
+        await using var client = MilenaClient.Connect(cluster.BootstrapServers, new ClientOptions
+        {
+            Security = new() { Sasl = new() { Mechanism = "PLAIN", User = "alice", Password = "secret", ActAs = actAs } },
+        });
+        await Assert.ThrowsAsync<ClientException>(() => client.Admin.CreateTopicAsync("unseen").WaitAsync(InProcessCluster.Patience));
+    }
+
+    [Fact]
+    public async Task The_audit_of_a_cluster_that_grows_is_on_three_nodes()
+    {
+        await using var cluster = new InProcessCluster(1);
+        string[] settings = ["--set", "milena.audit.topic=audit"];
+        await using var client = (await cluster.StartAsync(1, more: settings)).CreateClient();
+        await client.Admin.CreateTopicAsync("orders", partitions: 1, replicationFactor: 1);
+        await cluster.UntilAsync(() => cluster[1].Metadata.Current.FindTopic("audit") is not null, "the first event makes the topic");
+        await cluster.StartAsync(2, more: settings);
+        await cluster.StartAsync(3, more: settings);
+        await cluster.UntilAsync(() => cluster[1].Metadata.Current.FindTopic("audit")!.Partitions[0].Isr.Length == 3, "the topic has three replicas");
+    }
+
+    [Fact]
+    public async Task A_consumer_over_http_is_found_from_another_address_of_its_user()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, join: "", more: ["--rest-listen", "127.0.0.1:0", "--set", "milena.http.authentication=basic"]);
+        await using var client = node.CreateClient();
+        await client.Admin.SetScramPasswordAsync("alice", "secret");
+        using var here = ClientFrom("127.0.0.1");
+        using var there = ClientFrom("127.0.0.2");
+        using var settings = new StringContent("""{"name":"one","format":"json"}""", Encoding.UTF8, "application/vnd.kafka.v2+json");
+        using var created = await here.PostAsync(new Uri(node.RestAddress!, "/consumers/billing"), settings);
+        Assert.Equal(HttpStatusCode.OK, created.StatusCode);
+        using var found = await there.GetAsync(new Uri(node.RestAddress!, "/consumers/billing/instances/one/subscription"));
+        Assert.Equal(HttpStatusCode.OK, found.StatusCode);
+    }
+
+    [Fact]
+    public async Task Services_of_a_node_find_each_other_after_its_certificate_was_renewed()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, join: "", more:
+        [
+            "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
+            "--set", "milena.http.tls=true",
+            "--set", $"ssl.keystore.location={_nodes.IssueFile("node.pem", "CN=node")}",
+            // As where nodes have certificates of a public authority, and clients those of their company.
+            "--set", $"ssl.truststore.location={_clients.Authority}",
+            "--set", "ssl.client.auth=required",
+        ]);
+        _nodes.IssueFile("node.pem", "CN=renewed");
+        using var certificate = _clients.Issue("CN=alice");
+        await cluster.UntilAsync(() => Ask("SHOW STREAMS;") is (HttpStatusCode.OK, "CN=renewed"), "SQL has started, and shows the new certificate");
+        // SQL asks the connectors' service for them, and has not before.
+        Assert.Equal(HttpStatusCode.OK, Ask("SHOW CONNECTORS;").Status);
+
+        (HttpStatusCode Status, string? Served) Ask(string statement)
+        {
+            string? served = null;
+            using var handler = new SocketsHttpHandler();
+            handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => (served = shown?.Subject) is not null;
+            handler.SslOptions.ClientCertificates = [certificate];
+            using var http = new HttpClient(handler) { Timeout = InProcessCluster.Patience };
+            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(node.SqlAddress!, "/ksql"))
+            {
+                Content = new StringContent($$"""{"ksql":"{{statement}}"}""", Encoding.UTF8, "application/json")
+            };
+            using var answer = http.Send(request);
+            return (answer.StatusCode, served);
+        }
+    }
+
+    private static HttpClient ClientFrom(string address)
+    {
+        var http = new HttpClient(new SocketsHttpHandler
+        {
+            ConnectCallback = async (context, cancellation) =>
+            {
+                var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+                socket.Bind(new IPEndPoint(IPAddress.Parse(address), 0));
+                await socket.ConnectAsync(context.DnsEndPoint, cancellation);
+                return new NetworkStream(socket, ownsSocket: true);
+            },
+        })
+        {
+            Timeout = InProcessCluster.Patience,
+        };
+        http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String("alice:secret"u8));
+        return http;
+    }
+}

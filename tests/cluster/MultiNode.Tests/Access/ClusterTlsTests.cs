@@ -1,0 +1,105 @@
+using Milena.Client;
+using Milena.Node;
+using Milena.Node.Configuration;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>Nodes that show certificates to each other, and log in on each other's listeners.</summary>
+[Trait("Set", "Full")]
+public sealed class ClusterTlsTests : IDisposable
+{
+    private const string Login = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"among brokers\" user_broker=\"among brokers\" user_alice=\"secret\";";
+
+    private readonly TestCertificates _certificates = new();
+
+    public void Dispose() => _certificates.Dispose();
+
+    [Fact]
+    public async Task They_found_a_cluster_replicate_and_keep_strangers_out()
+    {
+        await using var cluster = new InProcessCluster(1, 2, 3);
+        await Task.WhenAll(new[] { 1, 2, 3 }.Select(id => cluster.StartAsync(id, more: SettingsWith(_certificates))));
+        await using var client = MilenaClient.Connect(cluster.BootstrapServers, new ClientOptions
+        {
+            Security = new()
+            {
+                Tls = new() { TrustStoreFile = _certificates.Authority },
+                Sasl = new() { Mechanism = "PLAIN", User = "alice", Password = "secret" }
+            },
+        });
+        await client.Admin.CreateTopicAsync("orders", partitions: 3, replicationFactor: 3).WaitAsync(InProcessCluster.Patience);
+        for (var i = 0; i < 9; i++)
+        {
+            // Acknowledged by all three.
+            await client.SendAsync("orders", $"{i}", "2 apples").AsTask().WaitAsync(InProcessCluster.Patience);
+        }
+
+        using var strangers = new TestCertificates("Another CA");
+        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        var isRefused = false;
+        using var logs = new KeptLogs
+        {
+            Heard = line =>
+            {
+                if (line.Contains("TLS between nodes", StringComparison.Ordinal) && line.Contains("not trusted here", StringComparison.Ordinal))
+                {
+                    isRefused = true;
+                    patience.Cancel();
+                }
+            },
+        };
+        var configuration = NodeConfiguration.Load(
+            CommandLine.Parse(
+            [
+                "start", "--node-id", "4", "--data", Path.Combine(strangers.Folder, "data"), "--listen", "127.0.0.1:0", "--cluster-listen",
+                $"127.0.0.1:{FreePorts.InARow(2)}", "--join", cluster.Join,
+                "--registry-listen", "none", "--rest-listen", "none", "--connect-listen", "none", "--sql-listen", "none", "--console-listen", "none",
+                .. SettingsWith(strangers),
+            ]),
+            []);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => MilenaNode.StartAsync(configuration, logs, TimeProvider.System, patience.Token));
+        Assert.True(isRefused, string.Join('\n', logs.Messages));
+    }
+
+    [Theory]
+    [InlineData("HTTP lets in every client at 0.0.0.0:0 (REST proxy)", "--rest-listen", "0.0.0.0:0")]
+    [InlineData("the listener PLAINTEXT at 0.0.0.0:0 lets in every client", "--listen", "0.0.0.0:0")]
+    [InlineData("the address for other nodes, 0.0.0.0:0, lets in every node", "--cluster-listen", "0.0.0.0:0")]
+    [InlineData("the metadata quorum at 0.0.0.0:0 gives every client the cluster's metadata", "--quorum-listen", "0.0.0.0:0")]
+    [InlineData("every client at 0.0.0.0:0 (metrics) can drain this node", "--metrics-listen", "0.0.0.0:0")]
+    public async Task An_address_without_a_login_can_be_refused(string what, string option, string address)
+    {
+        await using var cluster = new InProcessCluster(1);
+        var refusal = await Assert.ThrowsAsync<StartupException>(
+            () => cluster.StartAsync(1, join: "", more: ["--set", "milena.allow-open-listeners=false", option, address]));
+        Assert.Contains(what, refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_mechanism_that_is_missing_ends_the_start_and_commas_between_super_users_are_told()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var refusal = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(
+            1, join: "", more: ["--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "--set", "sasl.enabled.mechanisms=GSSAPI"]));
+        Assert.Contains("sasl.enabled.mechanisms has GSSAPI, which does not exist here", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("'User:a,User:b'", Assert.Single(Load("User:a,User:b;User:c").Unknown), StringComparison.Ordinal);
+        Assert.Empty(Load("User:CN=a,O=b;User:c").Unknown);
+
+        static NodeConfiguration Load(string users) => NodeConfiguration.Load(CommandLine.Parse(["start", "--set", $"super.users={users}"]), []);
+    }
+
+    private static string[] SettingsWith(TestCertificates certificates) =>
+    [
+        "--set", "milena.cluster-tls=true",
+        "--set", "listener.security.protocol.map=PLAINTEXT:SASL_SSL",
+        "--set", $"ssl.keystore.location={certificates.IssueFile("node.pem", "CN=node")}",
+        "--set", $"ssl.truststore.location={certificates.Authority}",
+        "--set", "sasl.enabled.mechanisms=PLAIN",
+        "--set", "sasl.mechanism.inter.broker.protocol=PLAIN",
+        "--set", $"listener.name.plaintext.plain.sasl.jaas.config={Login}",
+        "--set", "min.insync.replicas=3",
+    ];
+}

@@ -1,0 +1,101 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Node;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Support.Nodes;
+using Milena.Wire;
+
+namespace Milena.MultiNode.Tests.Access;
+
+[Trait("Set", "Full")]
+public sealed class DelegationTokenTests
+{
+    private static readonly string[] Settings =
+    [
+        "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "--set", "super.users=User:broker;User:ANONYMOUS",
+        "--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+        "--set", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
+        "--set", "sasl.mechanism.inter.broker.protocol=PLAIN",
+        "--set", "sasl.jaas.config=Module required username=broker password=secret user_broker=secret user_alice=secret user_bob=secret "
+            + "user_carol=secret;",
+        "--set", "delegation.token.secret.key=of all brokers",
+        "--set", "delegation.token.expiry.check.interval.ms=200",
+    ];
+
+    [Fact]
+    public async Task A_token_logs_in_as_its_owner_at_all_brokers_until_it_ends()
+    {
+        await using var cluster = new InProcessCluster(1, 2);
+        await Task.WhenAll(cluster.StartAsync(1, more: Settings), cluster.StartAsync(2, more: Settings));
+        var create = new CreateDelegationTokenRequest { OwnerPrincipalType = null, OwnerPrincipalName = null, MaxLifetimeMs = -1 };
+        await using var admin = ClientOf(UserOf("broker"));
+        await using var alice = ClientOf(UserOf("alice"));
+        await using var bob = ClientOf(UserOf("bob"));
+        await using var carol = ClientOf(UserOf("carol"));
+        await admin.Admin.CreateTopicAsync("orders", replicationFactor: 1);
+        await admin.Admin.CreateTopicAsync("salaries", replicationFactor: 1);
+        (await admin.Admin.CreateAclsAsync([new(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read)])).ThrowIfFailed();
+        var token = await alice.Admin.CreateDelegationTokenAsync(["User:bob"], TimeSpan.FromDays(30));
+        Assert.Equal(
+            ("User:alice", TimeSpan.FromDays(1), TimeSpan.FromDays(7)),
+            (token.Owner, token.Expires - token.Issued, token.ExpiresForGood - token.Issued));
+        await cluster.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Access.Tokens.Count == 1), "both have the token");
+
+        var login = SaslOptions.From(
+            name => name == "sasl.jaas.config"
+                ? $"Module required username=\"{token.Id}\" password=\"{Convert.ToBase64String(token.Hmac.Span)}\" tokenauth=\"true\";"
+                : null,
+            "SCRAM-SHA-256");
+        foreach (var node in new[] { cluster[1], cluster[2] })
+        {
+            var seen = await AskAsync<MetadataResponse>(node, login, ApiKey.Metadata, new MetadataRequest { Topics = null });
+            Assert.Equal(["orders"], seen.Topics.Select(topic => topic.Name));
+            Assert.Equal(ErrorCode.DelegationTokenRequestNotAllowed, (await CreateAsync(node, login, create)).ErrorCode);
+        }
+
+        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateAsync(cluster[1], login with { Password = "wrong" }, create));
+        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateAsync(cluster[1], login with { IsDelegationToken = false }, create));
+        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateAsync(cluster[1], login with { ActAs = "User:broker" }, create));
+
+        Assert.Equal(token.Hmac.ToArray(), Assert.Single(await bob.Admin.DescribeDelegationTokensAsync()).Hmac.ToArray());
+        Assert.Single(await admin.Admin.DescribeDelegationTokensAsync(["User:alice"]));
+        Assert.Empty(await admin.Admin.DescribeDelegationTokensAsync(["User:carol"]));
+        Assert.Empty(await carol.Admin.DescribeDelegationTokensAsync());
+        Assert.Equal(ErrorCode.DelegationTokenOwnerMismatch, await RefusalAsync(carol.Admin.ExpireDelegationTokenAsync(token.Hmac)));
+        Assert.Equal(ErrorCode.DelegationTokenNotFound, await RefusalAsync(alice.Admin.RenewDelegationTokenAsync(new byte[64])));
+        Assert.InRange(await bob.Admin.RenewDelegationTokenAsync(token.Hmac, TimeSpan.FromHours(1)), token.Issued.AddHours(1), token.Expires);
+
+        foreach (var (user, type, error) in new[]
+        {
+            ("carol", "User", ErrorCode.DelegationTokenAuthorizationFailed), ("broker", "Service", ErrorCode.InvalidPrincipalType),
+            ("broker", "User", ErrorCode.None),
+        })
+        {
+            var forAnother = new CreateDelegationTokenRequest { OwnerPrincipalType = type, OwnerPrincipalName = "sql", MaxLifetimeMs = 1 };
+            Assert.Equal(error, (await CreateAsync(cluster[2], UserOf(user), forAnother)).ErrorCode);
+        }
+
+        await alice.Admin.ExpireDelegationTokenAsync(token.Hmac);
+        await cluster.UntilAsync(() => cluster[1].Metadata.Current.Access.Tokens.IsEmpty, "the ended token and the expired one are gone");
+        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateAsync(cluster[1], login, create));
+
+        MilenaClient ClientOf(SaslOptions sasl) =>
+            MilenaClient.Connect(cluster.BootstrapServers, new ClientOptions { Security = new() { Sasl = sasl } });
+    }
+
+    private static SaslOptions UserOf(string name) => new() { Mechanism = "PLAIN", User = name, Password = "secret" };
+
+    private static async Task<ErrorCode> RefusalAsync(Task call) => (await Assert.ThrowsAsync<ClientException>(() => call)).Code;
+
+    private static Task<CreateDelegationTokenResponse> CreateAsync(MilenaNode node, SaslOptions login, CreateDelegationTokenRequest request) =>
+        AskAsync<CreateDelegationTokenResponse>(node, login, ApiKey.CreateDelegationToken, request);
+
+    private static async Task<T> AskAsync<T>(MilenaNode node, SaslOptions login, ApiKey key, IRequestMessage request)
+    {
+        using var client = new WireClient("127.0.0.1", node.Bound[0].Port, InProcessCluster.Patience);
+        await SaslClient.LogInAsync(login, (step, message) => Task.FromResult(client.Ask(step, 1, message)!), CancellationToken.None);
+        return (T)client.Ask(key, ApiCatalog.Find((short)key)!.MaxVersion, request)!;
+    }
+}

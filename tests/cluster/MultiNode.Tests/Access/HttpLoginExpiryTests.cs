@@ -1,0 +1,105 @@
+using System.Net;
+using System.Net.WebSockets;
+using System.Text;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Node;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>Requests that go on and on last only as long as their logins hold.</summary>
+public sealed class HttpLoginExpiryTests
+{
+    private const string Changes = """{"ksql":"SELECT * FROM orders EMIT CHANGES;"}""";
+
+    [Fact]
+    public async Task The_streams_and_sockets_of_a_deleted_user_end_and_those_of_others_go_on()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, join: "", more:
+        [
+            "--rest-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0", "--console-listen", "127.0.0.1:0",
+            "--set", "milena.http.authentication=basic",
+            "--set", "connections.max.reauth.ms=300",
+            "--set", $"ksql.server.command.response.timeout.ms={InProcessCluster.Patience.TotalMilliseconds}",
+        ]);
+        await using var client = node.CreateClient();
+        await Task.WhenAll(client.Admin.SetScramPasswordAsync("alice", "secret"), client.Admin.SetScramPasswordAsync("bob", "secret"));
+        using var alice = new User(node, "alice");
+        using var bob = new User(node, "bob");
+        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        const string Create = """{"ksql":"CREATE STREAM orders (item STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);"}""";
+        using var created = await alice.AskAsync(node.SqlAddress!, "/ksql", Create);
+
+        var records = $"/v3/clusters/{node.ClusterId}/topics/orders/records";
+        using var staying = await alice.AskAsync(node.SqlAddress!, "/query", Changes);
+        using var changes = await bob.AskAsync(node.SqlAddress!, "/query", Changes);
+        using var events = await bob.AskAsync(node.RestAddress!, records, body: null, accept: "text/event-stream");
+        using var rows = await bob.ConnectAsync(node.SqlAddress!, $"/ws/query?request={Uri.EscapeDataString(Changes)}");
+        using var tab = await bob.OpenConsoleAsync();
+        Task[] open = [changes.ReadToEndAsync(patience.Token), events.ReadToEndAsync(patience.Token), ReadAsync(rows), ReadAsync(tab)];
+
+        await client.Admin.DeleteScramPasswordAsync("bob");
+        foreach (var connection in open)
+        {
+            Assert.True(await Assert.ThrowsAnyAsync<Exception>(() => connection) is IOException or WebSocketException);
+            Assert.False(patience.IsCancellationRequested);
+        }
+
+        await client.SendAsync("orders", "key", """{"item":"tea"}""");
+        string? line;
+        do
+        {
+            line = await staying.ReadLineAsync(patience.Token);
+            Assert.NotNull(line);
+        }
+        while (!line.Contains("tea", StringComparison.Ordinal));
+
+        // Each ping of the console is answered, as a browser's library keeps its connection alive.
+        async Task ReadAsync(ClientWebSocket socket)
+        {
+            while ((await socket.ReceiveAsync(new byte[4096], patience.Token)).MessageType != WebSocketMessageType.Close)
+            {
+                await socket.SendAsync(new byte[] { 2, 0x91, 6 }, WebSocketMessageType.Binary, endOfMessage: true, patience.Token);
+            }
+        }
+    }
+
+    private sealed class User(MilenaNode node, string name) : IDisposable
+    {
+        private readonly HttpClient _http = new() { Timeout = InProcessCluster.Patience };
+        private readonly string _login = $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{name}:secret"))}";
+
+        public async Task<StreamReader> AskAsync(Uri service, string path, string? body, string accept = "*/*")
+        {
+            using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, new Uri(service, path));
+            request.Headers.Add("Authorization", _login);
+            request.Headers.Add("Accept", accept);
+            request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
+            var answer = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+            Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
+            return new StreamReader(await answer.Content.ReadAsStreamAsync());
+        }
+
+        public async Task<ClientWebSocket> ConnectAsync(Uri service, string path)
+        {
+            var socket = new ClientWebSocket();
+            socket.Options.SetRequestHeader("Authorization", _login);
+            await socket.ConnectAsync(new Uri($"ws://{service.Authority}{path}"), CancellationToken.None);
+            return socket;
+        }
+
+        /// <summary>The socket by which a tab of the console does all that it does.</summary>
+        public async Task<ClientWebSocket> OpenConsoleAsync()
+        {
+            using var offer = await AskAsync(node.ConsoleAddress!, "/_blazor/negotiate?negotiateVersion=1", "");
+            var socket = await ConnectAsync(node.ConsoleAddress!, $"/_blazor?id={JsonNode.Parse(await offer.ReadToEndAsync())!["connectionToken"]}");
+            var handshake = Encoding.UTF8.GetBytes("{\"protocol\":\"blazorpack\",\"version\":1}\u001e");
+            await socket.SendAsync(handshake, WebSocketMessageType.Text, endOfMessage: true, CancellationToken.None);
+            return socket;
+        }
+
+        public void Dispose() => _http.Dispose();
+    }
+}

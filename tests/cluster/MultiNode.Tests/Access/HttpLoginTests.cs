@@ -1,0 +1,214 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.Sockets;
+using System.Text;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Node;
+using Milena.Node.Configuration;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>Clients of a node's HTTP services log in, and may do what the cluster's rules say.</summary>
+[Trait("Set", "Full")]
+public sealed class HttpLoginTests
+{
+    /// <summary>A reading and a changing request to each service, the one right that it needs, and the status that a client with it gets.</summary>
+    private const string Requests = """
+        registry | POST   | /subjects/orders-value/versions      | {"schema":"\"int\""}                | Write    | Topic orders | 200
+        registry | GET    | /subjects/orders-value/versions      |                                     | Describe | Topic orders | 200
+        rest     | POST   | /topics/orders                       | {"records":[{"value":"MQ=="}]}      | Write    | Topic orders | 200
+        rest     | GET    | /topics/orders/partitions            |                                     | Describe | Topic orders | 200
+        connect  | DELETE | /connectors/none                     |                                     | Alter    | Cluster      | 404
+        connect  | GET    | /connectors                          |                                     | Describe | Cluster      | 200
+        sql      | POST   | /ksql                                | {"ksql":"CREATE TYPE IF NOT EXISTS id AS INTEGER;"} | Alter | Cluster | 200
+        sql      | POST   | /ksql                                | {"ksql":"SHOW PROPERTIES;"}         | Describe | Cluster      | 200
+        console  | POST   | /_blazor/negotiate?negotiateVersion=1 |                                    | Describe | Cluster      | 200
+        console  | GET    | /topics                              |                                     | Describe | Cluster      | 200
+        """;
+
+    private static readonly string[] Settings =
+    [
+        "--registry-listen", "127.0.0.1:0", "--rest-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
+        "--console-listen", "127.0.0.1:0",
+        "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "--set", "super.users=User:admin;User:ANONYMOUS;Service:connect;Service:sql",
+        "--set", "milena.http.authentication=basic",
+    ];
+
+    [Fact]
+    public async Task Each_request_needs_a_login_and_the_right_for_it()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, join: "", more: Settings);
+        await using var client = node.CreateClient();
+        await client.Admin.CreateTopicAsync("orders");
+        var rows = Requests.Split('\n').Select(line => line.Split('|', StringSplitOptions.TrimEntries)).ToList();
+        await Task.WhenAll(
+            rows.Select((_, row) => $"user-{row}").Concat(["admin", "nothing"])
+                .Select(user => client.Admin.SetScramPasswordAsync(user, $"{user}'s secret")));
+        await client.Admin.CreateAclsAsync(rows.Select((row, index) => new AclRule(
+            row[5] == "Cluster" ? AclResourceType.Cluster : AclResourceType.Topic, row[5] == "Cluster" ? "kafka-cluster" : row[5].Split(' ')[1],
+            $"User:user-{index}", Enum.Parse<AclOperation>(row[4]))));
+
+        var found = new List<string>();
+        var wanted = new List<string>();
+        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        foreach (var (index, row) in rows.Index())
+        {
+            var statuses = new List<int>();
+            foreach (var login
+                in new[] { null, "admin:wrong", "nothing:nothing's secret", $"user-{index}:user-{index}'s secret", "admin:admin's secret" })
+            {
+                using var answer = await AskAsync(http, () => RequestOf(node, row, login));
+                statuses.Add((int)answer.StatusCode);
+                if (row[0] != "console" && answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)
+                {
+                    Assert.Equal(
+                        answer.StatusCode == HttpStatusCode.Unauthorized ? 401 : 40301,
+                        (int?)JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["error_code"] ?? 40301);
+                    Assert.Equal(
+                        answer.StatusCode == HttpStatusCode.Unauthorized,
+                        answer.Headers.WwwAuthenticate.Any(challenge => challenge.Scheme == "Basic"));
+                }
+            }
+
+            found.Add($"{row[0]} {row[1]} {row[2]}: {string.Join(' ', statuses)}");
+            wanted.Add($"{row[0]} {row[1]} {row[2]}: 401 401 403 {row[6]} {row[6]}");
+        }
+
+        Assert.Equal(wanted, found);
+
+        // Who may look at connectors, and not change them, is not shown their passwords.
+        const string stopped = """{"name":"copy","initial_state":"STOPPED","config":{"connector.class":"FileStreamSink","topics":"orders","file":"copy.txt","archive.password":"geheim"}}""";
+        Assert.Equal(HttpStatusCode.Created, Status(node, http, ["connect", "POST", "/connectors", stopped], "admin:admin's secret"));
+        foreach (var path in new[] { "/connectors/copy", "/connectors/copy/config", "/connectors?expand=info" })
+        {
+            using var shown = await http.SendAsync(RequestOf(node, ["connect", "GET", path, ""], "admin:admin's secret"));
+            Assert.Contains("geheim", await shown.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+            using var hidden = await http.SendAsync(RequestOf(node, ["connect", "GET", path, ""], "user-5:user-5's secret"));
+            Assert.Contains("\"archive.password\":\"[hidden]\"", await hidden.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        }
+
+        // A password that was right a moment ago is forgotten with the credential.
+        await client.Admin.SetScramPasswordAsync("admin", "another secret");
+        await cluster.UntilAsync(() => Status(node, http, rows[1], "admin:another secret") == HttpStatusCode.OK, "the new password counts");
+        Assert.Equal(HttpStatusCode.Unauthorized, Status(node, http, rows[1], "admin:admin's secret"));
+    }
+
+    /// <summary>Asks again while the service says that it is still starting, which it does behind its listener.</summary>
+    private static async Task<HttpResponseMessage> AskAsync(HttpClient http, Func<HttpRequestMessage> request)
+    {
+        for (var waited = Stopwatch.StartNew(); ;)
+        {
+            var answer = await http.SendAsync(request());
+            if (answer.StatusCode != HttpStatusCode.ServiceUnavailable || waited.Elapsed > InProcessCluster.Patience)
+            {
+                return answer;
+            }
+
+            answer.Dispose();
+            await Task.Delay(50);
+        }
+    }
+
+    [Fact]
+    public async Task A_user_of_the_proxy_has_its_own_rights_at_the_brokers_of_other_nodes()
+    {
+        const string login = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"among brokers\" user_broker=\"among brokers\" user_alice=\"secret\" user_carol=\"secret\" user_dave=\"secret\";";
+        string[] settings =
+        [
+            "--rest-listen",
+            "127.0.0.1:0",
+            "--set",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set",
+            "super.users=User:broker;User:ANONYMOUS",
+            "--set",
+            "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+            "--set",
+            "sasl.enabled.mechanisms=PLAIN",
+            "--set",
+            "sasl.mechanism.inter.broker.protocol=PLAIN",
+            "--set",
+            $"sasl.jaas.config={login}",
+            "--set",
+            "milena.http.authentication=basic",
+        ];
+        await using var cluster = new InProcessCluster(1, 2);
+        await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster.StartAsync(id, more: settings)));
+        await cluster.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Brokers.Count == 2), "both nodes know each other");
+        await using var client = cluster[1].CreateClient();
+        await client.Admin.CreateTopicAsync("orders", partitions: 2, replicationFactor: 1);
+        Assert.Equal(2, (await client.Admin.DescribeTopicAsync("orders")).Partitions.Select(partition => partition.Leader).Distinct().Count());
+        await client.Admin.CreateAclsAsync(
+        [
+            new AclRule(AclResourceType.Topic, "orders", "User:alice", AclOperation.Write),
+            new AclRule(AclResourceType.Topic, "orders", "User:carol", AclOperation.Describe),
+            // Without a topic to write to, there would be no producer that could ask the other node.
+            new AclRule(AclResourceType.Topic, "others", "User:carol", AclOperation.Write),
+            new AclRule(AclResourceType.Topic, "orders", "User:dave", AclOperation.Write, Host: "127.0.0.2"),
+        ]);
+        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        using var elsewhere = new HttpClient(new SocketsHttpHandler { ConnectCallback = ConnectFromAsync }) { Timeout = InProcessCluster.Patience };
+        http.DefaultRequestHeaders.Add("X-Forwarded-For", "127.0.0.2");
+        http.DefaultRequestHeaders.Add("Forwarded", "for=127.0.0.2");
+        foreach (var partition in new[] { 0, 1 })
+        {
+            string[] row = ["rest", "POST", $"/topics/orders/partitions/{partition}", """{"records":[{"value":"MQ=="}]}"""];
+            // The rules may reach the other node a little later.
+            await cluster.UntilAsync(
+                () => Status(cluster[1], http, row, "alice:secret") == HttpStatusCode.OK, $"alice may write to partition {partition}");
+            Assert.Equal(HttpStatusCode.Forbidden, Status(cluster[1], http, row, "carol:secret"));
+            // The rule is for an address. The user's own one counts at both brokers, and not what a header says.
+            await cluster.UntilAsync(
+                () => Status(cluster[1], elsewhere, row, "dave:secret") == HttpStatusCode.OK,
+                $"dave may write to partition {partition} from 127.0.0.2");
+            Assert.Equal(HttpStatusCode.Forbidden, Status(cluster[1], http, row, "dave:secret"));
+        }
+    }
+
+    [Fact]
+    public async Task A_node_that_cannot_act_for_its_users_at_other_brokers_does_not_start()
+    {
+        await using var cluster = new InProcessCluster(1, 2);
+        var refusal = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, more: Settings));
+        Assert.Contains("would have the rights of this node at the other brokers", refusal.Message, StringComparison.Ordinal);
+    }
+
+    private static async ValueTask<Stream> ConnectFromAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(IPAddress.Parse("127.0.0.2"), 0));
+        await socket.ConnectAsync(context.DnsEndPoint, cancellation);
+        return new NetworkStream(socket, ownsSocket: true);
+    }
+
+    private static HttpStatusCode Status(MilenaNode node, HttpClient http, string[] row, string login)
+    {
+        using var answer = http.Send(RequestOf(node, row, login));
+        return answer.StatusCode;
+    }
+
+    private static HttpRequestMessage RequestOf(MilenaNode node, string[] row, string? login)
+    {
+        var address = row[0] switch
+        {
+            "registry" => node.RegistryAddress,
+            "rest" => node.RestAddress,
+            "connect" => node.ConnectAddress,
+            "sql" => node.SqlAddress,
+            _ => node.ConsoleAddress
+        };
+        var request = new HttpRequestMessage(new HttpMethod(row[1]), new Uri(address!, row[2]));
+        request.Headers.Authorization = login is null
+            ? null
+            : new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
+        request.Content = row[3].Length == 0
+            ? null
+            : new StringContent(row[3], Encoding.UTF8, row[0] == "rest" ? "application/vnd.kafka.binary.v2+json" : "application/json");
+        return request;
+    }
+}

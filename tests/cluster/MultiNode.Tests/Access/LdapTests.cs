@@ -1,0 +1,226 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.Sockets;
+using System.Text;
+using Microsoft.Extensions.Time.Testing;
+using Milena.Client;
+using Milena.Node.Configuration;
+using Milena.Node.Ldap;
+using Milena.Operations.Access;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>Passwords and groups from OpenLDAP.</summary>
+[Trait("Set", "Full")]
+public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposable
+{
+    private const string Missing = "slapd is not installed.";
+
+    private readonly KeptLogs _logs = new();
+    private readonly FakeTimeProvider _time = new();
+
+    public void Dispose() => _logs.Dispose();
+
+    [SkippableTheory]
+    [InlineData("alice", "alice-päss", true)]
+    [InlineData("smith, j(*)", "smith, j(*)-päss", true)]
+    [InlineData("alice", "bob-päss", false)]
+    [InlineData("carol", "carol-päss", false)]
+    [InlineData("alice", "", false)]
+    [InlineData("alice", "\0", false)]
+    [InlineData("alice", "alice-päss\0more", false)]
+    [InlineData("ALICE", "alice-päss", false)]
+    [InlineData("alice ", "alice-päss", false)]
+    [InlineData("al*", "alice-päss", false)]
+    [InlineData("alice)(", "alice-päss", false)]
+    public async Task A_user_logs_in_with_its_exact_name_and_its_password(string user, string password, bool isRight)
+    {
+        Assert.Equal(isRight, await DirectoryWith().IsRightAsync(user, password));
+        Assert.DoesNotContain(_logs.Messages, message => message.Contains("cannot judge", StringComparison.Ordinal));
+    }
+
+    [SkippableTheory]
+    [InlineData("ldap.search.mode=GROUPS")]
+    [InlineData("ldap.java.naming.security.authentication=none")]
+    [InlineData("ldap.search.mode=USERS", "ldap.user.memberof.attribute=seeAlso", "ldap.user.memberof.attribute.pattern=cn=(.*),ou=groups,.*")]
+    public async Task Groups_are_read_page_by_page(params string[] settings)
+    {
+        var directory = DirectoryWith(settings);
+        Assert.Null(directory.Groups!.Of("alice"));
+        Assert.True(await directory.Groups.ReadAsync(CancellationToken.None), string.Join('\n', _logs.Messages));
+        Assert.Equal(["ops", "sales"], directory.Groups.Of("alice")!.Order(StringComparer.Ordinal));
+        Assert.Equal(["sales"], directory.Groups.Of("smith, j(*)")!);
+        Assert.Empty(directory.Groups.Of("carol")!);
+        Assert.Equal((true, false), (await directory.IsRightAsync("bob", "bob-päss"), await directory.IsRightAsync("bob", "wrong")));
+    }
+
+    [SkippableTheory]
+    [InlineData("ldap.search.page.size=0", "size limit")]
+    [InlineData("ldap.java.naming.security.credentials=wrong", "it refuses ldap.java.naming.security.principal")]
+    [InlineData("ldap.group.search.filter=cn=none", "finds 0 entries")]
+    [InlineData("ldap.group.search.base=ou=none", "does not exist")]
+    public async Task A_search_that_is_not_whole_leaves_the_groups_unknown(string setting, string reason)
+    {
+        var groups = DirectoryWith(setting).Groups!;
+        Assert.False(await groups.ReadAsync(CancellationToken.None));
+        Assert.Null(groups.Of("alice"));
+        Assert.Contains(reason, string.Join('\n', _logs.Messages), StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task A_server_with_tls_gets_a_password_only_if_it_is_trusted()
+    {
+        var url = $"ldap.java.naming.provider.url={ldap.TlsUrl}";
+        Assert.True(await DirectoryWith(url, $"ldap.ssl.truststore.location={ldap.Certificates.Authority}").IsRightAsync("bob", "bob-päss"));
+        using var others = new TestCertificates("Another CA");
+        Assert.False(await DirectoryWith(url, $"ldap.ssl.truststore.location={others.Authority}").IsRightAsync("bob", "bob-päss"));
+        Assert.Contains("the server is not trusted", string.Join('\n', _logs.Messages), StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task A_silent_server_is_given_up_and_a_closed_one_passed_over()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        var waiting = DirectoryWith($"ldap.java.naming.provider.url=ldap://{silent.LocalEndpoint}", "ldap.com.sun.jndi.ldap.read.timeout=300");
+        Assert.False(await waiting.IsRightAsync("bob", "bob-päss").AsTask().WaitAsync(InProcessCluster.Patience));
+        Assert.Contains("does not answer in time", string.Join('\n', _logs.Messages), StringComparison.Ordinal);
+        var second = DirectoryWith($"ldap.java.naming.provider.url=ldap://127.0.0.1:{FreePorts.One()} {ldap.Url}");
+        Assert.True(await second.IsRightAsync("bob", "bob-päss"));
+    }
+
+    [SkippableFact]
+    public async Task The_last_groups_count_for_a_while_when_the_directory_is_away()
+    {
+        using var own = new OpenLdap();
+        var groups = DirectoryWith($"ldap.java.naming.provider.url={own.Url}", "ldap.retry.timeout.ms=60000").Groups!;
+        Assert.True(await groups.ReadAsync(CancellationToken.None));
+        own.Stop();
+        Assert.False(await groups.ReadAsync(CancellationToken.None));
+        _time.Advance(TimeSpan.FromSeconds(59));
+        Assert.False(await groups.ReadAsync(CancellationToken.None));
+        Assert.Contains("guests", groups.Of("bob")!);
+        _time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Null(groups.Of("bob"));
+    }
+
+    [SkippableFact]
+    public async Task Clients_of_kafka_and_http_have_the_rights_of_their_groups_and_no_more_without_the_directory()
+    {
+        Skip.IfNot(OpenLdap.IsInstalled, Missing);
+        using var own = new OpenLdap();
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, join: "", more:
+        [
+            .. own.Arguments,
+            "--rest-listen", "127.0.0.1:0",
+            .. Set(
+                "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+                "sasl.enabled.mechanisms=PLAIN",
+                "sasl.server.callback.handler.class=io.confluent.security.auth.provider.ldap.LdapAuthenticateCallbackHandler",
+                "milena.http.authentication=basic",
+                "super.users=User:ANONYMOUS;User:admin",
+                "ldap.refresh.interval.ms=200",
+                "ldap.retry.timeout.ms=0"),
+        ]);
+        await using var admin = node.CreateClient();
+        await admin.Admin.CreateTopicAsync("orders");
+        await admin.Admin.SetScramPasswordAsync("admin", "of the cluster");
+        (await admin.Admin.CreateAclsAsync(
+        [
+            new(AclResourceType.Topic, "orders", "Group:sales", AclOperation.Read),
+            new(AclResourceType.Topic, "orders", "User:bob", AclOperation.Read),
+            new(AclResourceType.Topic, "orders", "Group:guests", AclOperation.All, AclPermission.Deny),
+        ])).ThrowIfFailed();
+        await using var alice = ClientOf("alice");
+        await using var bob = ClientOf("bob");
+        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+
+        await UntilAsync(alice, true);
+        Assert.False(await SeesAsync(bob));
+        await cluster.UntilAsync(() => Status("alice:alice-päss") == HttpStatusCode.OK, "the proxy serves alice");
+        Assert.Equal(HttpStatusCode.Forbidden, Status("bob:bob-päss"));
+        Assert.Equal((HttpStatusCode.Unauthorized, HttpStatusCode.OK), (Status("admin:admin-päss"), Status("admin:of the cluster")));
+        Assert.Contains("allow Group:sales read", Assert.Single((await WhyAsync("alice")).Checks).Reason, StringComparison.Ordinal);
+        Assert.Contains("deny Group:guests all", (await WhyAsync("bob")).Checks[0].Reason, StringComparison.Ordinal);
+
+        own.Stop();
+        await UntilAsync(alice, false);
+        Assert.False(await SeesAsync(bob));
+        Assert.Equal(HttpStatusCode.OK, Status("admin:of the cluster"));
+        var away = await WhyAsync("alice");
+        Assert.Equal((false, 0), (away.IsAllowed, away.Cures.Count));
+        Assert.Contains(away.Notes, note => note.Contains("cannot read its directory", StringComparison.Ordinal));
+
+        own.Start(("guests", ["alice"]));
+        await UntilAsync(bob, true);
+        Assert.False(await SeesAsync(alice));
+
+        MilenaClient ClientOf(string user) => MilenaClient.Connect(
+            cluster.BootstrapServers,
+            new ClientOptions { Security = new() { Sasl = new() { Mechanism = "PLAIN", User = user, Password = $"{user}-päss" } } });
+
+        static async Task<bool> SeesAsync(MilenaClient client) => (await client.Admin.DescribeTopicsAsync(["orders"])).Values.ContainsKey("orders");
+
+        static Task UntilAsync(MilenaClient client, bool sees) =>
+            Wait.UntilAsync(async () => await SeesAsync(client) == sees, InProcessCluster.Patience, () => $"seeing the topic is {sees}");
+
+        Task<AccessAnswer> WhyAsync(string user) => AccessInquiry.AskAsync(admin.Admin, new AccessQuestion(user, Produces: false, "orders"));
+
+        HttpStatusCode Status(string login) => StatusOf(http, new Uri(node.RestAddress!, "/topics/orders/partitions"), login);
+    }
+
+    [SkippableFact]
+    public async Task An_account_of_the_directory_does_not_take_the_place_of_a_user_that_another_listener_has()
+    {
+        Skip.IfNot(OpenLdap.IsInstalled, Missing);
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, join: "", more:
+        [
+            .. ldap.Arguments,
+            "--rest-listen", "127.0.0.1:0",
+            .. Set(
+                "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+                "sasl.enabled.mechanisms=PLAIN",
+                "listener.name.plaintext.plain.sasl.jaas.config=PlainLoginModule required user_admin=\"configured\";",
+                "sasl.server.callback.handler.class=io.confluent.security.auth.provider.ldap.LdapAuthenticateCallbackHandler",
+                "milena.http.authentication=basic",
+                "super.users=User:ANONYMOUS;User:admin"),
+        ]);
+        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        var topics = new Uri(node.RestAddress!, "/topics");
+
+        await cluster.UntilAsync(() => StatusOf(http, topics, "alice:alice-päss") == HttpStatusCode.OK, "the proxy serves alice");
+        Assert.Equal(HttpStatusCode.Unauthorized, StatusOf(http, topics, "admin:admin-päss"));
+    }
+
+    [SkippableTheory]
+    [InlineData("ldap.java.naming.provider.url=http://127.0.0.1", "is no value for ldap.java.naming.provider.url")]
+    [InlineData("ldap.java.naming.security.credentials=", "needs a password")]
+    [InlineData("ldap.group.member.attribute.pattern=uid=.*", "needs brackets around the name")]
+    [InlineData("ldap.java.naming.security.authentication=GSSAPI", "must be one of")]
+    public void A_setting_that_cannot_work_ends_the_start(string setting, string reason)
+    {
+        Skip.IfNot(OpenLdap.IsInstalled, Missing);
+        Assert.Contains(reason, Assert.Throws<StartupException>(() => DirectoryWith(setting)).Message, StringComparison.Ordinal);
+    }
+
+    private static HttpStatusCode StatusOf(HttpClient http, Uri address, string login)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, address);
+        request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
+        using var answer = http.Send(request);
+        return answer.StatusCode;
+    }
+
+    private static IEnumerable<string> Set(params string[] settings) => settings.SelectMany(setting => new[] { "--set", setting });
+
+    private LdapDirectory DirectoryWith(params string[] settings)
+    {
+        Skip.IfNot(OpenLdap.IsInstalled, Missing);
+        var configuration = NodeConfiguration.Load(CommandLine.Parse(["start", .. ldap.Arguments, .. Set(settings)]), []);
+        return new LdapDirectory(LdapSettings.Read(configuration.Kafka, _time)!, _time, _logs);
+    }
+}

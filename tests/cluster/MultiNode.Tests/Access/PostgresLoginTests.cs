@@ -1,0 +1,163 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Node;
+using Milena.Support;
+using Milena.Support.Nodes;
+using Npgsql;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>The port for PostgreSQL's clients has the logins, TLS, rights and audit of SQL's HTTP port.</summary>
+[Trait("Set", "Full")]
+public sealed class PostgresLoginTests : IDisposable
+{
+    private readonly TestCertificates _certificates = new();
+
+    public void Dispose() => _certificates.Dispose();
+
+    [Fact]
+    public async Task Users_log_in_by_SCRAM_over_TLS_and_may_do_what_their_rules_allow()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await StartAsync(
+            cluster,
+            "milena.http.authentication=basic",
+            "milena.audit.topic=audit",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users=User:ANONYMOUS;User:admin;Service:sql");
+        await using var client = node.CreateClient();
+        await client.Admin.SetScramPasswordAsync("admin", "secret", ScramMechanism.Sha256);
+        await client.Admin.SetScramPasswordAsync("alice", "secret", ScramMechanism.Sha256);
+        (await client.Admin.CreateAclsAsync(
+        [
+            new(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read),
+            new(AclResourceType.Topic, "wages", "User:alice", AclOperation.Describe),
+        ])).ThrowIfFailed();
+        await cluster.UntilAsync(() => node.Metadata.Current.Access is { Users.Count: 2, Rules.Count: 2 }, "the node has users and rules");
+
+        const string Scram = "Require Auth=ScramSHA256";
+        Assert.Equal("28P01", await RefusalAsync(node, $"Username=alice;Password=wrong;{Scram}"));
+        Assert.Equal("28P01", await RefusalAsync(node, $"Username=nobody;Password=secret;{Scram}"));
+        Assert.Equal("28000", await RefusalAsync(node, "Username=alice;Password=secret;SSL Mode=Disable"));
+        await using var admin = await OpenAsync(node, $"Username=admin;Password=secret;{Scram}");
+        foreach (var name in new[] { "orders", "wages", "hidden" })
+        {
+            await AskAsync(admin, $"CREATE STREAM {name} (id INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=1)");
+        }
+
+        await AskAsync(admin, "INSERT INTO orders VALUES (7)");
+        await using var alice = await OpenAsync(node, $"Username=alice;Password=secret;{Scram}");
+        Assert.Equal("alice 7", await AskAsync(alice, "SELECT current_user || ' ' || id FROM orders"));
+        Assert.Equal("42P01", await AskAsync(alice, "SELECT * FROM hidden"));
+        foreach (var denied in new[]
+        {
+            "SELECT (SELECT max(id) FROM wages) FROM orders", "SELECT * FROM topics.wages", "SELECT * FROM wages EMIT CHANGES",
+            "DECLARE c CURSOR WITH HOLD FOR TABLE wages", "INSERT INTO orders VALUES (8)", "DROP STREAM orders",
+        })
+        {
+            Assert.Equal((denied, "42501"), (denied, await AskAsync(alice, denied)));
+        }
+
+        await client.Admin.DeleteScramPasswordAsync("alice", ScramMechanism.Sha256);
+        await cluster.UntilAsync(() => node.Metadata.Current.Access.Users.Count == 1, "the node has deleted the user");
+        Assert.Equal("28000", await AskAsync(alice, "SELECT 1"));
+
+        await cluster.UntilAsync(() => node.Metadata.Current.FindTopic("audit") is not null, "the first event makes the topic");
+        Assert.Null(await AskAsync(admin, "CREATE STREAM audit (line STRING) WITH (KAFKA_TOPIC='audit', VALUE_FORMAT='KAFKA')"));
+        HashSet<string> missing = ["postgres.Authentication  ", "SQL.postgres User:alice wages", "SQL.postgres User:alice orders"];
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await using var command = new NpgsqlCommand("SELECT line FROM audit", admin);
+                await using var events = await command.ExecuteReaderAsync();
+                while (await events.ReadAsync())
+                {
+                    var data = JsonNode.Parse(events.GetString(0))!["data"]!;
+                    missing.Remove($"{data["methodName"]} {data["authenticationInfo"]?["principal"]} {data["authorizationInfo"]?["resourceName"]}");
+                }
+
+                return missing.Count == 0;
+            },
+            InProcessCluster.Patience,
+            () => $"the audit has {string.Join(", ", missing)}");
+    }
+
+    [SkippableFact]
+    public async Task Passwords_tokens_and_certificates_log_in_and_a_running_query_ends_with_its_login()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it starts one more node");
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var point = key.ExportParameters(false).Q;
+        var (x, y) = (Base64Url.EncodeToString(point.X), Base64Url.EncodeToString(point.Y));
+        var keys = _certificates.Write("keys.json", $$"""{"keys":[{"kty":"EC","crv":"P-256","x":"{{x}}","y":"{{y}}"}]}""");
+        var claims = JsonSerializer.SerializeToUtf8Bytes(new { sub = "carol", exp = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds() });
+        var signed = $"{Base64Url.EncodeToString("""{"alg":"ES256"}"""u8)}.{Base64Url.EncodeToString(claims)}";
+        var token = $"{signed}.{Base64Url.EncodeToString(key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}";
+        await using var cluster = new InProcessCluster(1);
+        var node = await StartAsync(
+            cluster,
+            "milena.http.authentication=basic,bearer",
+            "milena.postgres.plain-passwords=true",
+            $"sasl.oauthbearer.jwks.endpoint.url={new Uri(keys).AbsoluteUri}",
+            "listener.name.http.ssl.client.auth=requested",
+            $"ssl.truststore.location={_certificates.Authority}",
+            "ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/",
+            "connections.max.reauth.ms=200");
+        await using var client = node.CreateClient();
+        await client.Admin.SetScramPasswordAsync("bob", "secret", ScramMechanism.Sha512);
+        await cluster.UntilAsync(() => node.Metadata.Current.Access.Users.Count == 1, "the node has the user");
+        var file = _certificates.IssueFile("dave.pem", "CN=dave");
+        var certificate = $"SSL Certificate={file};SSL Key={file}";
+
+        Assert.Equal("28P01", await RefusalAsync(node, $"Username=bearer:token;Password={signed}.AAAA"));
+        Assert.Equal("28P01", await RefusalAsync(node, $"Username=bob;Password=wrong;{certificate}"));
+        await using var carol = await OpenAsync(node, $"Username=bearer:token;Password={token}");
+        await using var dave = await OpenAsync(node, $"Username=dave;{certificate}");
+        await using var bob = await OpenAsync(node, "Username=bob;Password=secret");
+        Assert.Equal(("carol", "dave"), (await AskAsync(carol, "SELECT current_user"), await AskAsync(dave, "SELECT current_user")));
+
+        await AskAsync(bob, "CREATE STREAM orders (id INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1)");
+        await using var changes = await bob.BeginTextExportAsync("COPY (SELECT * FROM orders EMIT CHANGES) TO STDOUT");
+        await client.Admin.DeleteScramPasswordAsync("bob", ScramMechanism.Sha512);
+        Assert.Equal("28000", (await Assert.ThrowsAsync<PostgresException>(changes.ReadLineAsync)).SqlState);
+    }
+
+    /// <returns>The first value, or the SQLSTATE of the error.</returns>
+    private static async Task<string?> AskAsync(NpgsqlConnection connection, string sql)
+    {
+        try
+        {
+            await using var command = new NpgsqlCommand(sql, connection);
+            return (string?)await command.ExecuteScalarAsync();
+        }
+        catch (PostgresException e)
+        {
+            return e.SqlState;
+        }
+    }
+
+    private Task<MilenaNode> StartAsync(InProcessCluster cluster, params string[] settings) => cluster.StartAsync(1, join: "", more:
+    [
+        "--sql-listen", "127.0.0.1:0", "--postgres-listen", "127.0.0.1:0",
+        "--set", "milena.http.tls=true",
+        "--set", $"ssl.keystore.location={_certificates.IssueFile("node.pem", "CN=node")}",
+        "--set", $"ksql.server.command.response.timeout.ms={InProcessCluster.Patience.TotalMilliseconds}",
+        .. settings.SelectMany(setting => new[] { "--set", setting }),
+    ]);
+
+    private async Task<NpgsqlConnection> OpenAsync(MilenaNode node, string login)
+    {
+        var connection = new NpgsqlConnection(
+            $"Host=127.0.0.1;Port={node.PostgresAddress!.Port};Pooling=false;Timeout=180;Command Timeout=180;GSS Encryption Mode=Disable;"
+                + $"SSL Mode=VerifyFull;Root Certificate={_certificates.Authority};{login}");
+        await connection.OpenAsync();
+        return connection;
+    }
+
+    private async Task<string> RefusalAsync(MilenaNode node, string login) =>
+        (await Assert.ThrowsAsync<PostgresException>(() => OpenAsync(node, login))).SqlState;
+}

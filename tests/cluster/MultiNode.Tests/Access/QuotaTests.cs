@@ -1,0 +1,100 @@
+using System.Collections.Immutable;
+using Milena.Broker;
+using Milena.Model;
+using Milena.Network;
+using Milena.Protocol;
+using Milena.Security;
+using Milena.Security.Quotas;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>What requests take of their clients' quotas, and what clients hear that have used them up.</summary>
+public sealed class QuotaTests : IDisposable
+{
+    private const string Topic = "topic";
+    private static readonly Principal Alice = Principal.User("alice");
+    private static readonly Principal Bob = Principal.User("bob");
+
+    private readonly long _began = DateTimeOffset.UtcNow.UtcTicks;
+    private readonly LoneBroker _broker = new(
+        AllowEverything.Instance, [Quota("producer_byte_rate", 1), Quota("request_percentage", 10_000), Quota("controller_mutation_rate", 1)], Topic);
+
+    public void Dispose() => _broker.Dispose();
+
+    [Fact]
+    public async Task A_producer_beyond_its_quota_is_answered_with_a_pause_and_its_connection_keeps_to_it()
+    {
+        var (client, response) = await AskAsync<ProduceResponse>(Alice, ApiKey.Produce, 12, Produce(acks: -1));
+        Assert.InRange(response!.ThrottleTimeMs, 1, 11_000);
+        Assert.InRange(client.PausedUntil, _began, long.MaxValue);
+
+        // Another user has no quota.
+        (client, response) = await AskAsync<ProduceResponse>(Bob, ApiKey.Produce, 12, Produce(acks: -1));
+        Assert.Equal((0, 0), (response!.ThrottleTimeMs, client.PausedUntil));
+    }
+
+    [Fact]
+    public async Task A_producer_that_wants_no_answer_is_held_back_all_the_same()
+    {
+        var quotas = ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Empty
+            .Add(new(new(Alice.Name), null, null), ImmutableSortedDictionary<string, double>.Empty.Add(QuotaKeys.ProducerByteRate, 1));
+        var dispatcher = new RequestDispatcher(
+            [new Silent()],
+            AllowEverything.Instance,
+            new(new ClientQuotas(() => quotas, TimeSpan.FromSeconds(10), TimeProvider.System), TimeProvider.System));
+        var (client, response) = await AskAsync<ProduceResponse>(dispatcher, Alice, ApiKey.Produce, 12, Produce(acks: 0));
+        Assert.Null(response);
+        Assert.InRange(client.PausedUntil, _began, long.MaxValue);
+    }
+
+    [Fact]
+    public async Task Topics_beyond_the_quota_are_refused_to_clients_that_know_the_error_and_cost_others_a_pause()
+    {
+        var (_, strict) = await AskAsync<CreateTopicsResponse>(Alice, ApiKey.CreateTopics, 7, Create("a", "b"));
+        // There is no controller that could make the first one.
+        Assert.Equal([("a", ErrorCode.NotController), ("b", ErrorCode.ThrottlingQuotaExceeded)], Errors(strict!));
+        Assert.InRange(strict!.ThrottleTimeMs, 1, 11_000);
+        var (client, old) = await AskAsync<CreateTopicsResponse>(Alice, ApiKey.CreateTopics, 5, Create("c"));
+        Assert.Equal([("c", ErrorCode.NotController)], Errors(old!));
+        Assert.InRange(old!.ThrottleTimeMs, 1, 11_000);
+        Assert.InRange(client.PausedUntil, _began, long.MaxValue);
+
+        static IEnumerable<(string, ErrorCode)> Errors(CreateTopicsResponse response) =>
+            response.Topics.Select(topic => (topic.Name, topic.ErrorCode));
+    }
+
+    private static ProduceRequest Produce(short acks) =>
+        new() { Acks = acks, TopicData = [new() { Name = Topic, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }] };
+
+    private static CreateTopicsRequest Create(params string[] names) =>
+        new()
+        {
+            Topics = [.. names.Select(name => new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = 100, ReplicationFactor = 1 })]
+        };
+
+    private static ClientQuotaRecord Quota(string key, double value) =>
+        new() { Entity = [new() { EntityType = "user", EntityName = Alice.Name }], Key = key, Value = value };
+
+    private Task<(ClientConnection Client, TResponse? Response)> AskAsync<TResponse>(
+        Principal user, ApiKey key, short version, IRequestMessage request)
+        where TResponse : class, IResponseMessage => AskAsync<TResponse>(_broker.Dispatcher, user, key, version, request);
+
+    private static async Task<(ClientConnection Client, TResponse? Response)> AskAsync<TResponse>(
+        RequestDispatcher dispatcher, Principal user, ApiKey key, short version, IRequestMessage request)
+        where TResponse : class, IResponseMessage
+    {
+        var client = new ClientConnection("test", "PLAINTEXT", "10.0.0.1", default) { Principal = user };
+        var response = await dispatcher.DispatchAsync(new RequestContext(client, (short)key, version, 1, "app"), request).AsTask()
+            .WaitAsync(InProcessCluster.Patience);
+        return (client, (TResponse?)response);
+    }
+
+    /// <summary>Takes records without a word.</summary>
+    private sealed class Silent() : ApiHandler<ProduceRequest>(ApiKey.Produce, new(3, 12), [])
+    {
+        protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ProduceRequest request) =>
+            ValueTask.FromResult<IResponseMessage?>(null);
+    }
+}

@@ -1,0 +1,118 @@
+using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Access;
+
+/// <summary>Two users of SQL: each has the rights on topics that it has as a Kafka client.</summary>
+public sealed class SqlAuthorizationTests
+{
+    [Fact]
+    public async Task A_user_reads_and_sees_by_sql_only_what_its_rights_on_topics_allow()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, join: "", more:
+        [
+            "--sql-listen", "127.0.0.1:0",
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "super.users=User:ANONYMOUS;Service:sql",
+            "--set", "milena.http.authentication=basic",
+            "--set", $"ksql.server.command.response.timeout.ms={InProcessCluster.Patience.TotalMilliseconds}",
+        ]);
+        await using var client = node.CreateClient();
+        await client.Admin.CreateTopicAsync("orders", partitions: 1);
+        await Task.WhenAll(new[] { "alice", "bob" }.Select(user => client.Admin.SetScramPasswordAsync(user, "secret")));
+        await client.Admin.CreateAclsAsync(
+        [
+            new AclRule(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read),
+            new AclRule(AclResourceType.Topic, "orders", "User:alice", AclOperation.Write),
+            new AclRule(AclResourceType.Topic, "LARGE", "User:alice", AclOperation.Create),
+            new AclRule(AclResourceType.Topic, "LARGE", "User:alice", AclOperation.Write),
+            new AclRule(AclResourceType.Topic, "LARGE", "User:bob", AclOperation.Read),
+            // It opens no topic.
+            new AclRule(AclResourceType.Cluster, "kafka-cluster", "User:bob", AclOperation.Describe),
+        ]);
+        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+
+        await AllowedAsync("alice", "ksql", "CREATE STREAM orders (id INT, pieces INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='AVRO');");
+        var created = await AllowedAsync("alice", "ksql", "CREATE STREAM large AS SELECT * FROM orders WHERE pieces > 10;");
+
+        foreach (var query
+            in new[]
+            {
+                "SELECT * FROM orders;",
+                "SELECT * FROM orders EMIT CHANGES;",
+                "SELECT * FROM large WHERE id IN (SELECT id FROM orders);",
+                "PRINT orders;"
+            })
+        {
+            Assert.Equal("403 40301 Authorization denied to Read on topic(s): [orders]", await RefusedAsync("bob", "query", query));
+        }
+
+        var id = (string)JsonNode.Parse(created)![0]!["commandStatus"]!["queryId"]!;
+        foreach (var change in new[] { $"TERMINATE {id};", $"PAUSE {id};", $"RESUME {id};", "DROP STREAM large;" })
+        {
+            Assert.Equal("403 40301 Authorization denied to Write on topic(s): [LARGE]", await RefusedAsync("bob", "ksql", change));
+        }
+
+        Assert.Equal(
+            "403 40301 Authorization denied to Write on topic(s): [orders]", await RefusedAsync("bob", "ksql", "INSERT INTO orders VALUES (1, 1);"));
+        Assert.Equal("403 40301 Authorization denied to Read on topic(s): [LARGE]", await RefusedAsync("alice", "query", "SELECT * FROM large;"));
+        Assert.Equal("400 40001", (await RefusedAsync("bob", "ksql", "DESCRIBE orders;"))[..9]);
+        Assert.Equal(["LARGE"], await NamesAsync("bob", "SHOW STREAMS;", "streams"));
+        Assert.Equal(["LARGE"], await NamesAsync("bob", "SHOW TOPICS;", "topics"));
+        Assert.Equal(["LARGE", "ORDERS"], await NamesAsync("alice", "SHOW STREAMS;", "streams"));
+
+        // The query has the rights of the service, and bob those on its results.
+        await AllowedAsync("alice", "ksql", "INSERT INTO orders VALUES (1, 5); INSERT INTO orders VALUES (2, 50);");
+        Assert.Contains("[2,50]", await AllowedAsync("bob", "query", "SELECT * FROM large EMIT CHANGES LIMIT 1;"), StringComparison.Ordinal);
+
+        // A reader that goes on loses its rows with its right.
+        using var reading = new HttpRequestMessage(HttpMethod.Post, new Uri(node.SqlAddress!, "query-stream"));
+        reading.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes("bob:secret")));
+        reading.Content = new StringContent("""{"sql":"SELECT * FROM large EMIT CHANGES;"}""", Encoding.UTF8, "application/json");
+        using var rows = await http.SendAsync(reading, HttpCompletionOption.ResponseHeadersRead);
+        using var lines = new StreamReader(await rows.Content.ReadAsStreamAsync());
+        Assert.Contains("queryId", await lines.ReadLineAsync(), StringComparison.Ordinal);
+        await client.Admin.DeleteAclsAsync([new AclFilter(AclResourceType.Topic, "LARGE", Principal: "User:bob")]);
+        Assert.Equal("403 40301 Authorization denied to Read on topic(s): [LARGE]", await RefusedAsync("bob", "query", "SELECT * FROM large;"));
+        await AllowedAsync("alice", "ksql", "INSERT INTO orders VALUES (3, 500);");
+        Assert.Contains(
+            "Authorization denied to Read on topic(s): [LARGE]",
+            await lines.ReadLineAsync().WaitAsync(InProcessCluster.Patience),
+            StringComparison.Ordinal);
+
+        async Task<(int Status, string Text)> AskAsync(string user, string path, string sql)
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(node.SqlAddress!, path));
+            request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:secret")));
+            request.Content = new StringContent(
+                JsonSerializer.Serialize(
+                    new { ksql = sql, streamsProperties = new Dictionary<string, string> { ["auto.offset.reset"] = "earliest" } }),
+                Encoding.UTF8,
+                "application/json");
+            using var answer = await http.SendAsync(request);
+            return ((int)answer.StatusCode, await answer.Content.ReadAsStringAsync());
+        }
+
+        async Task<string> AllowedAsync(string user, string path, string sql)
+        {
+            var (status, text) = await AskAsync(user, path, sql);
+            Assert.True(status == 200, $"{user} asks {sql} and hears {status} {text}");
+            return text;
+        }
+
+        async Task<string> RefusedAsync(string user, string path, string sql)
+        {
+            var (status, text) = await AskAsync(user, path, sql);
+            var error = JsonNode.Parse(text)!;
+            return $"{status} {error["error_code"]} {error["message"]}";
+        }
+
+        async Task<IEnumerable<string>> NamesAsync(string user, string sql, string list) =>
+            JsonNode.Parse(await AllowedAsync(user, "ksql", sql))![0]![list]!.AsArray().Select(one => (string)one!["name"]!);
+    }
+}

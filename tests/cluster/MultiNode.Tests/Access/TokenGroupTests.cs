@@ -1,0 +1,91 @@
+using System.Buffers.Text;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Milena.Client;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Access;
+
+[Trait("Set", "Full")]
+public sealed class TokenGroupTests : IDisposable
+{
+    private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+    private readonly string _keys = Path.GetTempFileName();
+
+    public void Dispose()
+    {
+        _key.Dispose();
+        File.Delete(_keys);
+    }
+
+    /// <remarks>All tokens are of one user, so that a client that the proxy keeps for one of them would show in the answers for the next.</remarks>
+    [Fact]
+    public async Task The_groups_of_a_token_count_at_the_broker_of_another_node_and_for_that_token_only()
+    {
+        var point = _key.ExportParameters(false).Q;
+        var (x, y) = (Base64Url.EncodeToString(point.X), Base64Url.EncodeToString(point.Y));
+        await File.WriteAllTextAsync(_keys, $$"""{"keys":[{"kty":"EC","crv":"P-256","x":"{{x}}","y":"{{y}}"}]}""");
+        string[] settings =
+        [
+            "--rest-listen", "127.0.0.1:0",
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "super.users=User:broker;User:ANONYMOUS",
+            "--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+            "--set", "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER",
+            "--set", "sasl.mechanism.inter.broker.protocol=PLAIN",
+            "--set", "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"secret\";",
+            "--set", $"sasl.oauthbearer.jwks.endpoint.url={new Uri(_keys).AbsoluteUri}",
+            "--set", "confluent.oauth.groups.claim.name=groups",
+            "--set", "milena.http.authentication=bearer",
+        ];
+        await using var cluster = new InProcessCluster(1, 2);
+        await Task.WhenAll(cluster.StartAsync(1, more: settings), cluster.StartAsync(2, more: settings));
+        await cluster.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Brokers.Count == 2), "both nodes know each other");
+        await using var admin = cluster[1].CreateClient();
+        await admin.Admin.CreateTopicAsync("orders", partitions: 2, replicationFactor: 1);
+        Assert.Equal(2, (await admin.Admin.DescribeTopicAsync("orders")).Partitions.Select(partition => partition.Leader).Distinct().Count());
+        (await admin.Admin.CreateAclsAsync(
+        [
+            new(AclResourceType.Topic, "orders", "Group:/eu/sales", AclOperation.Write),
+            new(AclResourceType.Topic, "orders", "Group:guests", AclOperation.Write, AclPermission.Deny),
+            // Without a topic to write to, there would be no producer that could ask the other node.
+            new(AclResourceType.Topic, "others", "User:alice", AclOperation.Write),
+        ])).ThrowIfFailed();
+        await cluster.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Access.Rules.Count == 3), "both nodes have the rules");
+
+        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        foreach (var partition in new[] { 0, 1 })
+        {
+            await cluster.UntilAsync(() => Write(partition, "/eu/sales") == HttpStatusCode.OK, $"sales may write to partition {partition}");
+            Assert.Equal(HttpStatusCode.Forbidden, Write(partition, "/eu/sales", "guests"));
+            Assert.Equal(HttpStatusCode.Forbidden, Write(partition));
+        }
+
+        await using var client = MilenaClient.Connect(
+            cluster.BootstrapServers,
+            new ClientOptions { Security = new() { Sasl = new() { Mechanism = "OAUTHBEARER", Token = _ => new(TokenOf(["/eu/sales"])) } } });
+        await client.Admin.DescribeTopicAsync("orders");
+
+        HttpStatusCode Write(int partition, params string[] groups)
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(cluster[1].RestAddress!, $"/topics/orders/partitions/{partition}"));
+            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", TokenOf(groups));
+            request.Content = new StringContent("""{"records":[{"value":"MQ=="}]}""", Encoding.UTF8, "application/vnd.kafka.binary.v2+json");
+            using var answer = http.Send(request);
+            return answer.StatusCode;
+        }
+    }
+
+    private string TokenOf(string[] groups)
+    {
+        var claims = JsonSerializer.SerializeToUtf8Bytes(new { sub = "alice", exp = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds(), groups });
+        var signed = $"{Base64Url.EncodeToString("""{"alg":"ES256"}"""u8)}.{Base64Url.EncodeToString(claims)}";
+        lock (_key)
+        {
+            return $"{signed}.{Base64Url.EncodeToString(_key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}";
+        }
+    }
+}

@@ -1,0 +1,150 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Coordination;
+
+/// <summary>A record that a share group gives up is archived only when its dead-letter topic has it.</summary>
+[Trait("Set", "Full")]
+public sealed class DeadLetterTests : IAsyncLifetime
+{
+    private const string Jobs = "jobs";
+    private const string Queue = "dlq.jobs";
+
+    private readonly CancellationTokenSource _patience = new(InProcessCluster.Patience);
+    private readonly InProcessCluster _cluster = new(1);
+    private readonly KeptLogs _logs = new();
+    private MilenaClient _client = null!;
+
+    private CancellationToken Patience => _patience.Token;
+
+    public async Task InitializeAsync()
+    {
+        var node = await _cluster.StartAsync(
+            1, _logs, more: ["--set", "offsets.topic.num.partitions=1", "--set", "share.coordinator.state.topic.num.partitions=1"]);
+        _client = node.CreateClient();
+        _cluster.CreateTopic(1, Jobs, 1);
+        _cluster.CreateTopic(1, Queue, 1);
+        await SetAsync(ConfigResource.Topic(Queue), "errors.deadletterqueue.group.enable", "true");
+        await SetAsync(ConfigResource.Group(Jobs), "share.auto.offset.reset", "earliest");
+        await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.topic.name", Queue);
+        await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.copy.record.enable", "true");
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _client.DisposeAsync();
+        await _cluster.DisposeAsync();
+        _logs.Dispose();
+        _patience.Dispose();
+    }
+
+    [Fact]
+    public async Task A_rejected_record_is_delivered_again_while_the_disk_is_short()
+    {
+        _cluster.CreateTopic(1, "probe", 1);
+        await _client.SendAsync(Jobs, "key", "bad", cancellation: Patience);
+        await ReserveAsync(long.MaxValue / 4, ErrorCode.KafkaStorageError);
+        await using var consumer = Consumer();
+        await RejectAsync(consumer, [await consumer.NextAsync(Patience)]);
+
+        var again = await consumer.NextAsync(Patience);
+        Assert.Equal(("bad", 2), (again.Value, again.DeliveryCount));
+        await ReserveAsync(0, ErrorCode.None);
+        await RejectAsync(consumer, [again]);
+        Assert.Equal(["bad"], await LettersAsync(1));
+
+        Task ReserveAsync(long bytes, ErrorCode answer)
+        {
+            Assert.Equal(ErrorCode.None, _cluster.ConfigureBroker(1, null, "milena.disk.reserve.bytes", $"{bytes}"));
+            return _cluster.UntilAsync(() => _cluster.Produce(1, "probe") == answer, $"producers get {answer}");
+        }
+    }
+
+    [Fact]
+    public async Task A_record_that_is_too_large_for_the_queue_waits_and_those_before_it_are_written_once()
+    {
+        await SetAsync(ConfigResource.Topic(Queue), "max.message.bytes", "1000");
+        string[] values = [new('a', 400), new('b', 400), new('c', 2000)];
+        foreach (var value in values)
+        {
+            await _client.SendAsync(Jobs, "key", value, cancellation: Patience);
+        }
+
+        await using var consumer = Consumer();
+        var records = new List<ConsumedRecord<string, string>>();
+        while (records.Count < values.Length)
+        {
+            records.AddRange(await consumer.NextBatchAsync(Patience));
+        }
+
+        await RejectAsync(consumer, records);
+        var again = await consumer.NextAsync(Patience);
+        Assert.Equal(values[2], again.Value);
+        await SetAsync(ConfigResource.Topic(Queue), "max.message.bytes", "5000");
+        await RejectAsync(consumer, [again]);
+        // The replica takes up its new limit a moment after the broker has.
+        var fetching = RejectAllAsync();
+        Assert.Equal(values, await LettersAsync(3));
+        await _patience.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => fetching);
+
+        async Task RejectAllAsync()
+        {
+            while (true)
+            {
+                await RejectAsync(consumer, [await consumer.NextAsync(Patience)]);
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_record_that_fits_its_topic_only_when_compressed_fits_a_queue_with_the_same_limit()
+    {
+        var value = new string('a', 2 << 20);
+        await using var producer = _client.CreateProducer(new ProducerOptions { Compression = CompressionCodec.Zstd, MaxRequestBytes = 4 << 20 });
+        await producer.SendAsync(Jobs, "key", value, Serdes.For<string>(), Serdes.For<string>(), cancellation: Patience);
+        await using var consumer = Consumer();
+
+        await RejectAsync(consumer, [await consumer.NextAsync(Patience)]);
+
+        Assert.DoesNotContain(_logs.Messages, message => message.Contains("that it gave up", StringComparison.Ordinal));
+        Assert.Equal([value], await LettersAsync(1));
+    }
+
+    /// <remarks>A move to another directory closes the log that a reader has just looked up.</remarks>
+    [Fact]
+    public async Task A_closed_log_is_not_taken_for_one_without_the_record()
+    {
+        await _client.SendAsync(Jobs, "key", "bad", cancellation: Patience);
+        await using var consumer = Consumer();
+        var record = await consumer.NextAsync(Patience);
+        _cluster[1].Replicas.Find(new TopicPartition(Jobs, 0))!.Log.Close();
+        await RejectAsync(consumer, [record]);
+        Assert.Contains(_logs.Messages, message => message.Contains("jobs-0 that it gave up from offset 0 on", StringComparison.Ordinal));
+    }
+
+    private Task SetAsync(ConfigResource resource, string name, string value) => _client.Admin.AlterConfigAsync(resource, name, value, Patience);
+
+    private ShareConsumer<string, string> Consumer() => _client.CreateShareConsumer<string, string>(
+        [Jobs], Jobs, new ShareConsumerOptions { AcceptsByItself = false, MaxWait = TimeSpan.FromMilliseconds(100) });
+
+    private async Task RejectAsync(ShareConsumer<string, string> consumer, List<ConsumedRecord<string, string>> records)
+    {
+        records.ForEach(record => consumer.Acknowledge(record, Acknowledgement.Reject));
+        await consumer.CommitAsync(Patience);
+    }
+
+    private async Task<List<string>> LettersAsync(int count)
+    {
+        await using var reader = _client.CreateConsumer<string, string>([Queue], group: null);
+        var values = new List<string>();
+        while (values.Count < count)
+        {
+            values.Add((await reader.NextAsync(Patience)).Value!);
+        }
+
+        return values;
+    }
+}

@@ -1,0 +1,40 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Coordination;
+
+/// <summary>A share group and its states lie in two logs, of which a power cut may take back different parts.</summary>
+public sealed class LostShareStateTests
+{
+    private const string Jobs = "jobs";
+
+    [Fact]
+    public async Task A_group_whose_state_is_gone_begins_where_its_settings_say()
+    {
+        string[] settings = ["--set", "offsets.topic.num.partitions=1", "--set", "share.coordinator.state.topic.num.partitions=1"];
+        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        await using var cluster = await InProcessCluster.StartedAsync(1, settings);
+        cluster.CreateTopic(1, Jobs, 1);
+        await using (var client = cluster[1].CreateClient())
+        {
+            await client.Admin.AlterConfigAsync(ConfigResource.Group(Jobs), "share.auto.offset.reset", "earliest", patience.Token);
+            await client.SendAsync(Jobs, "key", "job", cancellation: patience.Token);
+            Assert.Equal("job", await NextAsync(client));
+        }
+
+        await cluster.StopAsync(1);
+        cluster.ForgetCleanStop(1);
+        var states = Path.Combine(cluster.FolderOf(1), $"{TopicNames.ShareGroupState}-0");
+        Array.ForEach(Directory.GetFiles(states, "*.log"), file => File.WriteAllBytes(file, []));
+        await cluster.StartAsync(1, more: settings);
+        await using var restarted = cluster[1].CreateClient();
+        Assert.Equal("job", await NextAsync(restarted));
+
+        async Task<string?> NextAsync(MilenaClient client)
+        {
+            await using var consumer = client.CreateShareConsumer<string, string>([Jobs], Jobs);
+            return (await consumer.NextAsync(patience.Token)).Value;
+        }
+    }
+}

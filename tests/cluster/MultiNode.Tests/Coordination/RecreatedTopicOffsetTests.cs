@@ -1,0 +1,67 @@
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Coordination;
+
+/// <summary>A coordinator whose broker has not heard yet that a name belongs to another topic.</summary>
+[Trait("Set", "Full")]
+public sealed class RecreatedTopicOffsetTests
+{
+    private const string Topic = "orders";
+
+    [Fact]
+    public async Task No_commit_is_confirmed_and_lost_and_no_offset_of_the_former_topic_is_told()
+    {
+        // Node 1 is the only voter, so that the controller stays there.
+        await using var cluster = new InProcessCluster(1);
+        await cluster.StartAsync(1);
+        var coordinator = await cluster.StartAsync(2);
+        Create(TopicNames.ConsumerOffsets, broker: 2);
+        Create(Topic, broker: 1);
+        await cluster.UntilAsync(() => Commit(100) == ErrorCode.None, "the former topic has an offset");
+
+        using var mayApply = new ManualResetEventSlim();
+        coordinator.Metadata.Observe(_ => mayApply.Wait());
+        ErrorCode committed;
+        try
+        {
+            Create("the-last-that-node-2-hears-of", broker: 1);
+            await cluster.UntilAsync(() => coordinator.Metadata.Current.FindTopic("the-last-that-node-2-hears-of") is not null, "node 2 is held up");
+            cluster.Ask<DeleteTopicsResponse>(1, ApiKey.DeleteTopics, 5, new DeleteTopicsRequest { TopicNames = [Topic], TimeoutMs = 30_000 });
+            Create(Topic, broker: 1);
+            var fetching = Task.Run(Fetch);
+            committed = Commit(7);
+            Assert.Null(await fetching);
+        }
+        finally
+        {
+            mayApply.Set();
+        }
+
+        await cluster.UntilAsync(() => committed == ErrorCode.None || Commit(7) == ErrorCode.None, "the commit is confirmed");
+        await coordinator.Metadata.WhenAppliedAsync(cluster[1].Metadata.Current.Offset);
+        long? offset = null;
+        await cluster.UntilAsync(() => (offset = Fetch()) is not null, "the offset is told");
+        Assert.Equal(7, offset);
+
+        void Create(string name, int broker) => Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, new CreateTopicsRequest.CreatableTopic
+        {
+            Name = name,
+            NumPartitions = -1,
+            ReplicationFactor = -1,
+            Assignments = [new() { BrokerIds = [broker] }],
+        }).ErrorCode);
+
+        ErrorCode Commit(long committedOffset) => cluster.Ask<OffsetCommitResponse>(2, ApiKey.OffsetCommit, 9, new OffsetCommitRequest
+        {
+            GroupId = "readers",
+            Topics = [new() { Name = Topic, Partitions = [new() { CommittedOffset = committedOffset }] }],
+        }).Topics[0].Partitions[0].ErrorCode;
+
+        long? Fetch() => cluster.Ask<OffsetFetchResponse>(2, ApiKey.OffsetFetch, 9, new OffsetFetchRequest
+        {
+            Groups = [new() { GroupId = "readers", Topics = [new() { Name = Topic, PartitionIndexes = [0] }] }],
+        }).Groups[0] is { ErrorCode: ErrorCode.None } group ? group.Topics[0].Partitions[0].CommittedOffset : null;
+    }
+}

@@ -1,0 +1,195 @@
+using Confluent.Kafka;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Coordination;
+
+/// <summary>Transactions go on, and stay whole, while the nodes of their coordinator and partitions are killed.</summary>
+[Trait("Set", "Full")]
+public sealed class TransactionFailoverTests
+{
+    private const string Topic = "orders";
+    private const int Partitions = 3;
+
+    [Fact]
+    public async Task Each_transaction_is_read_once_in_all_partitions_or_in_none()
+    {
+        await using var cluster = await InProcessCluster.StartedAsync(3, "--set", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000");
+        var created = cluster.CreateTopic(
+            1,
+            new()
+            {
+                Name = Topic,
+                NumPartitions = Partitions,
+                ReplicationFactor = 3,
+                Configs = [new() { Name = "min.insync.replicas", Value = "2" }]
+            });
+        Assert.Equal(Model.ErrorCode.None, created.ErrorCode);
+        using var stopping = new CancellationTokenSource();
+        var written = 0;
+        var writing = Task.Run(() => WriteUntil(cluster, stopping.Token, () => Interlocked.Increment(ref written)));
+        foreach (var id in (int[])[1, 2, 3])
+        {
+            await MoreAsync();
+            await cluster[id].KillAsync();
+            await MoreAsync();
+            await StartAgainAsync(cluster, id);
+        }
+
+        await stopping.CancelAsync();
+        var committed = await writing.WaitAsync(InProcessCluster.Patience);
+        var read = Read(cluster.BootstrapServers);
+        Assert.All(read, values => Assert.Equal(read[0], values));
+        Assert.Equal(read[0].Count, read[0].Distinct().Count());
+        Assert.Empty(committed.Except(read[0]));
+
+        async Task MoreAsync()
+        {
+            var now = Volatile.Read(ref written);
+            await cluster.UntilAsync(() => writing.IsCompleted || Volatile.Read(ref written) >= now + 5, "five more transactions are committed");
+            Assert.False(writing.IsCompleted, writing.Exception?.ToString());
+        }
+    }
+
+    /// <summary>
+    /// Starts a node until all replicas are in sync again. As under a service manager, one that ends by itself to begin anew is started once more.
+    /// </summary>
+    private static async Task StartAgainAsync(InProcessCluster cluster, int id)
+    {
+        var node = await cluster.StartAsync(id);
+        var other = (id % 3) + 1;
+        await cluster.UntilAsync(
+            () => node.Ended.IsCompleted || cluster.DescribeAll(other, Topic).All(partition => partition.IsrNodes.Count == 3),
+            $"all replicas are in sync with those of node {id}");
+        if (node.Ended.IsCompleted)
+        {
+            await cluster.StopAsync(id);
+            await StartAgainAsync(cluster, id);
+        }
+    }
+
+    /// <returns>The transactions whose commit was answered.</returns>
+    private static List<int> WriteUntil(InProcessCluster cluster, CancellationToken stopping, Action committedOne)
+    {
+        var committed = new List<int>();
+        IProducer<Null, int>? producer = null;
+        try
+        {
+            for (var number = 0; !stopping.IsCancellationRequested; number++)
+            {
+                try
+                {
+                    // Nodes that were started again listen elsewhere.
+                    producer ??= Start(cluster.BootstrapServers);
+                    producer.BeginTransaction();
+                    for (var partition = 0; partition < Partitions; partition++)
+                    {
+                        producer.Produce(new TopicPartition(Topic, partition), new Message<Null, int> { Value = number });
+                    }
+
+                    Repeat(() => producer.CommitTransaction(InProcessCluster.Patience));
+                    committed.Add(number);
+                    committedOne();
+                }
+                catch (KafkaTxnRequiresAbortException) when (TryAbort(producer!))
+                {
+                    // The next transaction is written instead.
+                }
+                catch (KafkaException e) when (e is KafkaTxnRequiresAbortException || e.Error.IsFatal || producer is null)
+                {
+                    // As applications do: the next one takes over the transactional id.
+                    producer?.Dispose();
+                    producer = null;
+                }
+            }
+        }
+        finally
+        {
+            producer?.Dispose();
+        }
+
+        return committed;
+    }
+
+    private static bool TryAbort(IProducer<Null, int> producer)
+    {
+        try
+        {
+            Repeat(() => producer.AbortTransaction(InProcessCluster.Patience));
+            return true;
+        }
+        catch (KafkaException)
+        {
+            // The coordinator has ended the transaction already, and the producer with it.
+            return false;
+        }
+    }
+
+    private static IProducer<Null, int> Start(string servers)
+    {
+        var producer = new ProducerBuilder<Null, int>(new ProducerConfig { BootstrapServers = servers, TransactionalId = "payer", LingerMs = 0 })
+            .SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
+        try
+        {
+            Repeat(() => producer.InitTransactions(InProcessCluster.Patience));
+            return producer;
+        }
+        catch
+        {
+            producer.Dispose();
+            throw;
+        }
+    }
+
+    private static void Repeat(Action action)
+    {
+        while (true)
+        {
+            try
+            {
+                action();
+                return;
+            }
+            catch (KafkaRetriableException)
+            {
+                // The client says that the same call may be made again.
+            }
+        }
+    }
+
+    /// <summary>The numbers that a consumer of committed records finds in each partition, in their order.</summary>
+    private static List<List<int>> Read(string servers)
+    {
+        using var consumer = new ConsumerBuilder<Ignore, int>(new ConsumerConfig
+        {
+            BootstrapServers = servers,
+            GroupId = "readers",
+            IsolationLevel = IsolationLevel.ReadCommitted,
+            EnablePartitionEof = true,
+        }).Build();
+        // It follows the last transaction, so that all before it have reached their partitions when it is read.
+        var read = Enumerable.Range(0, Partitions).Select(_ => new List<int>()).ToList();
+        using (var last = Start(servers))
+        {
+            last.BeginTransaction();
+            for (var partition = 0; partition < Partitions; partition++)
+            {
+                last.Produce(new TopicPartition(Topic, partition), new Message<Null, int> { Value = -1 });
+            }
+
+            Repeat(() => last.CommitTransaction(InProcessCluster.Patience));
+        }
+
+        consumer.Assign(Enumerable.Range(0, Partitions).Select(partition => new TopicPartitionOffset(Topic, partition, 0)));
+        while (!read.TrueForAll(values => values is [.., -1]))
+        {
+            var result = consumer.Consume(InProcessCluster.Patience) ?? throw new TimeoutException("The last transaction is not read.");
+            if (!result.IsPartitionEOF)
+            {
+                read[result.Partition].Add(result.Message.Value);
+            }
+        }
+
+        consumer.Close();
+        return read;
+    }
+}

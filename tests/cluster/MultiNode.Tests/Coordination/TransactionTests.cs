@@ -1,0 +1,159 @@
+using Confluent.Kafka;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Coordination;
+
+/// <summary>Transactions as producers on librdkafka use them, on a cluster of three whose partitions lead on different nodes.</summary>
+[Trait("Set", "Full")]
+public sealed class TransactionTests(Transactions.Nodes nodes) : IClassFixture<Transactions.Nodes>
+{
+    private static readonly TimeSpan Patience = InProcessCluster.Patience;
+
+    public sealed class Nodes : IAsyncLifetime
+    {
+        public InProcessCluster Cluster { get; private set; } = null!;
+
+        public async Task InitializeAsync() => Cluster = await InProcessCluster.StartedAsync(3, "--set", "group.initial.rebalance.delay.ms=0");
+
+        public string Topic(int partitions = 3)
+        {
+            var topic = $"orders-{Guid.NewGuid():N}";
+            Assert.Equal(Model.ErrorCode.None, Cluster.CreateTopic(1, topic, replicationFactor: 3, partitions).ErrorCode);
+            return topic;
+        }
+
+        public IProducer<Null, string> Producer(string transactionalId) => new ProducerBuilder<Null, string>(new ProducerConfig
+        {
+            BootstrapServers = Cluster.BootstrapServers,
+            TransactionalId = transactionalId,
+            LingerMs = 0,
+        }).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
+
+        public ConsumerConfig Consumer(string group, IsolationLevel isolation = IsolationLevel.ReadCommitted) => new()
+        {
+            BootstrapServers = Cluster.BootstrapServers,
+            GroupId = group,
+            IsolationLevel = isolation,
+            AutoOffsetReset = AutoOffsetReset.Earliest,
+            EnableAutoCommit = false,
+            EnablePartitionEof = true,
+        };
+
+        /// <summary>All that a consumer finds in a topic, in order of value.</summary>
+        public string Read(string topic, IsolationLevel isolation = IsolationLevel.ReadCommitted)
+        {
+            using var consumer = new ConsumerBuilder<Ignore, string>(Consumer("readers", isolation)).Build();
+            var partitions = Cluster.DescribeAll(1, topic).Count;
+            consumer.Assign(Enumerable.Range(0, partitions).Select(partition => new TopicPartitionOffset(topic, partition, 0)));
+            var values = new List<string>();
+            while (partitions > 0)
+            {
+                var result = consumer.Consume(Patience) ?? throw new TimeoutException($"{topic} is not read to its end.");
+                partitions -= result.IsPartitionEOF ? 1 : 0;
+                if (!result.IsPartitionEOF)
+                {
+                    values.Add(result.Message.Value);
+                }
+            }
+
+            consumer.Close();
+            return string.Join(' ', values.Order(StringComparer.Ordinal));
+        }
+
+        public async Task DisposeAsync() => await Cluster.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task What_is_committed_is_read_as_a_whole_and_what_is_aborted_never()
+    {
+        var topic = nodes.Topic();
+        using var producer = nodes.Producer($"writer-{topic}");
+        producer.InitTransactions(Patience);
+        Write(producer, topic, "a");
+        producer.CommitTransaction(Patience);
+        Write(producer, topic, "b");
+        producer.Flush(Patience);
+        producer.AbortTransaction(Patience);
+        Write(producer, topic, "c");
+        producer.CommitTransaction(Patience);
+        await nodes.Cluster.UntilAsync(() => nodes.Read(topic) == "a0 a1 a2 c0 c1 c2", "all partitions have heard of the last commit");
+        Assert.Equal("a0 a1 a2 b0 b1 b2 c0 c1 c2", nodes.Read(topic, IsolationLevel.ReadUncommitted));
+    }
+
+    [Fact]
+    public async Task A_producer_fences_the_one_before_it_and_aborts_what_that_had_open()
+    {
+        var topic = nodes.Topic();
+        using var zombie = nodes.Producer($"writer-{topic}");
+        zombie.InitTransactions(Patience);
+        Write(zombie, topic, "zombie");
+        zombie.Flush(Patience);
+        using var producer = nodes.Producer($"writer-{topic}");
+        producer.InitTransactions(Patience);
+        var failure = Assert.ThrowsAny<KafkaException>(() => zombie.CommitTransaction(Patience));
+        Assert.True(failure.Error.IsFatal, failure.Message);
+        Write(producer, topic, "a");
+        producer.CommitTransaction(Patience);
+        await nodes.Cluster.UntilAsync(() => nodes.Read(topic) == "a0 a1 a2", "only the transaction of the later producer is read");
+    }
+
+    [Fact]
+    public async Task Offsets_are_committed_together_with_what_was_made_of_their_records()
+    {
+        var (source, target) = (nodes.Topic(), nodes.Topic());
+        using (var writer = nodes.Producer($"writer-{source}"))
+        {
+            writer.InitTransactions(Patience);
+            Write(writer, source, "r");
+            writer.CommitTransaction(Patience);
+        }
+
+        using var producer = nodes.Producer($"copier-{source}");
+        producer.InitTransactions(Patience);
+        using var consumer = new ConsumerBuilder<Ignore, string>(nodes.Consumer($"copiers-{source}")).Build();
+        consumer.Subscribe(source);
+        Copy("aborted-");
+        producer.AbortTransaction(Patience);
+        Assert.All(consumer.Committed(Patience), partition => Assert.Equal(Offset.Unset, partition.Offset));
+        foreach (var partition in consumer.Assignment)
+        {
+            consumer.Seek(new TopicPartitionOffset(partition, 0));
+        }
+
+        Copy("copied-");
+        producer.CommitTransaction(Patience);
+        // The records, and behind them the marker or not: the position of a consumer says which.
+        Assert.All(consumer.Committed(Patience), partition => Assert.True(partition.Offset >= 1, $"{partition}"));
+        await nodes.Cluster.UntilAsync(() => nodes.Read(target) == "copied-r0 copied-r1 copied-r2", "the copies are read");
+        consumer.Close();
+
+        void Copy(string prefix)
+        {
+            producer.BeginTransaction();
+            for (var copied = 0; copied < 3;)
+            {
+                var record = consumer.Consume(Patience) ?? throw new TimeoutException("The source is not read.");
+                if (!record.IsPartitionEOF)
+                {
+                    producer.Produce(
+                        new TopicPartition(target, record.Partition), new Message<Null, string> { Value = prefix + record.Message.Value });
+                    copied++;
+                }
+            }
+
+            producer.SendOffsetsToTransaction(
+                consumer.Assignment.Select(partition => new TopicPartitionOffset(partition, consumer.Position(partition))),
+                consumer.ConsumerGroupMetadata, Patience);
+        }
+    }
+
+    /// <summary>Begins a transaction, with a record in each partition.</summary>
+    private static void Write(IProducer<Null, string> producer, string topic, string prefix)
+    {
+        producer.BeginTransaction();
+        for (var partition = 0; partition < 3; partition++)
+        {
+            producer.Produce(new TopicPartition(topic, partition), new Message<Null, string> { Value = $"{prefix}{partition}" });
+        }
+    }
+}

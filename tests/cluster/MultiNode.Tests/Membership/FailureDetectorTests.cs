@@ -1,0 +1,122 @@
+using Microsoft.Extensions.Time.Testing;
+using Milena.Model;
+using Milena.Node;
+using Milena.Node.Configuration;
+using Milena.Protocol;
+using Milena.Replication;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Membership;
+
+public sealed class FailureDetectorTests
+{
+    private const string Topic = "orders";
+
+    private static readonly string[] Lengthened =
+    [
+        "--set", "broker.session.timeout.ms=90000", "--set", "controller.quorum.fetch.timeout.ms=50000",
+        "--set", "controller.quorum.election.timeout.ms=1500", "--set", "controller.quorum.request.timeout.ms=2000",
+        "--set", "replica.lag.time.max.ms=120000", "--set", "auto.leader.rebalance.enable=false",
+    ];
+
+    /// <summary>Longer than the built-in timeouts for elections, fencing and silent followers; at night also than those for restarts.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 15 : 4.5);
+
+    [SkippableFact]
+    [Trait("Set", "Full")]
+    public async Task A_pause_shorter_than_the_configured_timeouts_changes_no_leader_and_no_controller()
+    {
+        Skip.If(OperatingSystem.IsWindows(), "processes are paused by a signal");
+        using NodeProcess first = new(), second = new(), third = new();
+        NodeProcess[] nodes = [first, second, third];
+        var addresses = Array.ConvertAll(nodes, _ => $"127.0.0.1:{FreePorts.InARow(2)}");
+        await Task.WhenAll(nodes.Select((node, index) => Task.Run(() => node.Start(
+            ["--node-id", $"{index}", "--cluster-listen", addresses[index], "--join", string.Join(',', addresses), .. Lengthened]))));
+        var topic = new CreateTopicsRequest { Topics = [new() { Name = Topic, NumPartitions = 6, ReplicationFactor = 3 }] };
+        Until(() => Ask<CreateTopicsResponse>(first, ApiKey.CreateTopics, 7, topic).Topics[0].ErrorCode == ErrorCode.TopicAlreadyExists, "a topic");
+        Until(() => nodes.All(node => PartitionsAt(node).Count(partition => partition.IsrNodes.Count == 3) == 6), "all replicas are in sync");
+        ProduceToAll(nodes);
+        var controller = ControllerAt(first);
+        var before = StateAt(first);
+
+        foreach (var paused in new[] { controller.Id, (controller.Id + 1) % 3 })
+        {
+            nodes[paused].Pause(true);
+            await Task.Delay(Pause);
+            var during = StateAt(nodes[(paused + 1) % 3]);
+            nodes[paused].Pause(false);
+            Assert.Equal(before, during);
+            ProduceToAll(nodes);
+        }
+
+        Assert.All(nodes, node => Assert.Equal((controller, before), (ControllerAt(node), StateAt(node))));
+    }
+
+    [Fact]
+    public void The_settings_lengthen_Akkas_timeouts_unless_these_are_set_themselves()
+    {
+        const string pause = "akka.cluster.failure-detector.acceptable-heartbeat-pause";
+        var akka = AkkaSettings.Of(Configure([.. Lengthened, "--set", "broker.heartbeat.interval.ms=2000"]));
+        Assert.Equal(TimeSpan.FromSeconds(90), akka.GetTimeSpan(pause));
+        Assert.Equal(TimeSpan.FromSeconds(2), akka.GetTimeSpan("akka.cluster.failure-detector.heartbeat-interval"));
+        Assert.Equal(TimeSpan.FromSeconds(90.5), akka.GetTimeSpan("akka.remote.dot-netty.tcp.connection-timeout"));
+        Assert.Equal(TimeSpan.FromSeconds(1.5), AkkaSettings.Of(Configure([])).GetTimeSpan(pause));
+        Assert.Equal(TimeSpan.FromSeconds(7), AkkaSettings.Of(Configure([.. Lengthened, "--set", $"{pause}=7s"])).GetTimeSpan(pause));
+    }
+
+    [Fact]
+    public void A_broker_without_a_controller_takes_records_for_as_long_as_its_session_allows()
+    {
+        var time = new FakeTimeProvider();
+        var contact = new ControllerContact(time, Configure(["--set", "broker.session.timeout.ms=20000"]).Timeouts);
+        contact.Saw(hearsLeader: false);
+        time.Advance(TimeSpan.FromSeconds(17));
+        Assert.False(contact.IsLost);
+        time.Advance(TimeSpan.FromSeconds(1));
+        Assert.True(contact.IsLost);
+    }
+
+    private static NodeConfiguration Configure(string[] arguments) => NodeConfiguration.Load(CommandLine.Parse(["start", .. arguments]), []);
+
+    private static void Until(Func<bool> condition, string what) => Wait.Until(condition, InProcessCluster.Patience, () => what);
+
+    private static void ProduceToAll(NodeProcess[] nodes)
+    {
+        for (var index = 0; index < 6; index++)
+        {
+            var request = new ProduceRequest
+            {
+                Acks = -1,
+                TimeoutMs = 30_000,
+                TopicData = [new() { Name = Topic, PartitionData = [new() { Index = index, Records = new Records(Batches.Plain()) }] }],
+            };
+            Until(
+                () => nodes.Any(node => Ask<ProduceResponse>(node, ApiKey.Produce, 9, request).Responses[0].PartitionResponses[0].ErrorCode == 0),
+                $"partition {index} takes a record");
+        }
+    }
+
+    private static (int Id, int Epoch) ControllerAt(NodeProcess node)
+    {
+        var request = new DescribeQuorumRequest { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }] };
+        DescribeQuorumResponse response = null!;
+        Until(
+            () => (response = Ask<DescribeQuorumResponse>(node, ApiKey.DescribeQuorum, 2, request)).Topics is [{ Partitions: [{ ErrorCode: 0 }] }],
+            "the quorum's leader responds");
+        return (response.Topics[0].Partitions[0].LeaderId, response.Topics[0].Partitions[0].LeaderEpoch);
+    }
+
+    private static string StateAt(NodeProcess node) => string.Join("; ", PartitionsAt(node).OrderBy(partition => partition.PartitionIndex)
+        .Select(partition => $"leader {partition.LeaderId} in epoch {partition.LeaderEpoch}, {partition.IsrNodes.Count} in sync"));
+
+    private static List<MetadataResponse.MetadataResponsePartition> PartitionsAt(NodeProcess node) =>
+        Ask<MetadataResponse>(node, ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = Topic }] }).Topics[0].Partitions;
+
+    private static TResponse Ask<TResponse>(NodeProcess node, ApiKey key, short version, IRequestMessage request)
+        where TResponse : class, IResponseMessage
+    {
+        using var client = new WireClient(node.Host, node.Port);
+        return (TResponse)client.Ask(key, version, request)!;
+    }
+}

@@ -1,0 +1,50 @@
+using Akka.Actor;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
+using Milena.Metadata.Quorum;
+using Milena.Node.Configuration;
+using Milena.Node.Membership;
+using Milena.Protocol;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Membership;
+
+public sealed class FencingTests
+{
+    [Fact]
+    public async Task A_broker_that_is_away_is_fenced_after_an_attempt_that_threw()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1);
+        var askedAgain = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var metadata = new MetadataStore();
+        metadata.Apply([new RegisterBrokerRecord { BrokerId = 2, Fenced = false }], lastOffset: 0, epoch: 1, isSnapshot: false);
+        var leading = new QuorumStatus(QuorumRole.Leader, 1, LeaderId: 1, null, HearsLeader: true, true, true, VoterSet.Empty, 0, 0, 0, 0, []);
+        node.System.ActorOf(MembershipActor.Props(new MembershipActor.Surroundings(
+            NodeConfiguration.Load(CommandLine.Parse(["start"]), []),
+            node.ClusterId,
+            () => leading,
+            metadata,
+            new ControllerClient { Controller = node.System.ActorOf(Props.Create(() => new ThrowingController(askedAgain))) },
+            ActorRefs.Nobody,
+            node.Replicas.Contact,
+            TimeProvider.System,
+            Rejoin: reason => askedAgain.TrySetException(new InvalidOperationException(reason)),
+            Fail: reason => askedAgain.TrySetException(new InvalidOperationException(reason)))));
+        await askedAgain.Task.WaitAsync(InProcessCluster.Patience);
+    }
+
+    private sealed class ThrowingController : ReceiveActor
+    {
+        private int _asked;
+
+        public ThrowingController(TaskCompletionSource askedAgain) => Receive<ControllerActor.Decide>(decide =>
+        {
+            decide.Reply.SetException(new KeyNotFoundException("a bug"));
+            if (++_asked > 1)
+            {
+                askedAgain.TrySetResult();
+            }
+        });
+    }
+}

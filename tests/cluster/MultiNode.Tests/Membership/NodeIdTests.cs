@@ -1,0 +1,101 @@
+using System.Security.Cryptography;
+using System.Text;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Quorum;
+using Milena.Model;
+using Milena.Node;
+using Milena.Node.Configuration;
+using Milena.Node.Membership;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Membership;
+
+/// <summary>What founders agree on, and the ids of nodes that are started without one.</summary>
+public sealed class NodeIdTests
+{
+    private static readonly string[] Auto = ["--node-id", "auto"];
+
+    [Fact]
+    [Trait("Set", "Full")]
+    public async Task Founders_take_their_ids_and_chosen_feature_levels_and_nodes_that_join_get_new_ids_for_good()
+    {
+        // The test's numbers name the folders and ports, not the nodes.
+        await using var cluster = new InProcessCluster(1, 2);
+        string[] founder = [.. Auto, "--release-version", "4.1", "--feature", "share.version=1", "--feature", "transaction.version=1"];
+        var founders = await Task.WhenAll(cluster.StartAsync(1, more: founder), cluster.StartAsync(2, more: founder));
+        Assert.Equal([1, 2], founders.Select(node => node.NodeId).Order());
+        var levels = founders[0].Metadata.Current.Features;
+        Assert.Equal((27, 1, 1), (levels["metadata.version"], levels["share.version"], levels["transaction.version"]));
+
+        // The node stays out of the quorum, so that its loss leaves all voters there.
+        string[] joiner = [.. Auto, "--set", "controller.quorum.auto.join.enable=false"];
+        Assert.Equal(1001, (await cluster.StartAsync(3, more: joiner)).NodeId);
+        await cluster.StopAsync(3);
+        Assert.Equal(1001, (await cluster.StartAsync(3, more: joiner)).NodeId);
+
+        // With the founders gone first, the former broker stays unfenced, and heartbeats come from its address again.
+        await Task.WhenAll(cluster[1].KillAsync(), cluster[2].KillAsync());
+        await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
+        var again = await Task.WhenAll(
+            cluster.StartAsync(1, more: Auto), cluster.StartAsync(2, more: Auto), cluster.StartAsync(3, folder: "emptied", more: joiner));
+        Assert.Equal([founders[0].NodeId, founders[1].NodeId, 1002], again.Select(node => node.NodeId));
+        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 1002]), "the new broker has replaced the one at its address");
+    }
+
+    [Fact]
+    [Trait("Set", "Full")]
+    public async Task Founders_that_choose_different_feature_levels_are_refused()
+    {
+        await using var cluster = new InProcessCluster(1, 2);
+        using var stopping = new CancellationTokenSource(InProcessCluster.Patience);
+        Task<MilenaNode>[] starts = [Start(1, "4.1"), Start(2, "4.2")];
+        var first = await Task.WhenAny(starts);
+        await stopping.CancelAsync();
+        await Assert.ThrowsAnyAsync<Exception>(() => Task.WhenAll(starts));
+        Assert.Contains("metadata.version=27", (await Assert.ThrowsAsync<StartupException>(() => first)).Message);
+
+        Task<MilenaNode> Start(int id, string release) => MilenaNode.StartAsync(
+            NodeConfiguration.Load(
+                CommandLine.Parse(
+                [
+                    .. Auto, "--data", cluster.FolderOf(id), "--listen", "127.0.0.1:0", "--roles", "broker", "--join", cluster.Join,
+                    "--cluster-listen", $"127.0.0.1:{cluster.ClusterPortOf(id)}", "--release-version", release,
+                ]),
+                []),
+            Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance,
+            TimeProvider.System,
+            stopping.Token);
+    }
+
+    [Fact]
+    public void Founders_without_an_id_get_the_free_ones_whatever_order_they_answer_in()
+    {
+        var random = new Random(1);
+        IAm[] founders = [Founder(NodeIdDecision.NoId, "c", random), Founder(2, "a", random), Founder(NodeIdDecision.NoId, "b", random)];
+        foreach (var order in new[] { founders, [.. Enumerable.Reverse(founders)] })
+        {
+            Assert.Equal([(1, "b"), (2, "a"), (3, "c")], Founders.VotersOf(order).All.Select(voter => (voter.Key.Id, voter.Peer.Host)));
+        }
+    }
+
+    [Fact]
+    public void A_cluster_id_starts_with_a_dash_only_where_a_founder_of_an_earlier_version_derives_that_one()
+    {
+        var random = new Random(1);
+        var dashes = 0;
+        for (var i = 0; i < 500; i++)
+        {
+            var (first, second) = (Founder(1, "a", random), Founder(2, "b", random));
+            var text = $"1:{Uuid.ToText(first.DirectoryId)}\n2:{Uuid.ToText(second.DirectoryId)}";
+            var earlier = Uuid.ToText(new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16)));
+            dashes += earlier[0] == '-' ? 1 : 0;
+            Assert.Equal(earlier, Founders.ClusterIdOf([first, second with { GivesIds = false }]));
+            Assert.NotEqual('-', Founders.ClusterIdOf([second, first])[0]);
+        }
+
+        Assert.NotEqual(0, dashes);
+    }
+
+    private static IAm Founder(int id, string host, Random random) =>
+        new(id, Uuid.New(random), "", new QuorumEndpoint("CONTROLLER", host, 4054), false, false, -1, VoterSet.Empty, GivesIds: true);
+}

@@ -1,0 +1,176 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Remote;
+using Microsoft.Extensions.Time.Testing;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
+using Milena.Metadata.Quorum;
+using Milena.Model;
+using Milena.Node.Configuration;
+using Milena.Node.Membership;
+using Milena.Protocol;
+using Milena.Replication;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Membership;
+
+/// <summary>A node whose Akka cluster is not that of the quorum's leader, and what it can tell that by.</summary>
+[Trait("Set", "Full")]
+public sealed class SplitClusterTests : IAsyncDisposable
+{
+    private const int Leader = 1, Follower = 2, Third = 3;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private readonly ActorSystem _leader = ActorSystem.Create(NodeAddress.SystemName, QuietSystem.With());
+    private readonly ActorSystem _follower = ActorSystem.Create(NodeAddress.SystemName, QuietSystem.With());
+    private readonly ActorSystem _third = ActorSystem.Create(NodeAddress.SystemName, QuietSystem.With());
+    private readonly TaskCompletionSource<string> _rejoins = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_leader.Terminate(), _follower.Terminate(), _third.Terminate());
+
+    /// <remarks>
+    /// It asked one to be taken into his cluster, and made its own before it was, as where who leads the quorum changes several times while all nodes
+    /// start.
+    /// </remarks>
+    [Fact]
+    public async Task A_node_that_is_in_two_clusters_starts_again()
+    {
+        var (leader, follower) = (Cluster.Get(_leader), Cluster.Get(_follower));
+        leader.Join(leader.SelfAddress);
+        Wait.Until(() => Has(leader, leader), Patience, () => "the leader has a cluster");
+        follower.Join(leader.SelfAddress);
+        follower.Join(follower.SelfAddress);
+        Wait.Until(
+            () => Has(leader, follower) && Has(follower, follower), Patience, () => "the follower is in the leader's cluster and in one of its own");
+        Assert.False(Has(follower, leader));
+        var self = new NodeSelf(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1));
+        self.Knows(() => Following, () => true, new ControllerClient());
+        _leader.ActorOf(Greeter.Props(self), Greeter.Name);
+        Watch(Following, (Leader, _leader));
+        Assert.Contains("another Akka cluster", await _rejoins.Task.WaitAsync(Patience));
+    }
+
+    /// <remarks>
+    /// Its actor system is quarantined, as where a node that the others have downed leads the quorum before it hears of that, and downs them in turn.
+    /// </remarks>
+    [Fact]
+    public async Task A_node_that_the_leader_answers_nothing_although_the_quorum_hears_him_starts_again()
+    {
+        var follower = Cluster.Get(_follower);
+        follower.Join(follower.SelfAddress);
+        Watch(Following, (Leader, _leader));
+        Assert.Contains("answers nothing", await _rejoins.Task.WaitAsync(Patience));
+    }
+
+    /// <remarks>It was away, and nobody leads the quorum yet: it may soon.</remarks>
+    [Fact]
+    public async Task A_node_that_the_others_have_quarantined_starts_again()
+    {
+        var follower = Cluster.Get(_follower);
+        follower.Join(follower.SelfAddress);
+        Quarantine(_leader);
+        Quarantine(_third);
+        Watch(Following with { Role = QuorumRole.Unattached, LeaderId = null, HearsLeader = false }, (Leader, _leader), (Third, _third));
+        Assert.Contains("have downed this node", await _rejoins.Task.WaitAsync(Patience));
+    }
+
+    /// <remarks>After a cut, its connection to the other node may be silent for long.</remarks>
+    [Fact]
+    public void A_node_that_is_shut_out_starts_again_when_one_other_has_quarantined_it()
+    {
+        _leader.ActorOf(Greeter.Props(new NodeSelf(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1))), Greeter.Name);
+        Quarantine(_third);
+        Watch(Following, (Leader, _leader), (Third, _third), (Follower, _follower));
+        Wait.Until(
+            () =>
+            {
+                _follower.ActorSelection(new RootActorPath(Cluster.Get(_third).SelfAddress) / "user").Tell(new Identify(null));
+                return _rejoins.Task.IsCompleted;
+            },
+            Patience,
+            () => "the node starts again");
+        Assert.True(_rejoins.Task is { IsCompletedSuccessfully: true, Result: "a node of the cluster has downed this node" });
+    }
+
+    /// <remarks>The follower's node leads the quorum here. Akka reaches neither of the others.</remarks>
+    [Fact]
+    public void A_broker_that_the_quorum_hears_is_not_downed_with_one_that_is_away()
+    {
+        var (self, heard, away) = (Cluster.Get(_follower), Cluster.Get(_leader), Cluster.Get(_third));
+        self.Join(self.SelfAddress);
+        heard.Join(self.SelfAddress);
+        away.Join(self.SelfAddress);
+        Wait.Until(() => Has(self, heard) && Has(self, away), Patience, () => "the three are one cluster");
+        Silence(_leader);
+        Silence(_third);
+        Wait.Until(() => self.State.Unreachable.Count == 2, Patience, () => "both are out of reach");
+        var fetching = new ReplicaStatus(new ReplicaKey(Leader, Guid.Empty), IsVoter: true, 5, Following.AtMs, Following.AtMs);
+        Watch(Following with { Role = QuorumRole.Leader, LeaderId = Follower, Replicas = [fetching] }, (Leader, _leader), (Third, _third));
+        Wait.Until(() => !Has(self, away), Patience, () => "the one that is away is downed");
+        Assert.True(Has(self, heard));
+
+        static void Silence(ActorSystem system) => ((IRemoteActorRefProvider)((ExtendedActorSystem)system).Provider).Transport.Shutdown();
+    }
+
+    [Fact]
+    public void Half_of_the_others_are_not_most_of_them_and_what_they_said_is_forgotten()
+    {
+        var time = new FakeTimeProvider();
+        var quarantinedBy = new QuarantinedBy(time);
+        Address[] others = [Cluster.Get(_leader).SelfAddress, Cluster.Get(_third).SelfAddress];
+        Assert.False(quarantinedBy.AreMost([]));
+        quarantinedBy.Add(others[0]);
+        quarantinedBy.Add(Cluster.Get(_follower).SelfAddress);
+        Assert.False(quarantinedBy.AreMost(others));
+        quarantinedBy.Add(others[1]);
+        Assert.True(quarantinedBy.AreMost(others));
+        time.Advance(TimeSpan.FromSeconds(11));
+        Assert.False(quarantinedBy.AreMost(others));
+    }
+
+    private void Quarantine(ActorSystem by) =>
+        ((IRemoteActorRefProvider)((ExtendedActorSystem)by).Provider)
+            .Quarantine(Cluster.Get(_follower).SelfAddress, AddressUidExtension.Uid(_follower));
+
+    private static bool Has(Cluster cluster, Cluster other) =>
+        cluster.State.Members.Any(member => member.Address == other.SelfAddress && member.Status == MemberStatus.Up);
+
+    /// <summary>
+    /// The follower's node sees the quorum like that, and others registered with their addresses. Where it is registered itself, it is shut out.
+    /// </summary>
+    private void Watch(QuorumStatus status, params (int Id, ActorSystem System)[] others)
+    {
+        var metadata = new MetadataStore();
+        foreach (var (id, system) in others)
+        {
+            var address = Cluster.Get(system).SelfAddress;
+            var endPoint = new RegisterBrokerRecord.BrokerEndpoint
+            {
+                Name = BrokerEndPoint.ClusterListener,
+                Host = address.Host!,
+                Port = (ushort)address.Port!
+            };
+            var registration = new RegisterBrokerRecord { BrokerId = id, BrokerEpoch = id, Fenced = id == Follower, EndPoints = [endPoint] };
+            metadata.Apply([registration], metadata.Current.Offset + 1, epoch: 1, isSnapshot: false);
+        }
+
+        var configuration = NodeConfiguration.Load(CommandLine.Parse(["start", "--node-id", $"{Follower}", "--data", "nowhere"]), []);
+        _follower.ActorOf(MembershipActor.Props(new(
+            configuration,
+            ClusterId: "",
+            () => status,
+            metadata,
+            new ControllerClient(),
+            Link: ActorRefs.Nobody,
+            new ControllerContact(TimeProvider.System),
+            TimeProvider.System,
+            Rejoin: reason => _rejoins.TrySetResult(reason),
+            Fail: reason => _rejoins.TrySetException(new InvalidOperationException(reason)))));
+    }
+
+    /// <summary>As a follower sees the quorum.</summary>
+    private static QuorumStatus Following { get; } = new(
+        QuorumRole.Follower, 1, Leader, null, HearsLeader: true, IsVoter: true, HasVoted: true, VoterSet.Empty, 5, 0, 5, AtMs: 10_000, []);
+}

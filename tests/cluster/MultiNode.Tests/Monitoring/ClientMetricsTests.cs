@@ -1,0 +1,169 @@
+using System.Text;
+using Confluent.Kafka;
+using Google.Protobuf;
+using Microsoft.Extensions.Time.Testing;
+using Milena.Broker.Telemetry;
+using Milena.Metadata.Configs;
+using Milena.Metrics;
+using Milena.Model;
+using Milena.Node.Metrics;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Support.Nodes;
+using ErrorCode = Milena.Model.ErrorCode;
+
+namespace Milena.MultiNode.Tests.Monitoring;
+
+/// <summary>Clients push their metrics to a node, which shows them among its own (KIP-714).</summary>
+public sealed class ClientMetricsTests
+{
+    private const sbyte ClientMetricsType = 16;
+    private static readonly AskedMetrics Everything = new(["*"], 60_000);
+
+    [Fact]
+    public async Task Clients_that_a_subscription_selects_push_their_metrics_and_without_one_no_client_is_asked()
+    {
+        await using var cluster = await InProcessCluster.StartedAsync(1, "--metrics-listen", "127.0.0.1:0", "--set", "telemetry.max.bytes=10000");
+        Assert.False(IsAdvertised());
+        Alter("native", ("metrics", "org.apache.kafka.producer."), ("interval.ms", "100"), ("match", "client_id=shop-.*"));
+        Alter("wire", ("metrics", "app."), ("interval.ms", "3600000"), ("match", @"client_software_name=unknown,client_source_port=\d+"));
+        Assert.True(IsAdvertised());
+        var describe = new DescribeConfigsRequest { Resources = [new() { ResourceType = ClientMetricsType, ResourceName = "native" }] };
+        var described = cluster.Ask<DescribeConfigsResponse>(1, ApiKey.DescribeConfigs, 4, describe).Results[0].Configs;
+        Assert.Equal(("interval.ms", "100", 7), (described[0].Name, described[0].Value, described[0].ConfigSource));
+
+        var config = new ProducerConfig { BootstrapServers = cluster.BootstrapServers, ClientId = "shop-1" };
+        using (var producer = new ProducerBuilder<Null, string>(config).Build())
+        {
+            await producer.ProduceAsync("orders", new() { Value = "one" });
+            await cluster.UntilAsync(
+                () => Page().Contains("kafka_client_producer_connection_creation_total{client_id=\"shop-1\"", StringComparison.Ordinal),
+                "librdkafka has pushed its metrics");
+        }
+
+        using var wire = new WireClient("127.0.0.1", cluster[1].Bound[0].Port);
+        var told = (GetTelemetrySubscriptionsResponse)wire.Ask(ApiKey.GetTelemetrySubscriptions, 0, new GetTelemetrySubscriptionsRequest())!;
+        Assert.Equal(("app.", 3_600_000, 10_000), (Assert.Single(told.RequestedMetrics), told.PushIntervalMs, told.TelemetryMaxBytes));
+        Assert.Equal(ErrorCode.None, Push(wire, Data(Gauge("app.size", 7), Gauge("other", 1))));
+        Assert.Equal(ErrorCode.ThrottlingQuotaExceeded, Push(wire, Data(Gauge("app.size", 8))));
+        Assert.Matches("\nkafka_client_app_size{.*} 7\n", Page());
+        Assert.DoesNotContain("kafka_client_other", Page());
+        Assert.Equal(ErrorCode.None, Push(wire, Data(Gauge("app.size", 9)), terminating: true));
+        Assert.Equal(ErrorCode.InvalidRequest, Push(wire, [], terminating: true));
+
+        // The subscription id holds on other connections too.
+        using var packed = new PooledBytes(100);
+        Compression.Compress(CompressionCodec.Zstd, 3, new byte[10_001], packed);
+        Assert.Equal(ErrorCode.TelemetryTooLarge, PushAnew(packed.Span.ToArray(), codec: 4));
+        Assert.Equal(ErrorCode.TelemetryTooLarge, PushAnew(new byte[10_001]));
+        Assert.Equal(ErrorCode.UnsupportedCompressionType, PushAnew([1], codec: 9));
+        Assert.Equal(ErrorCode.InvalidRecord, PushAnew([0x0A, 0x7F]));
+        Assert.Matches("\nkafka_client_app_size{.*} 9\n", Page());
+
+        Alter("native", ("metrics", null), ("interval.ms", null), ("match", null));
+        Alter("wire", ("metrics", null), ("interval.ms", null), ("match", null));
+        Assert.False(IsAdvertised());
+        Assert.Equal(ErrorCode.UnknownSubscriptionId, PushAnew([]));
+
+        string Page() => Encoding.UTF8.GetString(cluster[1].Metrics!.WriteAsync(CancellationToken.None).GetAwaiter().GetResult().Span);
+
+        bool IsAdvertised() => cluster.Ask<ApiVersionsResponse>(1, ApiKey.ApiVersions, 0, new ApiVersionsRequest())
+            .ApiKeys.Exists(api => (ApiKey)api.ApiKey is ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry);
+
+        ErrorCode PushAnew(byte[] metrics, sbyte codec = 0)
+        {
+            using var another = new WireClient("127.0.0.1", cluster[1].Bound[0].Port);
+            return Push(another, metrics, codec);
+        }
+
+        ErrorCode Push(WireClient client, byte[] metrics, sbyte codec = 0, bool terminating = false) =>
+            ((PushTelemetryResponse)client.Ask(ApiKey.PushTelemetry, 0, new PushTelemetryRequest
+            {
+                ClientInstanceId = told.ClientInstanceId,
+                SubscriptionId = told.SubscriptionId,
+                Terminating = terminating,
+                CompressionType = codec,
+                Metrics = metrics,
+            })!).ErrorCode;
+
+        void Alter(string name, params (string Name, string? Value)[] changes)
+        {
+            var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource { ResourceType = ClientMetricsType, ResourceName = name };
+            resource.Configs.AddRange(changes.Select(change => new IncrementalAlterConfigsRequest.AlterableConfig
+            {
+                Name = change.Name,
+                Value = change.Value,
+                ConfigOperation = (sbyte)(change.Value is null ? 1 : 0),
+            }));
+            var request = new IncrementalAlterConfigsRequest { Resources = [resource] };
+            var answer = cluster.Ask<IncrementalAlterConfigsResponse>(1, ApiKey.IncrementalAlterConfigs, 1, request);
+            Assert.Equal(ErrorCode.None, answer.Responses[0].ErrorCode);
+        }
+    }
+
+    [Fact]
+    public void Names_and_labels_of_a_client_stay_text_and_its_values_expire()
+    {
+        var time = new FakeTimeProvider();
+        var metrics = new ClientMetrics(time);
+        Assert.Empty(Text(metrics));
+        var data = Data(Gauge("org.apache.kafka.A b\n", 1.5, ("1st", "\"\n"), ("client-id", "forged")), Gauge("long", 1, ("x", new('x', 1024))));
+        Assert.True(metrics.TryReceive(Client("i"), Everything, data));
+        Assert.Contains(
+            """kafka_client_a_b_{client_id="c",client_instance_id="i",client_software_name="s",client_software_version="v",key_1st="\"\n"} 1.5""",
+            Text(metrics));
+        Assert.Contains("\nmilena_client_metrics_dropped_total 1\n", Text(metrics));
+        time.Advance(TimeSpan.FromMinutes(3));
+        Assert.Contains("kafka_client_a_b_", Text(metrics));
+        time.Advance(TimeSpan.FromSeconds(1));
+        Assert.DoesNotContain("kafka_client_", Text(metrics));
+    }
+
+    [Fact]
+    public void Clients_cannot_fill_the_node_with_names_or_series()
+    {
+        var metrics = new ClientMetrics(new FakeTimeProvider());
+        metrics.TryReceive(Client("names"), Everything, Data([.. Enumerable.Range(0, ClientMetrics.MaxNames + 1).Select(i => Gauge($"m{i}", 1))]));
+        Assert.Equal(ClientMetrics.MaxNames, Series());
+        var many = Data([.. Enumerable.Range(0, ClientMetrics.MaxSeriesOfClient + 1).Select(i => Gauge("m0", 1, ("n", $"{i}")))]);
+        metrics.TryReceive(Client("0"), Everything, many);
+        Assert.Equal(ClientMetrics.MaxNames + ClientMetrics.MaxSeriesOfClient, Series());
+        for (var i = 1; i < ClientMetrics.MaxSeries / ClientMetrics.MaxSeriesOfClient; i++)
+        {
+            metrics.TryReceive(Client($"{i}"), Everything, many);
+        }
+
+        Assert.Equal(ClientMetrics.MaxSeries, Series());
+
+        int Series() => Text(metrics).Split('\n').Count(line => line.StartsWith("kafka_client_", StringComparison.Ordinal));
+    }
+
+    private static MetricsClient Client(string instanceId) => new(instanceId, "c", "s", "v", "127.0.0.1", null);
+
+    private static string Text(ClientMetrics metrics)
+    {
+        var text = new MetricsText();
+        metrics.Write(text);
+        return Encoding.UTF8.GetString(text.Written.Span);
+    }
+
+    private static byte[] Data(params byte[][] metrics) => Field(1, Field(2, [.. metrics.SelectMany(metric => Field(2, metric))]));
+
+    private static byte[] Gauge(string name, double value, params (string Name, string Value)[] attributes)
+    {
+        const byte AsDouble = (4 << 3) | 1;
+        var pairs = attributes.SelectMany(one => Field(7, [.. Field(1, one.Name), .. Field(2, Field(1, one.Value))]));
+        return [.. Field(1, name), .. Field(5, Field(1, [AsDouble, .. BitConverter.GetBytes(value), .. pairs]))];
+    }
+
+    private static byte[] Field(int number, string text) => Field(number, Encoding.UTF8.GetBytes(text));
+
+    private static byte[] Field(int number, byte[] bytes)
+    {
+        var field = new byte[1 + CodedOutputStream.ComputeLengthSize(bytes.Length) + bytes.Length];
+        using var output = new CodedOutputStream(field);
+        output.WriteTag(number, WireFormat.WireType.LengthDelimited);
+        output.WriteBytes(ByteString.CopyFrom(bytes));
+        return field;
+    }
+}

@@ -1,0 +1,103 @@
+using System.Globalization;
+using System.Net.Http.Json;
+using System.Text;
+using Milena.Client;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Monitoring;
+
+/// <summary>The metrics that boards for Kafka, Kafka Streams and ksqlDB ask for, on the page of a node that has worked.</summary>
+public sealed class DashboardMetricsTests
+{
+    private const int WaitMs = 200;
+
+    private static readonly string[] Parts = ["requestqueue", "local", "remote", "responsequeue", "responsesend"];
+
+    [Fact]
+    public async Task A_node_tells_where_requests_spend_their_time_and_how_many_records_its_queries_handle()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, join: "", more:
+        [
+            "--metrics-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0",
+            "--set", $"ksql.server.command.response.timeout.ms={InProcessCluster.Patience.TotalMilliseconds}",
+        ]);
+        await using var client = node.CreateClient();
+        cluster.CreateTopic(1, "boards", replicationFactor: 1);
+        Dictionary<string, double> page = [];
+
+        // The first fetch waits in vain. The second has its answer at once, and that answer waits behind the first.
+        using (var wire = new WireClient("127.0.0.1", node.Bound[0].Port))
+        {
+            wire.AskTogether((ApiKey.Fetch, 11, FetchOf(WaitMs)), (ApiKey.Fetch, 11, FetchOf(0)));
+        }
+
+        await UntilAsync("an answer has waited", () => Sum("FetchConsumer", "responsequeue") > 0);
+        Assert.True(Sum("FetchConsumer", "remote") >= WaitMs / 2);
+
+        await client.Admin.AlterQuotasAsync(new QuotaEntity(ClientId: "wire-client"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1 });
+        cluster.CreateTopic(1, "throttled", replicationFactor: 1);
+        Assert.Equal(ErrorCode.None, cluster.Produce(1, "throttled"));
+        await UntilAsync("the producer is throttled", () => Sum("Produce", "throttle") > 0);
+
+        await UntilAsync("the parts add up to the total", () => Math.Abs(Sum("Metadata", "total") - Parts.Sum(part => Sum("Metadata", part))) < 0.01);
+        Assert.All(["requestqueue", "local", "responsesend"], part => Assert.True(Sum("Metadata", part) > 0));
+
+        Assert.InRange(page["kafka_network_socketserver_networkprocessoravgidle_percent"], 0, 0.9999);
+        Assert.InRange(page["kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent"], 0, 0.9999);
+        Assert.InRange(page["kafka_server_raftmetrics_commit_latency_avg"], 0.001, page["kafka_server_raftmetrics_commit_latency_max"]);
+
+        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        await SqlAsync("CREATE STREAM boards (pieces INT) WITH (KAFKA_TOPIC='boards', VALUE_FORMAT='JSON');"
+            + "CREATE STREAM large_boards AS SELECT * FROM boards WHERE pieces > 10;"
+            + "INSERT INTO boards VALUES (5); INSERT INTO boards VALUES (6); INSERT INTO boards VALUES (50);");
+        const string Sql = "ksql_ksql_engine_query_stats_messages_";
+        await UntilAsync("the query reads", () => OfQuery($"{Sql}consumed_total") == 3);
+        await ReadAsync();
+        Assert.Equal(1, OfQuery($"{Sql}produced_total"));
+        Assert.Equal(3, OfQuery("kafka_streams_stream_thread_metrics_process_total"));
+        Assert.Equal(1, OfQuery("kafka_streams_stream_topic_metrics_records_produced_total"));
+        Assert.True(OfQuery($"{Sql}consumed_per_sec") > 0 && OfQuery("kafka_streams_stream_thread_metrics_process_rate") > 0);
+
+        await SqlAsync("TERMINATE ALL;");
+        await UntilAsync("the series of the query end", () => !page.Keys.Any(IsOfQueryThroughput));
+
+        double Sum(string request, string part) => page.GetValueOrDefault($"kafka_network_requestmetrics_{part}timems_sum{{request=\"{request}\"}}");
+
+        double OfQuery(string name) =>
+            page.Where(one => one.Key.StartsWith($"{name}{{", StringComparison.Ordinal) && IsOfQueryThroughput(one.Key)).Sum(one => one.Value);
+
+        Task UntilAsync(string what, Func<bool> holds) =>
+            Wait.UntilAsync(async () => await ReadAsync() && holds(), InProcessCluster.Patience, () => what);
+
+        async Task<bool> ReadAsync()
+        {
+            page = Encoding.UTF8.GetString((await node.Metrics!.WriteAsync(CancellationToken.None)).Span)
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Where(line => line[0] != '#')
+                .ToDictionary(line => line[..line.LastIndexOf(' ')], line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
+            return true;
+        }
+
+        async Task SqlAsync(string ksql)
+        {
+            using var answer = await http.PostAsJsonAsync(new Uri(node.SqlAddress!, "ksql"), new { ksql });
+            Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync());
+        }
+    }
+
+    /// <summary>The meters are of the whole process, in which other tests run queries too.</summary>
+    private static bool IsOfQueryThroughput(string series) => series.Contains("_LARGE_BOARDS_", StringComparison.Ordinal)
+        && (series.StartsWith("ksql_", StringComparison.Ordinal) || series.StartsWith("kafka_streams_", StringComparison.Ordinal));
+
+    private static FetchRequest FetchOf(int maxWaitMs) => new()
+    {
+        MaxBytes = 1 << 20,
+        MaxWaitMs = maxWaitMs,
+        MinBytes = 1,
+        Topics = [new() { Topic = "boards", Partitions = [new() { PartitionMaxBytes = 1 << 20 }] }],
+    };
+}

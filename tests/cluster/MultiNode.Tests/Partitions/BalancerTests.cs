@@ -1,0 +1,73 @@
+using System.Net;
+using System.Text.Json;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Model;
+using Milena.Node.Configuration;
+using Milena.Node.Health;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Partitions;
+
+/// <summary>How a node that joins takes its share, and one that is to leave gives up all it has.</summary>
+[Trait("Set", "Full")]
+public sealed class BalancerTests
+{
+    private const string Topic = "shared";
+    private const int Partitions = 8;
+
+    [Fact]
+    public async Task A_fourth_node_takes_its_share_and_another_is_emptied_under_load_and_no_record_is_lost()
+    {
+        await using var cluster = new InProcessCluster(1, 2, 3);
+        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
+        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).Count() == 3, "there are three brokers");
+        Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3, Partitions).ErrorCode);
+        Set(cluster, null, "milena.balancer.enable", "true");
+        Set(cluster, null, "milena.balancer.settle.ms", "500");
+        Set(cluster, null, "milena.balancer.partitions.in.flight", "3");
+        await using var load = new TopicUnderLoad(cluster, Topic, Partitions, askedAt: 1);
+        await cluster.UntilAsync(() => load.Acknowledged > 20, "records are acknowledged");
+
+        await cluster.StartAsync(4);
+        await cluster.UntilAsync(
+            () => Enumerable.Range(1, 4).All(id => Held(cluster, id) == 6) && cluster.Reassignments(1).Topics.Count == 0,
+            "each node holds a fourth of 24 replicas");
+        await UntilMoreIsAcknowledgedAsync(cluster, load);
+
+        Set(cluster, 3, "milena.broker.decommission", "true");
+        await using var endpoints = await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
+        endpoints.Node = cluster[2].Health;
+        await cluster.UntilAsync(() => IsEmpty(endpoints, 3), "node 3 is empty");
+        // Node 2 has said so, and node 1 may hear of it a moment later.
+        await cluster.UntilAsync(() => Held(cluster, 3) == 0, "node 1 knows it too");
+        await cluster.UntilAsync(
+            () => Enumerable.Range(0, Partitions).All(index => !cluster.HasFolder(3, $"{Topic}-{index}")), "its replicas are deleted");
+        await UntilMoreIsAcknowledgedAsync(cluster, load);
+        await cluster.StopAsync(3);
+        await UntilMoreIsAcknowledgedAsync(cluster, load);
+        Assert.Equal(0, await load.LostAsync(askedAt: 1));
+    }
+
+    private static void Set(InProcessCluster cluster, int? broker, string name, string value) =>
+        Assert.Equal(ErrorCode.None, cluster.ConfigureBroker(1, broker, name, value));
+
+    private static int Held(InProcessCluster cluster, int id) =>
+        cluster.DescribeAll(1, Topic).Count(partition => partition.ReplicaNodes.Contains(id));
+
+    private static Task UntilMoreIsAcknowledgedAsync(InProcessCluster cluster, TopicUnderLoad load)
+    {
+        var before = load.Acknowledged;
+        return cluster.UntilAsync(() => load.Acknowledged > before + 20, "more records are acknowledged");
+    }
+
+    private static bool IsEmpty(HealthEndpoints endpoints, int id)
+    {
+        using var client = new HttpClient();
+        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(endpoints.Address, "decommission"));
+        using var response = client.Send(request);
+        Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+        var brokers = JsonDocument.Parse(response.Content.ReadAsStream()).RootElement.GetProperty("brokers");
+        // The node that is asked may not have heard of the setting yet.
+        return brokers.GetArrayLength() == 1 && brokers[0].GetProperty("id").GetInt32() == id && brokers[0].GetProperty("empty").GetBoolean();
+    }
+}

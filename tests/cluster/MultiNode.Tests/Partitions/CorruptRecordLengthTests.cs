@@ -1,0 +1,42 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using Milena.Client;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Partitions;
+
+/// <summary>A damaged length is the fault of its record, though .NET reports it as a lack of memory.</summary>
+public sealed class CorruptRecordLengthTests
+{
+    private const string Topic = "orders";
+
+    [Fact]
+    public async Task A_record_that_announces_an_impossible_length_is_unreadable_and_reading_goes_on()
+    {
+        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        await using var cluster = await InProcessCluster.StartedAsync();
+        await using var client = cluster[1].CreateClient();
+        cluster.CreateTopic(1, Topic, 1);
+        await client.SendAsync(Topic, "bad", new byte[] { 0x7F, 0xFF, 0xFF, 0xFF }, cancellation: patience.Token);
+        await client.SendAsync(Topic, "good", new byte[] { 0, 0, 0, 1, 7 }, cancellation: patience.Token);
+        await using var consumer = client.CreateConsumer<string, byte[]>([Topic], group: null, values: new LengthFirst());
+
+        var first = await Record.ExceptionAsync(async () => await consumer.NextAsync(patience.Token));
+
+        Assert.Equal("good", (await consumer.NextAsync(patience.Token)).Key);
+        Assert.IsType<UnreadableRecordException>(first);
+    }
+
+    /// <summary>Believes the length in front of the bytes, as many decoders do.</summary>
+    private sealed class LengthFirst : ISerde<byte[]>
+    {
+        public void Write(byte[] value, IBufferWriter<byte> destination) => throw new NotSupportedException();
+
+        public byte[] Read(ReadOnlySpan<byte> bytes)
+        {
+            var value = new byte[BinaryPrimitives.ReadInt32BigEndian(bytes)];
+            bytes.Slice(sizeof(int), value.Length).CopyTo(value);
+            return value;
+        }
+    }
+}

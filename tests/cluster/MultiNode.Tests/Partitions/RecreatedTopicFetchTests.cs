@@ -1,0 +1,40 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Partitions;
+
+/// <summary>A topic is deleted and made again between two fetches, and at once has more records than the consumer had read of the old one.</summary>
+public sealed class RecreatedTopicFetchTests
+{
+    private static readonly TopicPartition Orders = new("orders", 0);
+
+    [Fact]
+    public async Task The_consumer_reads_the_new_topic_from_its_first_record()
+    {
+        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        await using var cluster = await InProcessCluster.StartedAsync(1, "--set", "auto.create.topics.enable=false");
+        await using var reader = cluster[1].CreateClient();
+        await FillAsync("old", 2);
+        await using var consumer = reader.CreateConsumer<string, string>([Orders.Topic], group: null);
+        await consumer.NextAsync(patience.Token);
+        Assert.Equal("old 1", (await consumer.NextAsync(patience.Token)).Value);
+
+        consumer.Pause(Orders);
+        await reader.Admin.DeleteTopicAsync(Orders.Topic, patience.Token);
+        await FillAsync("new", 5);
+        consumer.Resume(Orders);
+
+        Assert.Equal("new 0", (await consumer.NextAsync(patience.Token)).Value);
+
+        async Task FillAsync(string name, int records)
+        {
+            cluster.CreateTopic(1, Orders.Topic, 1);
+            await using var writer = cluster[1].CreateClient();
+            for (var number = 0; number < records; number++)
+            {
+                await writer.SendAsync(Orders.Topic, "key", $"{name} {number}", cancellation: patience.Token);
+            }
+        }
+    }
+}

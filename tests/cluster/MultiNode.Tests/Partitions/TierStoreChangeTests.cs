@@ -1,0 +1,136 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Node;
+using Milena.Node.Services;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Partitions;
+
+/// <summary>Records that were copied to one store, when the settings name another one.</summary>
+[Trait("Set", "Full")]
+public sealed class TierStoreChangeTests : IDisposable
+{
+    private const string Topic = "orders";
+
+    private static readonly TopicPartition Partition = new(Topic, 0);
+
+    private readonly DirectoryInfo _old = Directory.CreateTempSubdirectory("milena-old-store-");
+    private readonly DirectoryInfo _new = Directory.CreateTempSubdirectory("milena-new-store-");
+
+    public void Dispose()
+    {
+        _old.Delete(recursive: true);
+        _new.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task A_node_warns_until_the_old_records_are_in_the_new_store_and_can_be_read_again()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await StartAsync(cluster, _old);
+        await using (var client = node.CreateClient())
+        {
+            await client.Admin.CreateTopicAsync(
+                Topic, configs: new Dictionary<string, string> { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "1" });
+            await SendAsync(cluster, client, 0);
+            await SendAsync(cluster, client, 1);
+        }
+
+        await cluster.StopAsync(1);
+        using var logs = new KeptLogs();
+        node = await StartAsync(cluster, _new, logs);
+        var old = new Uri(_old.FullName).AbsoluteUri;
+        Assert.Single(logs.Messages, line => line.Contains(old, StringComparison.Ordinal));
+        Assert.Contains(old, Assert.Single(await ProblemsAsync(node)), StringComparison.Ordinal);
+        await using (var client = node.CreateClient())
+        {
+            var broker = ConfigResource.Broker(1);
+            Assert.Equal(
+                old, (await client.Admin.DescribeConfigsAsync([broker], [LeftTierStore.Setting])).Values[broker][LeftTierStore.Setting].Value);
+            await SendAsync(cluster, client, 2);
+        }
+
+        await cluster.StopAsync(1);
+        foreach (var file in _old.EnumerateFiles("*", SearchOption.AllDirectories))
+        {
+            var path = Path.Combine(_new.FullName, Path.GetRelativePath(_old.FullName, file.FullName));
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            file.CopyTo(path);
+        }
+
+        File.Delete(Path.Combine(cluster.FolderOf(1), TierStoreService.FileName));
+        node = await StartAsync(cluster, _new);
+        Assert.Empty(await ProblemsAsync(node));
+        await using (var client = node.CreateClient())
+        {
+            using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+            var read = new List<int>();
+            await foreach (var record in client.ConsumeAsync<string, int>(Topic, group: "all", cancellation: patience.Token))
+            {
+                read.Add(record.Value);
+                if (record.Value == 2)
+                {
+                    break;
+                }
+            }
+
+            Assert.Equal([0, 1, 2], read);
+        }
+    }
+
+    [Fact]
+    public async Task A_node_that_goes_back_to_the_old_store_warns_of_the_new_one_and_starts_without_its_note()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await StartAsync(cluster, _old);
+        await using (var client = node.CreateClient())
+        {
+            await client.Admin.CreateTopicAsync(Topic, configs: new Dictionary<string, string> { ["remote.storage.enable"] = "true" });
+        }
+
+        await cluster.StopAsync(1);
+        await StartAsync(cluster, _new);
+        await cluster.StopAsync(1);
+        node = await StartAsync(cluster, _old);
+        Assert.Contains(new Uri(_new.FullName).AbsoluteUri, Assert.Single(await ProblemsAsync(node)), StringComparison.Ordinal);
+        await cluster.StopAsync(1);
+
+        // Nothing can be read from a folder, nor put in its place.
+        var note = Path.Combine(cluster.FolderOf(1), TierStoreService.FileName);
+        File.Delete(note);
+        Directory.CreateDirectory(Path.Combine(note, "full"));
+        using var logs = new KeptLogs();
+        await StartAsync(cluster, _old, logs);
+        Assert.Single(
+            logs.Messages, line => line.Contains(note, StringComparison.Ordinal) && line.Contains("does not warn", StringComparison.Ordinal));
+    }
+
+    private static Task<MilenaNode> StartAsync(InProcessCluster cluster, DirectoryInfo store, KeptLogs? logs = null)
+    {
+        string[] settings =
+        [
+            "--set", "remote.log.storage.system.enable=true",
+            "--set", $"milena.tier.url={new Uri(store.FullName).AbsoluteUri}",
+            "--set", "remote.log.manager.task.interval.ms=50",
+            "--set", "log.retention.check.interval.ms=50",
+            "--set", "milena.disk.reserve.bytes=0",
+            "--set", "group.initial.rebalance.delay.ms=0",
+            "--set", "offsets.topic.num.partitions=1",
+        ];
+        return logs is null ? cluster.StartAsync(1, join: "", more: settings) : cluster.StartAsync(1, logs, join: "", more: settings);
+    }
+
+    /// <summary>Completes when only the store has the record.</summary>
+    private static async Task SendAsync(InProcessCluster cluster, MilenaClient client, int value)
+    {
+        await client.SendAsync(Topic, "key", value);
+        var log = cluster[1].Replicas.Find(Partition)!.Log;
+        await cluster.UntilAsync(() => log.LogStartOffset == value + 1, "the record has left the disk");
+    }
+
+    private static async Task<IEnumerable<string>> ProblemsAsync(MilenaNode node) =>
+        (await node.Health.JudgeAsync(InProcessCluster.Patience, CancellationToken.None)).Alerts
+            .Where(alert => alert.Id.StartsWith("LeftRecords", StringComparison.Ordinal))
+            .Select(alert => alert.Finding.Problem);
+}

@@ -1,0 +1,257 @@
+using System.IO.Compression;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Connect.Runtime;
+using Milena.Node.Configuration;
+using Milena.Operations.Connectors;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Services;
+
+/// <summary>Packages that are installed once, through one node. Their plug-in is the syslog source, which spares these tests a compiler.</summary>
+[Trait("Set", "Full")]
+public sealed class ClusterPluginTests : IAsyncLifetime
+{
+    private const string Key = "0123456789abcdef0123456789abcdef";
+    private const string Installer = "ada";
+    private const string Nightly = "It starts nodes again and again: set PROFILE=nightly.";
+
+    private readonly InProcessCluster _cluster = new(1);
+    private readonly DirectoryInfo _feed = Directory.CreateTempSubdirectory("milena-feed-");
+    private readonly HttpClient _http = new() { Timeout = 2 * InProcessCluster.Patience };
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await _cluster.DisposeAsync();
+        _http.Dispose();
+        _feed.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task Only_installers_change_the_packages_and_a_late_node_without_a_feed_gets_exactly_these()
+    {
+        Pack("Acme.Kept");
+        Pack("Acme.Removed");
+        await StartAsync(1, hasFeed: true);
+        await using var client = _cluster[1].CreateClient();
+
+        // Sam is a super user and no installer. Ivy is an installer without Alter on the cluster.
+        Assert.Equal(HttpStatusCode.Forbidden, (await AskAsync(1, "PUT", "connector-packages/Acme.Kept", "sam")).Status);
+        Assert.Equal(HttpStatusCode.Forbidden, (await AskAsync(1, "PUT", "connector-packages/Acme.Kept", "ivy")).Status);
+        await DoAsync(1, "PUT", "connector-packages/acme.kept");
+        await DoAsync(1, "PUT", "connector-packages/Acme.Removed?version=1.0.0");
+        Assert.Equal(HttpStatusCode.Forbidden, (await AskAsync(1, "DELETE", "connector-packages/Acme.Removed", "sam")).Status);
+        await DoAsync(1, "DELETE", "connector-packages/Acme.Removed");
+
+        // A client with all rights on the topic writes the old list again: as it was, and changed for the offset that it gets.
+        var old = await FindListAsync(client, "Acme.Removed");
+        var copy = await client.SendAsync(HubOptions.ListTopic, "list", old);
+        var signature = old[..old.IndexOf('{', StringComparison.Ordinal)];
+        var changed = JsonNode.Parse(old[signature.Length..])!;
+        changed["offset"] = copy.Offset + 1;
+        await client.SendAsync(HubOptions.ListTopic, "list", signature + changed.ToJsonString());
+
+        await StartAsync(2);
+        foreach (var node in new[] { 2, 1 })
+        {
+            var all = await UntilAsync(node, all => all.Problems.Count > 0 && Shared(all).Any(one => one.Nodes.Count == 2));
+            var package = Assert.Single(Shared(all));
+            Assert.Equal(("Acme.Kept", "User:ada"), (package.Id, package.InstalledBy));
+            Assert.Equal([(1, null), (2, null)], package.Nodes);
+            Assert.Contains("Syslog", Assert.Single(package.Classes).Class, StringComparison.Ordinal);
+            Assert.Contains("not signed with its key", Assert.Single(all.Problems), StringComparison.Ordinal);
+            Assert.Single(Directory.GetDirectories(FolderOf(node), "Acme.*"));
+        }
+    }
+
+    [Theory]
+    [InlineData("milena.connect.hub.secret.key=short", "at least 32 random characters")]
+    [InlineData("milena.connect.hub.installers=User:ada", "milena.connect.hub.secret.key needs")]
+    [InlineData("milena.connect.hub.installers=Service:sql", "takes users such as")]
+    [InlineData("milena.connect.hub.feeds=ftp://ada:wonderland@127.0.0.1", "takes folders, and addresses")]
+    public void A_node_does_not_start_with_a_wrong_setting(string setting, string expected) => Assert.Contains(
+        expected,
+        Assert.Throws<StartupException>(() => NodeConfiguration.Load(CommandLine.Parse(["start", "--set", setting]), [])).Message,
+        StringComparison.Ordinal);
+
+    [SkippableFact]
+    public async Task A_node_without_the_key_installs_nothing_and_one_with_another_key_says_so()
+    {
+        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        Pack("Acme.Kept");
+        await StartAsync(1, hasFeed: true);
+        await DoAsync(1, "PUT", "connector-packages/Acme.Kept");
+
+        await StartAsync(2, key: null, hasFeed: true);
+        Assert.Equal(HttpStatusCode.Conflict, (await AskAsync(2, "PUT", "connector-packages/Acme.Kept")).Status);
+        Assert.False((await UntilAsync(2, _ => true)).HasHub);
+        Assert.False(Directory.Exists(FolderOf(2)));
+
+        await StartAsync(3, key: Key + "!");
+        Assert.Empty(Shared(await UntilAsync(3, all => all.Problems.Any(one => one.Contains("different keys", StringComparison.Ordinal)))));
+    }
+
+    [SkippableFact]
+    public async Task Nodes_keep_their_packages_when_the_topics_are_deleted_and_a_second_installation_repairs_them()
+    {
+        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        Pack("Acme.Kept");
+        Pack("Acme.Next");
+        await StartAsync(1, hasFeed: true);
+        await DoAsync(1, "PUT", "connector-packages/Acme.Kept");
+        await using var client = _cluster[1].CreateClient();
+        await client.Admin.DeleteTopicAsync(HubOptions.FilesTopic);
+        await client.Admin.DeleteTopicAsync(HubOptions.ListTopic);
+
+        // The first request may find the old topic gone.
+        await Wait.UntilAsync(
+            async () => (await AskAsync(1, "PUT", "connector-packages/Acme.Next")).Status == HttpStatusCode.OK,
+            InProcessCluster.Patience,
+            () => "a package is installed");
+        await StartAsync(2);
+        var kept = Shared(await UntilAsync(2, all => Shared(all).Count(one => one.Nodes.Count == 2) == 2)).Single(one => one.Id == "Acme.Kept");
+        Assert.Null(kept.Nodes[0].Problem);
+        Assert.Contains("missing or changed", kept.Nodes[1].Problem, StringComparison.Ordinal);
+
+        await DoAsync(1, "PUT", "connector-packages/Acme.Kept");
+        await UntilAsync(2, all => Shared(all).Count(one => one.Nodes is [(1, null), (2, null)]) == 2);
+    }
+
+    [SkippableFact]
+    public async Task Changes_through_two_nodes_at_once_all_count_and_a_node_that_was_down_follows_them()
+    {
+        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        string[] ids = [.. Enumerable.Range(0, 6).Select(number => $"Acme.P{number}")];
+        Array.ForEach([.. ids, "Acme.Removed"], id => Pack(id));
+        await StartAsync(1, hasFeed: true);
+        await Task.WhenAll(StartAsync(2, hasFeed: true), StartAsync(3));
+        await DoAsync(1, "PUT", "connector-packages/Acme.Removed");
+        await UntilAsync(3, all => Shared(all).Any(one => one.Classes.Count > 0));
+        await _cluster.StopAsync(3);
+
+        await Task.WhenAll(ids.Select((id, number) => DoAsync(1 + (number % 2), "PUT", $"connector-packages/{id}"))
+            .Append(DoAsync(2, "DELETE", "connector-packages/Acme.Removed")));
+
+        await StartAsync(3);
+        var all = await UntilAsync(3, all => Shared(all).Count(one => one.Nodes is [(1, null), (2, null), (3, null)]) == ids.Length);
+        Assert.Equal(ids, Shared(all).Select(one => one.Id).Order(StringComparer.Ordinal));
+        Assert.Empty(Directory.GetDirectories(FolderOf(3), "Acme.Removed*"));
+    }
+
+    [SkippableFact]
+    public async Task What_cannot_be_installed_is_refused_with_the_reason_and_leaves_nothing()
+    {
+        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        Pack("Acme.Kept");
+        Pack("Acme.Library", typeof(Assert).Assembly.Location);
+        await StartAsync(1, hasFeed: true);
+        foreach (var (method, path, status, expected) in new[]
+        {
+            ("PUT", "Acme.Missing", 400, "There is no package Acme.Missing"),
+            ("PUT", "Acme.Kept?version=7.0.0", 400, "has no version 7.0.0"),
+            ("PUT", "..%2FAcme.Kept", 400, "is no name of a package"),
+            ("PUT", "Acme.Library", 400, "no assembly in it is written against"),
+            ("DELETE", "Acme.Kept", 404, "is not installed"),
+            ("DELETE", "Acme.Kept?version=", 400, "takes one version"),
+        })
+        {
+            var answer = await AskAsync(1, method, $"connector-packages/{path}");
+            Assert.Contains(expected, answer.Body, StringComparison.Ordinal);
+            Assert.Equal(status, (int)answer.Status);
+        }
+
+        Assert.Empty(Shared(await UntilAsync(1, _ => true)));
+        Assert.Equal(["list.json"], Directory.GetFiles(FolderOf(1), "*", SearchOption.AllDirectories).Select(Path.GetFileName));
+
+        // Only loading shows that an assembly has no plug-in.
+        Pack("Acme.Hollow", Path.Combine(AppContext.BaseDirectory, "Milena.Connectors.Changes.dll"));
+        await DoAsync(1, "PUT", "connector-packages/Acme.Hollow");
+        var hollow = Shared(await UntilAsync(1, all => Shared(all).Any(one => one.Nodes.Count == 1))).Single();
+        Assert.Contains("It has no plug-in", hollow.Nodes[0].Problem, StringComparison.Ordinal);
+    }
+
+    private static IEnumerable<PluginPackageInfo> Shared(PluginPackages all) => all.Packages.Where(one => one.InstalledBy is not null);
+
+    private static async Task<string> FindListAsync(MilenaClient client, string text)
+    {
+        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        await using var consumer = client.CreateConsumer<string, string>([HubOptions.ListTopic], group: null);
+        while (true)
+        {
+            foreach (var record in await consumer.NextBatchAsync(patience.Token))
+            {
+                if (record.Key == "list" && record.Value!.Contains(text, StringComparison.Ordinal))
+                {
+                    return record.Value;
+                }
+            }
+        }
+    }
+
+    private string FolderOf(int node) => Path.Combine(_cluster.FolderOf(node), "plugins", ".hub");
+
+    /// <summary>The package has ballast, so that it travels in several pieces.</summary>
+    private void Pack(string id, string? assembly = null)
+    {
+        assembly ??= Path.Combine(AppContext.BaseDirectory, "Milena.Connectors.Syslog.dll");
+        var ballast = new byte[300_000];
+        new Random(1).NextBytes(ballast);
+        var description = $"""
+            <package><metadata><id>{id}</id><version>1.0.0</version><authors>Acme</authors><description>Listens.</description></metadata></package>
+            """;
+        using var zip = ZipFile.Open(Path.Combine(_feed.FullName, $"{id}.1.0.0.nupkg"), ZipArchiveMode.Create);
+        zip.CreateEntryFromFile(assembly, $"lib/net10.0/{Path.GetFileName(assembly)}");
+        foreach (var (name, content) in new[] { ($"{id}.nuspec", Encoding.UTF8.GetBytes(description)), ("ballast.bin", ballast) })
+        {
+            using var entry = zip.CreateEntry(name).Open();
+            entry.Write(content);
+        }
+    }
+
+    private async Task StartAsync(int id, string? key = Key, bool hasFeed = false)
+    {
+        var users = string.Join(' ', new[] { Installer, "sam", "ivy" }.Select(user => $"user_{user}=\"secret\""));
+        string[] settings =
+        [
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            $"super.users=User:{Installer};User:sam;User:ANONYMOUS;Service:connect",
+            "milena.http.authentication=basic",
+            $"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required {users};",
+            $"milena.connect.hub.secret.key={key}",
+            $"milena.connect.hub.installers={(key is null ? "" : $"User:{Installer};User:ivy")}",
+            $"milena.connect.hub.feeds={(hasFeed ? _feed.FullName : "")}",
+        ];
+        await _cluster.StartAsync(id, more: ["--connect-listen", "127.0.0.1:0", .. settings.SelectMany(setting => new[] { "--set", setting })]);
+    }
+
+    private async Task<(HttpStatusCode Status, string Body)> AskAsync(int node, string method, string path, string user = Installer)
+    {
+        using var request = new HttpRequestMessage(new HttpMethod(method), new Uri(_cluster[node].ConnectAddress!, path));
+        request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:secret")));
+        using var answer = await _http.SendAsync(request);
+        return (answer.StatusCode, await answer.Content.ReadAsStringAsync());
+    }
+
+    private async Task DoAsync(int node, string method, string path)
+    {
+        var (status, body) = await AskAsync(node, method, path);
+        Assert.True(status == HttpStatusCode.OK, $"{method} {path}: {status} {body}");
+    }
+
+    private async Task<PluginPackages> UntilAsync(int node, Func<PluginPackages, bool> condition)
+    {
+        (HttpStatusCode Status, string Body) last = (default, "");
+        await Wait.UntilAsync(
+            async () => (last = await AskAsync(node, "GET", "connector-packages")).Status == HttpStatusCode.OK
+                && condition(PluginPackages.Of(JsonNode.Parse(last.Body))),
+            InProcessCluster.Patience,
+            () => $"node {node} has the expected packages; it says {last.Body}");
+        return PluginPackages.Of(JsonNode.Parse(last.Body));
+    }
+}

@@ -1,0 +1,250 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Client.Sql;
+using Milena.Operations.Mirrors;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Services;
+
+/// <summary>Two nodes with all services, of which one mirrors the other.</summary>
+[Trait("Set", "Full")]
+public sealed class MirroredServiceTests : IAsyncLifetime
+{
+    private const string Mirror = "old";
+
+    private static readonly string[] Services =
+    [
+        "--registry-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
+        "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1",
+    ];
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-mirrored-").FullName;
+    private readonly HttpClient _http = new();
+    private InProcessCluster _source = null!;
+    private InProcessCluster _own = null!;
+    private MilenaClient _client = null!;
+
+    [Fact]
+    public async Task Connectors_wait_stopped_and_continue_at_their_last_offsets_when_they_are_handed_over()
+    {
+        var (from, to, moved) = (Path.Combine(_folder, "from"), Path.Combine(_folder, "to"), Path.Combine(_folder, "moved"));
+        var (old, own) = (_source[1].ConnectAddress!, _own[1].ConnectAddress!);
+        await File.WriteAllLinesAsync(from, ["1", "2"]);
+        await SendAsync(HttpMethod.Put, old, "connectors/in/config", Connector("FileStreamSource", from, "topic"));
+        await SendAsync(HttpMethod.Put, old, "connectors/out/config", Connector("FileStreamSink", to, "topics"));
+        await UntilLinesAsync(to, "1", "2");
+        await StartAsync("lines", ("connect.url", $"{old}"));
+        await UntilNotesAsync("connectors", "in: It is stopped here. To hand it over", "out: It is stopped here. To hand it over");
+        Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(HttpMethod.Put, own, "connectors/out/resume", succeeds: false)).Status);
+        Assert.Contains("connector in writes to lines", (await Assert.ThrowsAsync<MirrorRefusedException>(() => SwitchAsync("lines"))).Message);
+
+        await SendAsync(HttpMethod.Patch, own, "connectors/out/config", new JsonObject { ["file"] = moved });
+        await SendAsync(HttpMethod.Patch, old, "connectors/out/config", new JsonObject { ["note"] = "theirs" });
+        await SendAsync(HttpMethod.Patch, old, "connectors/in/config", new JsonObject { ["note"] = "theirs" });
+        await File.AppendAllLinesAsync(from, ["3"]);
+        await UntilLinesAsync(to, "1", "2", "3");
+        await SendAsync(HttpMethod.Put, old, "connectors/in/stop");
+        await SendAsync(HttpMethod.Put, old, "connectors/out/stop");
+        await UntilOffsetsAsync(old, "in", "\"position\":6");
+        await UntilOffsetsAsync(old, "out", "\"kafka_offset\":3");
+        await UntilNotesAsync("connectors", "in: It is stopped here. Switch lines.", "out: It is ready");
+        await SwitchAsync("lines");
+        await UntilNotesAsync("connectors", "in: It is ready", "out: It is ready");
+        await UntilOffsetsAsync(own, "in", "\"position\":6");
+        await UntilOffsetsAsync(own, "out", "\"kafka_offset\":3");
+
+        await File.AppendAllLinesAsync(from, ["4"]);
+        await SendAsync(HttpMethod.Put, own, "connectors/in/resume");
+        await SendAsync(HttpMethod.Put, own, "connectors/out/resume");
+        await UntilLinesAsync(moved, "4");
+        var settings = (await SendAsync(HttpMethod.Get, own, "connectors/in/config")).Body!;
+        Assert.Equal(("theirs", null), ((string?)settings["note"], (string?)settings["milena.mirror.token"]));
+        Assert.Equal(4, (await _client.Admin.ListOffsetsAsync("lines", OffsetSpec.Latest))[0].Offset);
+        var stale = JsonNode.Parse("""{"offsets":[{"partition":{"kafka_topic":"lines","kafka_partition":0},"offset":{"kafka_offset":0}}]}""");
+        await SendAsync(HttpMethod.Put, own, "connectors/out/stop");
+        Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(HttpMethod.Patch, own, "connectors/out/offsets?mirror=true", stale, false)).Status);
+        await SendAsync(HttpMethod.Delete, own, "connectors/out");
+
+        // As a worker with other plug-ins has stored them.
+        await using var source = MilenaClient.Connect(_source.BootstrapServers);
+        await source.SendAsync("connect-configs", "connector-jar", """{"properties":{"connector.class":"com.example.InJava"}}""");
+        await source.SendAsync(
+            "connect-configs", "connector-bad", """{"properties":{"connector.class":"FileStreamSink","tasks.max":"hunter2","pwd":"hunter2"}}""");
+        var notes = await UntilNotesAsync(
+            "connectors",
+            "bad: It is not copied.",
+            "jar: It does not come along: this cluster lacks the class com.example.InJava",
+            "out: It was deleted here");
+        Assert.Contains("(secret)", notes[0]);
+        Assert.DoesNotContain("hunter2", notes[0]);
+    }
+
+    [SkippableFact]
+    public async Task A_source_connector_does_not_get_the_offsets_of_records_that_a_forced_switch_has_left_behind()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
+        var (from, old, own) = (Path.Combine(_folder, "from"), _source[1].ConnectAddress!, _own[1].ConnectAddress!);
+        await File.WriteAllLinesAsync(from, ["1", "2"]);
+        await SendAsync(HttpMethod.Put, old, "connectors/in/config", Connector("FileStreamSource", from, "topic"));
+        await using var source = MilenaClient.Connect(_source.BootstrapServers);
+        await UntilWrittenAsync(2);
+        await SendAsync(HttpMethod.Put, old, "connectors/in/stop");
+        await UntilOffsetsAsync(old, "in", "\"position\":4");
+        await StartAsync("lines", ("connect.url", $"{old}"));
+        await UntilNotesAsync("connectors", "in: It is stopped here. Switch lines.");
+        await UntilOffsetsAsync(own, "in", "\"position\":4");
+
+        await _client.Admin.SwitchMirrorAsync(Mirror, ["lines"], now: true, InProcessCluster.Patience);
+        await File.AppendAllLinesAsync(from, ["3"]);
+        await SendAsync(HttpMethod.Put, old, "connectors/in/resume");
+        await UntilWrittenAsync(3);
+        await SendAsync(HttpMethod.Put, old, "connectors/in/stop");
+        await UntilOffsetsAsync(old, "in", "\"position\":6");
+        await UntilNotesAsync("connectors", "in: It is stopped here. The source has records in lines");
+        await UntilOffsetsAsync(own, "in", "\"position\":4");
+
+        Task UntilWrittenAsync(long count) => Wait.UntilAsync(
+            async () => (await source.Admin.ListTopicsAsync()).Any(topic => topic.Name == "lines")
+                && (await source.Admin.ListOffsetsAsync("lines", OffsetSpec.Latest))[0].Offset == count,
+            InProcessCluster.Patience,
+            () => $"the source has {count} lines");
+    }
+
+    [SkippableFact]
+    public async Task A_query_with_registered_schemas_moves_once_no_id_is_in_conflict()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "The tests of the registry and of the SQL server show the same without nodes.");
+        using var old = new SqlClient(new HttpClient { BaseAddress = _source[1].SqlAddress });
+        using var own = new SqlClient(new HttpClient { BaseAddress = _own[1].SqlAddress });
+        await SendAsync(HttpMethod.Post, _own[1].RegistryAddress!, "subjects/mine/versions", new JsonObject { ["schema"] = "\"int\"" });
+        await old.ExecuteAsync(
+            "CREATE STREAM things (n INT) WITH (KAFKA_TOPIC='things', VALUE_FORMAT='AVRO', PARTITIONS=2);"
+                + "CREATE STREAM big AS SELECT * FROM things WHERE n > 1; INSERT INTO things VALUES (1); INSERT INTO things VALUES (2);");
+        await UntilRowsAsync(_source, "[2]");
+        await StartAsync("things,BIG", ("schemas.url", $"{_source[1].RegistryAddress}"), ("sql.service.id", "default_"));
+        await UntilNotesAsync("statements", "CSAS_BIG_1: The query runs at the source");
+        Assert.Contains("in conflict", (await Assert.ThrowsAsync<MirrorRefusedException>(() => SwitchAsync("BIG"))).Message);
+
+        await SendAsync(HttpMethod.Delete, _own[1].RegistryAddress!, "subjects/mine");
+        await SendAsync(HttpMethod.Delete, _own[1].RegistryAddress!, "subjects/mine?permanent=true");
+        Assert.Contains("PAUSE CSAS_BIG_1;", (await Assert.ThrowsAsync<MirrorRefusedException>(() => SwitchAsync("BIG"))).Message);
+
+        await old.ExecuteAsync("PAUSE CSAS_BIG_1;");
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await using var client = MilenaClient.Connect(_source.BootstrapServers);
+                return (await client.Admin.DescribeGroupAsync("_confluent-ksql-default_query_CSAS_BIG_1")).Members.Count == 0;
+            },
+            InProcessCluster.Patience,
+            () => "the query has paused");
+        await old.ExecuteAsync("INSERT INTO things VALUES (3);");
+        await SwitchAsync("BIG");
+        await old.ExecuteAsync("INSERT INTO things VALUES (4);");
+        await UntilRowsAsync(_own, "[2]", "[3]", "[4]");
+        await SwitchAsync("things");
+        await own.ExecuteAsync("INSERT INTO things VALUES (5);");
+        await UntilRowsAsync(_own, "[2]", "[3]", "[4]", "[5]");
+
+        await _client.Admin.ReturnMirrorTopicsAsync(Mirror, ["things"], finish: false);
+        var key = await SendAsync(
+            HttpMethod.Post, _own[1].RegistryAddress!, "subjects/things-key/versions", new JsonObject { ["schema"] = "\"long\"" });
+        await Wait.UntilAsync(
+            async () => (await SendAsync(HttpMethod.Get, _source[1].RegistryAddress!, $"schemas/ids/{key.Body!["id"]}", succeeds: false)).Status
+                == HttpStatusCode.OK,
+            InProcessCluster.Patience,
+            () => "the new schema has gone back");
+    }
+
+    public async Task InitializeAsync()
+    {
+        (_source, _own) = (await InProcessCluster.StartedAsync(1, Services), await InProcessCluster.StartedAsync(1, Services));
+        _client = MilenaClient.Connect(_own.BootstrapServers);
+    }
+
+    public async Task DisposeAsync()
+    {
+        _http.Dispose();
+        await _client.DisposeAsync();
+        await _own.DisposeAsync();
+        await _source.DisposeAsync();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    private static JsonObject Connector(string type, string file, string topicSetting) => new()
+    {
+        ["connector.class"] = type,
+        ["file"] = file,
+        [topicSetting] = "lines",
+        ["value.converter"] = "org.apache.kafka.connect.storage.StringConverter",
+    };
+
+    private static async Task UntilLinesAsync(string file, params string[] lines)
+    {
+        string[] found = [];
+        await Wait.UntilAsync(
+            async () => (found = File.Exists(file) ? await File.ReadAllLinesAsync(file) : []).SequenceEqual(lines),
+            InProcessCluster.Patience,
+            () => $"{file} has {string.Join(", ", found)}");
+    }
+
+    private async Task UntilRowsAsync(InProcessCluster cluster, params string[] rows)
+    {
+        List<string> found = [];
+        await Wait.UntilAsync(
+            async () =>
+            {
+                var (_, body) = await SendAsync(HttpMethod.Post, cluster[1].SqlAddress!, "query", new JsonObject { ["ksql"] = "SELECT * FROM big;" });
+                found = [.. body!.AsArray().Select(part => part!["row"]?["columns"]?.ToJsonString()).OfType<string>().Order()];
+                return found.SequenceEqual(rows);
+            },
+            InProcessCluster.Patience,
+            () => string.Join(", ", found));
+    }
+
+    private Task UntilOffsetsAsync(Uri worker, string connector, string part) => Wait.UntilAsync(
+        async () => (await SendAsync(HttpMethod.Get, worker, $"connectors/{connector}/offsets")).Body!.ToJsonString()
+            .Contains(part, StringComparison.Ordinal),
+        InProcessCluster.Patience,
+        () => $"{connector} has the offset {part}");
+
+    private async Task<List<string>> UntilNotesAsync(string kind, params string[] beginnings)
+    {
+        var (notes, error) = (new List<string>(), default(string));
+        await Wait.UntilAsync(
+            async () =>
+            {
+                var round = (await _client.Admin.DescribeMirrorsAsync(Mirror))[0].Rounds.FirstOrDefault(one => one.Kind == kind);
+                (notes, error) = ([.. round?.Notes.Select(note => $"{note.Subject}: {note.Text}") ?? []], round?.Error);
+                return notes.Count == beginnings.Length
+                    && notes.Zip(beginnings).All(one => one.First.StartsWith(one.Second, StringComparison.Ordinal));
+            },
+            InProcessCluster.Patience,
+            () => string.Join('\n', [error, .. notes]));
+        return notes;
+    }
+
+    private async Task StartAsync(string topics, params (string Name, string Value)[] more)
+    {
+        var settings = more.ToDictionary();
+        (settings["bootstrap.servers"], settings["topics"], settings["switch.quiet.ms"]) = (_source.BootstrapServers, topics, "1");
+        var chosen = await _client.Admin.StartMirrorAsync(Mirror, settings);
+        await Wait.UntilAsync(
+            async () => (await _client.Admin.DescribeMirrorsAsync(Mirror))[0].Topics.Count == chosen.Count, InProcessCluster.Patience, () => topics);
+    }
+
+    private Task SwitchAsync(string topic) => _client.Admin.SwitchMirrorAsync(Mirror, [topic], now: false, InProcessCluster.Patience);
+
+    private async Task<(HttpStatusCode Status, JsonNode? Body)> SendAsync(
+        HttpMethod method, Uri service, string path, JsonNode? body = null, bool succeeds = true)
+    {
+        using var request = new HttpRequestMessage(method, new Uri(service, path)) { Content = body is null ? null : JsonContent.Create(body) };
+        using var answer = await _http.SendAsync(request);
+        var text = await answer.Content.ReadAsStringAsync();
+        Assert.True(answer.IsSuccessStatusCode || !succeeds, text);
+        return (answer.StatusCode, text.Length == 0 ? null : JsonNode.Parse(text));
+    }
+}

@@ -1,0 +1,96 @@
+using System.Buffers.Binary;
+using System.Net.Http.Json;
+using Milena.Client;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Services;
+
+/// <summary>Node 1 serves the registry, node 2 leads a topic that demands schemas, and node 3 holds the registry's topic.</summary>
+[Trait("Set", "Full")]
+public sealed class RemoteSchemaValidationTests
+{
+    private const string Topic = "orders";
+
+    [Fact]
+    public async Task A_leader_looks_schemas_up_in_the_order_of_the_records_and_has_producers_wait_while_it_cannot()
+    {
+        await using var cluster = new InProcessCluster(1, 2, 3);
+        // One replica: the schemas are out of reach when their node is.
+        string[] alone = ["--set", "offsets.topic.replication.factor=1"];
+        await Task.WhenAll(
+            cluster.StartAsync(1, more: ["--registry-listen", "127.0.0.1:0", .. alone]),
+            cluster.StartAsync(2, more: alone),
+            cluster.StartAsync(3, more: alone));
+        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).Count() == 3, "all nodes know each other");
+        Create(cluster, "_schemas", on: 3, new() { Name = "cleanup.policy", Value = "compact" });
+        Create(cluster, Topic, on: 2, new() { Name = "confluent.value.schema.validation", Value = "true" });
+
+        var known = await RegisterAsync(cluster, "\"int\"");
+        await using (var client = cluster[1].CreateClient())
+        {
+            await client.SendAsync(Topic, (byte[]?)null, Framed(known));
+            const int Records = 200;
+            for (var record = 0; record < Records; record++)
+            {
+                // Now and then the leader meets a schema that it has not read yet, while others follow at once.
+                var schema = record % 50 == 0 ? await RegisterAsync(cluster, $$"""{"type":"fixed","name":"F{{record}}","size":1}""") : known;
+                await client.PostAsync(Topic, record, Framed(schema));
+            }
+
+            await client.Producer.FlushAsync();
+            await using var consumer = client.CreateConsumer<int, byte[]>();
+            consumer.Assign(new Dictionary<Milena.Model.TopicPartition, long> { [new(Topic, 0)] = 1 });
+            for (var record = 0; record < Records; record++)
+            {
+                Assert.Equal(record, (await consumer.NextAsync()).Key);
+            }
+        }
+
+        await cluster.StopAsync(3);
+        Assert.Equal(ErrorCode.None, cluster.Produce(2, Topic, batch: Batch(known)));
+        // Until its connection has heard that node 3 is away, the leader takes what it has read for all that there is.
+        await cluster.UntilAsync(() => cluster.Produce(2, Topic, batch: Batch(99999)) == ErrorCode.NotEnoughReplicas, "the producer has to wait");
+        await cluster.StartAsync(3);
+        await cluster.UntilAsync(() => cluster.Produce(2, Topic, batch: Batch(99999)) == ErrorCode.InvalidRecord, "the schemas can be read again");
+    }
+
+    private static void Create(InProcessCluster cluster, string topic, int on, CreateTopicsRequest.CreatableTopicConfig config) => Assert.Equal(ErrorCode.None, cluster.CreateTopic(
+        1,
+        new CreateTopicsRequest.CreatableTopic
+        {
+            Name = topic,
+            NumPartitions = -1,
+            ReplicationFactor = -1,
+            Assignments = [new() { BrokerIds = [on] }],
+            Configs = [config]
+        }).ErrorCode);
+
+    private static async Task<int> RegisterAsync(InProcessCluster cluster, string schema)
+    {
+        using var http = new HttpClient();
+        await cluster.UntilAsync(() => IsCompatibilityOff(cluster, http), "the registry takes its setting");
+        return await RegisteredSchemas.AddAsync(http, cluster, $"/subjects/{Topic}-value/versions", new { schema });
+    }
+
+    private static bool IsCompatibilityOff(InProcessCluster cluster, HttpClient http)
+    {
+        using var answer = http.PutAsJsonAsync(new Uri(cluster[1].RegistryAddress!, "/config"), new { compatibility = "NONE" }).GetAwaiter()
+            .GetResult();
+        return answer.IsSuccessStatusCode;
+    }
+
+    private static byte[] Batch(int schema)
+    {
+        using var builder = new RecordBatchBuilder();
+        return builder.Add(TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(), default, Framed(schema)).Build();
+    }
+
+    private static byte[] Framed(int id)
+    {
+        var bytes = new byte[6];
+        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(1), id);
+        return bytes;
+    }
+}

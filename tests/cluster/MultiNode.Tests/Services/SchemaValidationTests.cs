@@ -1,0 +1,208 @@
+using System.Buffers.Binary;
+using System.Net.Http.Json;
+using System.Text.Json;
+using Milena.Client;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.SchemaRegistry;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Services;
+
+/// <summary>Topics that take only records whose schemas the registry knows.</summary>
+public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : IClassFixture<SchemaValidationTests.Node>
+{
+    private const string Prefix = "io.confluent.kafka.serializers.subject.";
+
+    public sealed class Node : IAsyncLifetime
+    {
+        private readonly HttpClient _http = new();
+
+        public InProcessCluster Cluster { get; private set; } = null!;
+
+        public MilenaClient Client { get; private set; } = null!;
+
+        public async Task InitializeAsync()
+        {
+            Cluster = await InProcessCluster.StartedAsync(1, "--registry-listen", "127.0.0.1:0");
+            Client = Cluster[1].CreateClient();
+        }
+
+        public async Task<string> TopicAsync(params (string Name, string Value)[] settings)
+        {
+            var topic = $"orders-{Guid.NewGuid():N}";
+            await Client.Admin.CreateTopicAsync(topic, 1, 1, settings.ToDictionary(one => one.Name, one => one.Value));
+            return topic;
+        }
+
+        public async Task<int> RegisterAsync(string subject, string schema, string schemaType = "AVRO")
+        {
+            return await RegisteredSchemas.AddAsync(_http, Cluster, $"/subjects/{subject}/versions", new { schema, schemaType });
+        }
+
+        public async Task DisposeAsync()
+        {
+            _http.Dispose();
+            await Client.DisposeAsync();
+            await Cluster.DisposeAsync();
+        }
+    }
+
+    [Fact]
+    public async Task A_value_passes_when_its_subject_has_its_schema()
+    {
+        var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"));
+        var elsewhere = await node.RegisterAsync($"{topic}-other", """{"type":"fixed","name":"F","size":3}""");
+        var id = await node.RegisterAsync($"{topic}-value", "\"long\"");
+        Assert.Equal(0, (await SendAsync(topic, null, Framed(id))).Offset);
+        Assert.Contains(
+            $"The value names schema 99999, which is not registered under the subject {topic}-value.",
+            await RefusalAsync(topic, null, Framed(99999)));
+        Assert.Contains($"schema {elsewhere}, which is not registered", await RefusalAsync(topic, null, Framed(elsewhere)));
+        Assert.Contains("The value names no schema", await RefusalAsync(topic, null, "plain text"u8.ToArray()));
+        // Tombstones are no data, and nothing is asked of the keys.
+        Assert.Equal(1, (await SendAsync(topic, "any key"u8.ToArray(), null)).Offset);
+    }
+
+    [Fact]
+    public async Task A_schema_is_known_as_soon_as_it_is_registered_and_no_longer_than_its_subject_has_it()
+    {
+        var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"));
+        for (var version = 1; version <= 5; version++)
+        {
+            var id = await node.RegisterAsync(
+                $"{topic}-value", $$"""{"type":"record","name":"R{{topic[7..]}}","aliases":["a{{version}}"],"fields":[]}""");
+            Assert.Equal(version - 1, (await SendAsync(topic, null, Framed(id))).Offset);
+        }
+
+        using var http = new HttpClient { BaseAddress = node.Cluster[1].RegistryAddress };
+        var newest = (await http.GetFromJsonAsync<JsonElement>(new Uri($"/subjects/{topic}-value/versions/latest", UriKind.Relative)))
+            .GetProperty("id").GetInt32();
+        (await http.DeleteAsync(new Uri($"/subjects/{topic}-value", UriKind.Relative))).Dispose();
+        // The registry that answers has read the deletion, and the one that looks at records does so a moment later.
+        string? refusal = null;
+        await node.Cluster.UntilAsync(() => (refusal = FindRefusal(topic, Framed(newest))) is not null, "the schema is not known any more");
+        Assert.Contains("not registered", refusal);
+    }
+
+    [Theory]
+    [InlineData("RecordNameStrategy", "com.acme.{0}")]
+    [InlineData("TopicRecordNameStrategy", "{1}-com.acme.{0}")]
+    public async Task The_subject_may_follow_from_the_name_of_the_record_type(string strategy, string subject)
+    {
+        var topic = await node.TopicAsync(("confluent.key.schema.validation", "true"), ("confluent.key.subject.name.strategy", Prefix + strategy));
+        var name = $"K{Guid.NewGuid():N}";
+        var id = await node.RegisterAsync(
+            string.Format(null, subject, name, topic), $$"""{"type":"record","name":"{{name}}","namespace":"com.acme","fields":[]}""");
+        var other = await node.RegisterAsync($"{topic}-key", $$"""{"type":"record","name":"{{name}}2","namespace":"com.acme","fields":[]}""");
+        Assert.Equal(0, (await SendAsync(topic, Framed(id), "any value"u8.ToArray())).Offset);
+        Assert.Contains("The key names schema", await RefusalAsync(topic, Framed(other), null));
+    }
+
+    [Fact]
+    public async Task A_schema_may_be_named_in_a_header()
+    {
+        var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"));
+        var id = await node.RegisterAsync($"{topic}-value", "\"double\"");
+        await using var client = node.Cluster[1].CreateClient();
+        await using var registry = new LocalRegistry();
+        registry.Open(client);
+        byte[] header = [1, .. (await registry.GetAsync(id)).Guid!.Value.ToByteArray(bigEndian: true)];
+        Assert.Equal(0, (await node.Client.SendAsync(topic, (byte[]?)null, "bare data"u8.ToArray(), [new("__value_schema_id", header)])).Offset);
+        header[5]++;
+        var refused = await Assert.ThrowsAsync<ClientException>(
+            () => node.Client.SendAsync(topic, (byte[]?)null, "bare data"u8.ToArray(), [new("__value_schema_id", header)]).AsTask());
+        Assert.Equal(ErrorCode.InvalidRecord, refused.Code);
+    }
+
+    [Theory]
+    [InlineData("AVRO", """{"type":"record","name":"User","fields":[{"name":"name","type":"string"}]}""", "06416461", "064164")]
+    [InlineData("PROTOBUF", "message User { string name = 1; }", "000A03416461", "000A034164")]
+    [InlineData("JSON", """{"type":"object","required":["a"]}""", "7B2261223A317D", "7B2262223A317D")]
+    public async Task The_data_has_to_fit_its_schema_where_the_topic_says_full(string type, string schema, string right, string wrong)
+    {
+        var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"), ("milena.schema.validation", "full"));
+        var id = await node.RegisterAsync($"{topic}-value", schema, type);
+        byte[] frame = Framed(id)[..5];
+        Assert.Equal(0, (await SendAsync(topic, null, [.. frame, .. Convert.FromHexString(right)])).Offset);
+        Assert.Contains($"The value is no data of schema {id}", await RefusalAsync(topic, null, [.. frame, .. Convert.FromHexString(wrong)]));
+    }
+
+    [Fact]
+    public async Task Confluents_client_hears_which_record_of_a_compressed_batch_is_refused_and_goes_on()
+    {
+        var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"));
+        var id = await node.RegisterAsync($"{topic}-value", "\"float\"");
+        var config = new Confluent.Kafka.ProducerConfig
+        {
+            BootstrapServers = node.Cluster.BootstrapServers,
+            EnableIdempotence = true,
+            LingerMs = 50,
+            CompressionType = Confluent.Kafka.CompressionType.Zstd
+        };
+        using var producer = new Confluent.Kafka.ProducerBuilder<byte[]?, byte[]>(config).Build();
+        Task<Confluent.Kafka.DeliveryResult<byte[]?, byte[]>> Produce(int schema) => producer.ProduceAsync(topic, new() { Value = Framed(schema) });
+        await Produce(id);
+        var sent = new[] { id, 99999, id }.Select(Produce).ToList();
+        var refused = await Assert.ThrowsAsync<Confluent.Kafka.ProduceException<byte[]?, byte[]>>(() => sent[1]);
+        Assert.Equal(Confluent.Kafka.ErrorCode.InvalidRecord, refused.Error.Code);
+        await Task.WhenAll(sent).ContinueWith(_ => { }, TaskScheduler.Default);
+        Assert.True((await Produce(id)).Offset >= 1);
+    }
+
+    [Fact]
+    public async Task Without_acknowledgements_a_refusal_closes_the_connection()
+    {
+        var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"));
+        using var client = new WireClient("127.0.0.1", node.Cluster[1].Bound[0].Port);
+        Assert.Null(client.Ask(ApiKey.Produce, 9, new ProduceRequest
+        {
+            TimeoutMs = 30_000,
+            TopicData = [new() { Name = topic, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }],
+        }));
+    }
+
+    [Fact]
+    public async Task A_topic_tells_these_settings_when_they_are_set_or_asked_for()
+    {
+        var (with, without) = (await node.TopicAsync(("confluent.value.schema.validation", "true")), await node.TopicAsync());
+        Assert.True((await node.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(with))).ContainsKey("confluent.value.schema.validation"));
+        Assert.DoesNotContain(
+            await node.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(without)),
+            one => one.Key.StartsWith("confluent.", StringComparison.Ordinal));
+        Assert.Equal("id", node.Cluster.SettingOf(1, without, "milena.schema.validation"));
+        var alone = await Assert.ThrowsAsync<ClientException>(() => node.TopicAsync(("milena.schema.validation", "full")));
+        Assert.Contains("set confluent.value.schema.validation", alone.Message);
+    }
+
+    private async Task<RecordPosition> SendAsync(string topic, byte[]? key, byte[]? value) => await node.Client.SendAsync(topic, key, value);
+
+    private async Task<string> RefusalAsync(string topic, byte[]? key, byte[]? value)
+    {
+        var refused = await Assert.ThrowsAsync<ClientException>(() => SendAsync(topic, key, value));
+        Assert.Equal(ErrorCode.InvalidRecord, refused.Code);
+        return refused.Message;
+    }
+
+    /// <returns>Null where the record is taken.</returns>
+    private string? FindRefusal(string topic, byte[] value)
+    {
+        try
+        {
+            node.Client.SendAsync(topic, (byte[]?)null, value).AsTask().GetAwaiter().GetResult();
+            return null;
+        }
+        catch (ClientException refused)
+        {
+            return refused.Message;
+        }
+    }
+
+    private static byte[] Framed(int id)
+    {
+        var bytes = new byte[6];
+        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(1), id);
+        return bytes;
+    }
+}

@@ -1,0 +1,78 @@
+using System.Net.Http.Json;
+using Milena.Client;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Services;
+
+/// <summary>Nodes that stop together find no coordinator that could note that they have left the groups of their queries.</summary>
+[Trait("Set", "Full")]
+public sealed class SqlRestartTests
+{
+    private const string Group = "_confluent-ksql-default_query_CTAS_COUNTS_1";
+
+    private static readonly int[] Nodes = [1, 2, 3];
+
+    private static readonly string[] Settings =
+    [
+        "--sql-listen", "127.0.0.1:0",
+        "--set", "group.initial.rebalance.delay.ms=0",
+        "--set", "offsets.topic.num.partitions=1",
+        "--set", "transaction.state.log.num.partitions=1",
+        "--set", "ksql.streams.processing.guarantee=exactly_once_v2",
+        "--set", $"ksql.server.command.response.timeout.ms={InProcessCluster.Patience.TotalMilliseconds}",
+    ];
+
+    [Fact]
+    public async Task Each_node_takes_the_place_of_its_old_member_and_records_count_once()
+    {
+        await using var cluster = new InProcessCluster(Nodes);
+        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        await Task.WhenAll(Nodes.Select(id => cluster.StartAsync(id, more: Settings)));
+        using var created = await PostAsync("/ksql", """
+            CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='parts', VALUE_FORMAT='JSON', PARTITIONS=3, REPLICAS=3);
+            CREATE TABLE counts AS SELECT colour, COUNT(*) AS n FROM parts GROUP BY colour;
+            """);
+        created.EnsureSuccessStatusCode();
+        var before = await MembersOnceAllHaveJoinedAsync([]);
+        await CountAsync(1);
+
+        await Task.WhenAll(Nodes.Select(cluster.StopAsync));
+        await Task.WhenAll(Nodes.Select(id => cluster.StartAsync(id, more: Settings)));
+        var after = await MembersOnceAllHaveJoinedAsync([.. before.Select(member => member.Id)]);
+        Assert.Equal(["node1", "node2", "node3"], after.Select(member => member.InstanceId).Order(StringComparer.Ordinal));
+        await CountAsync(2);
+
+        Task<HttpResponseMessage> PostAsync(string path, string ksql) => http.PostAsJsonAsync(new Uri(cluster[1].SqlAddress!, path), new { ksql });
+
+        async Task<IReadOnlyList<MemberDescription>> MembersOnceAllHaveJoinedAsync(HashSet<string> old)
+        {
+            await using var client = cluster[1].CreateClient();
+            IReadOnlyList<MemberDescription> members = [];
+            await Wait.UntilAsync(
+                async () =>
+                {
+                    members = (await client.Admin.DescribeGroupsAsync([Group])).Values.GetValueOrDefault(Group)?.Members ?? [];
+                    return members.Count(member => !old.Contains(member.Id)) == Nodes.Length;
+                },
+                InProcessCluster.Patience,
+                () => $"all nodes are members: {string.Join(", ", members)}");
+            return members;
+        }
+
+        async Task CountAsync(int count)
+        {
+            using var inserted = await PostAsync("/ksql", "INSERT INTO parts VALUES ('RED');");
+            inserted.EnsureSuccessStatusCode();
+            var rows = "";
+            await Wait.UntilAsync(
+                async () =>
+                {
+                    using var answer = await PostAsync("/query", "SELECT * FROM counts;");
+                    return (rows = await answer.Content.ReadAsStringAsync()).Contains($"""["RED",{count}]""", StringComparison.Ordinal);
+                },
+                InProcessCluster.Patience,
+                () => $"RED is counted {count} times: {rows}");
+        }
+    }
+}

@@ -1,0 +1,64 @@
+using System.Diagnostics;
+using Milena.Client.Sql;
+using Milena.Support;
+
+namespace Milena.MultiNode.Tests.Startup;
+
+/// <summary>What a newcomer sees first: <c>milena demo</c>.</summary>
+[Trait("Set", "Full")]
+public sealed class DemoTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+
+    [Fact]
+    public async Task Shows_data_that_flows_and_leaves_nothing_behind()
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        string[] options =
+        [
+            "--listen", "--cluster-listen", "--quorum-listen", "--registry-listen", "--rest-listen", "--connect-listen", "--sql-listen",
+            "--console-listen"
+        ];
+        var addresses = options.ToDictionary(option => option, _ => $"127.0.0.1:{FreePorts.One()}");
+        using var demo = Process.Start(
+            new ProcessStartInfo(
+                NodeProcess.Program, ["demo", .. addresses.SelectMany(one => new[] { one.Key, one.Value })])
+            { RedirectStandardOutput = true })!;
+        try
+        {
+            var lines = new List<string>();
+            while (lines.LastOrDefault()?.Contains("Ctrl+C", StringComparison.Ordinal) != true)
+            {
+                lines.Add(
+                    await demo.StandardOutput.ReadLineAsync(patience.Token)
+                        ?? throw new InvalidOperationException($"The demo has ended: {string.Join('\n', lines)}"));
+            }
+
+            Assert.Contains($"http://{addresses["--console-listen"]}/", lines[0]);
+            var folder = Path.GetDirectoryName(lines.Single(line => line.Contains("red-widgets.txt", StringComparison.Ordinal)).Split(' ')[^1])!;
+            Assert.True(Directory.Exists(folder));
+
+            using var sql = new SqlClient($"http://{addresses["--sql-listen"]}").With("auto.offset.reset", "earliest");
+            foreach (var result in new[] { "widgets_red", "widgets_by_line", "warm_sensors", "orders_by_city", "widgets_damp" })
+            {
+                Assert.Single(
+                    await sql.QueryAsync($"SELECT * FROM {(SqlStatement)result} EMIT CHANGES LIMIT 1", patience.Token).ToListAsync(patience.Token));
+            }
+
+            using (var kill = Process.Start("kill", ["-TERM", $"{demo.Id}"]))
+            {
+                await kill.WaitForExitAsync(patience.Token);
+            }
+
+            await demo.WaitForExitAsync(patience.Token);
+            Assert.Equal((0, false), (demo.ExitCode, Directory.Exists(folder)));
+        }
+        finally
+        {
+            if (!demo.HasExited)
+            {
+                demo.Kill();
+            }
+        }
+    }
+}

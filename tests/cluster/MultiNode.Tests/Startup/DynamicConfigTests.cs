@@ -1,0 +1,158 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Model;
+using Milena.Node;
+using Milena.Node.Configuration;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Startup;
+
+/// <summary>Log levels and listeners change by the requests that Kafka's tools send.</summary>
+public sealed class DynamicConfigTests : IAsyncLifetime
+{
+    private const sbyte Broker = 4;
+    private const sbyte Loggers = 8;
+    private const string Own = "PLAINTEXT://127.0.0.1:0";
+    private const string Map = "listener.security.protocol.map";
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-changing-");
+    private MilenaNode? _node;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await StopAsync();
+        _folder.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task Log_levels_and_listeners_change_without_a_restart_and_listeners_outlive_one()
+    {
+        var (oldPort, newPort) = (FreePorts.One(), FreePorts.One());
+        using var kept = new KeptLogs();
+        using var logs = new StandardErrorLogs(LogLevel.Error, TimeProvider.System, also: kept);
+        var configuration = NodeConfiguration.Load(
+            CommandLine.Parse(
+            [
+                "start", "--data", _folder.FullName, "--roles", "broker", "--cluster-listen", $"127.0.0.1:{FreePorts.InARow(2)}",
+                "--set", $"listeners={Own},OLD://127.0.0.1:{oldPort}", "--set", $"{Map}=PLAINTEXT:PLAINTEXT,OLD:PLAINTEXT",
+            ]),
+            []);
+        var node = await StartAsync();
+        await using (var client = node.CreateClient())
+        {
+            await client.Admin.CreateTopicAsync("orders", partitions: 1);
+        }
+
+        var epochs = Epochs();
+
+        Assert.Equal(("ERROR", "ERROR"), (Levels()["root"], Levels()["Milena.Node"]));
+        Assert.Equal(ErrorCode.InvalidConfig, Alter(Loggers, ("Milena", "WARN"), ("Milena.Node", "LOUD")).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidConfig, Alter(Loggers, ("kafka.server", "WARN")).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidRequest, Alter(Loggers, ("root", null)).ErrorCode);
+        Assert.Equal("ERROR", Levels()["Milena"]);
+        Assert.Equal(ErrorCode.None, Alter(Loggers, ("Milena", "WARN"), ("Milena.Network", "OFF")).ErrorCode);
+        Assert.Equal(("ERROR", "WARN", "OFF"), (Levels()["root"], Levels()["Milena.Node"], Levels()["Milena.Network"]));
+
+        var map = (Map, "PLAINTEXT:PLAINTEXT,NEW:PLAINTEXT");
+        var listeners = ("listeners", $"{Own},NEW://127.0.0.1:{newPort}");
+        Assert.Contains("no security protocol", Alter(Broker, listeners).ErrorMessage);
+        Assert.Contains("Keep it as it is", Alter(Broker, map, ("listeners", $"NEW://127.0.0.1:{newPort}")).ErrorMessage);
+        Assert.Contains("cannot be opened", Alter(Broker, (Map, "PLAINTEXT:PLAINTEXT,NEW:SSL"), listeners).ErrorMessage);
+        Assert.Contains("Ask at another", AlterAt(oldPort, Broker, [map, listeners]).ErrorMessage);
+        using (Occupy(newPort))
+        {
+            Assert.Contains("Cannot listen", Alter(Broker, map, listeners).ErrorMessage);
+        }
+
+        Assert.Equal(ErrorCode.None, Alter(Broker, map, listeners).ErrorCode);
+        AwaitAdvertised($"127.0.0.1:{newPort}");
+        Assert.Null(Registered("OLD"));
+        // Its port is free again.
+        Occupy(oldPort).Dispose();
+        Assert.Contains(kept.Messages, message => message.StartsWith("Listener OLD: it is closed", StringComparison.Ordinal));
+
+        // Another advertised address closes no connection.
+        using (var open = new WireClient("127.0.0.1", newPort))
+        {
+            Assert.Equal(ErrorCode.None, Alter(Broker, ("advertised.listeners", "NEW://localhost:19092")).ErrorCode);
+            AwaitAdvertised("localhost:19092");
+            Assert.NotNull(open.Ask(ApiKey.Metadata, 12, new MetadataRequest()));
+        }
+
+        Assert.Equal(epochs, Epochs());
+        Assert.Equal(ErrorCode.None, Alter(Loggers, ("Milena", null)).ErrorCode);
+        Assert.Equal("ERROR", Levels()["Milena.Node"]);
+
+        // A port that is taken at a restart keeps neither the node from starting nor the listener from coming later.
+        Assert.Equal(ErrorCode.None, Alter(Broker, ("num.recovery.threads.per.data.dir", "7")).ErrorCode);
+        Assert.Equal(ErrorCode.None, Alter(Loggers, ("Milena.Node", "WARN")).ErrorCode);
+        await StopAsync();
+        File.Delete(Path.Combine(_folder.FullName, Storage.LogDirectory.CleanShutdownFile));
+        using (Occupy(newPort))
+        {
+            node = await StartAsync();
+            Assert.Equal(["PLAINTEXT"], node.Bound.Select(one => one.Listener.Name));
+        }
+
+        Assert.Contains(kept.Messages, message => message.EndsWith("by 7 threads", StringComparison.Ordinal));
+        AwaitAdvertised("localhost:19092");
+        Assert.Equal(ErrorCode.None, Alter(Broker, (Map, null), ("listeners", null), ("advertised.listeners", null)).ErrorCode);
+        Wait.Until(() => Registered("OLD") == $"127.0.0.1:{oldPort}", InProcessCluster.Patience, () => "the configured listener is back");
+
+        async Task<MilenaNode> StartAsync() => _node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, CancellationToken.None);
+
+        (long Broker, int Leader) Epochs() =>
+            (node.Metadata.Current.Brokers[1].Epoch, node.Metadata.Current.FindTopic("orders")!.Partitions[0].LeaderEpoch);
+
+        string? Registered(string listener) => node.Metadata.Current.Brokers[1].EndPoint(listener) is { } at ? $"{at.Host}:{at.Port}" : null;
+
+        Dictionary<string, string?> Levels()
+        {
+            using var client = new WireClient("127.0.0.1", node.Bound[0].Port);
+            var request = new DescribeConfigsRequest { Resources = [new() { ResourceType = Loggers, ResourceName = "1" }] };
+            var answer = (DescribeConfigsResponse)client.Ask(ApiKey.DescribeConfigs, 4, request)!;
+            return answer.Results[0].Configs.ToDictionary(config => config.Name, config => config.Value);
+        }
+
+        IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Alter(sbyte type, params (string Name, string? Value)[] changes) =>
+            AlterAt(node.Bound[0].Port, type, changes);
+
+        void AwaitAdvertised(string address)
+        {
+            Wait.Until(() => Registered("NEW") == address, InProcessCluster.Patience, () => $"{address} is registered");
+            using var client = new WireClient("127.0.0.1", newPort);
+            var told = Assert.Single(((MetadataResponse)client.Ask(ApiKey.Metadata, 12, new MetadataRequest())!).Brokers);
+            Assert.Equal(address, $"{told.Host}:{told.Port}");
+        }
+    }
+
+    private ValueTask StopAsync() => Interlocked.Exchange(ref _node, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private static TcpListener Occupy(int port)
+    {
+        var listener = new TcpListener(IPAddress.Loopback, port);
+        listener.Start();
+        return listener;
+    }
+
+    /// <param name="changes">A null value deletes the setting.</param>
+    private static IncrementalAlterConfigsResponse.AlterConfigsResourceResponse AlterAt(int port, sbyte type, (string Name, string? Value)[] changes)
+    {
+        using var client = new WireClient("127.0.0.1", port);
+        var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource { ResourceType = type, ResourceName = "1" };
+        resource.Configs.AddRange(changes.Select(change => new IncrementalAlterConfigsRequest.AlterableConfig
+        {
+            Name = change.Name,
+            Value = change.Value,
+            ConfigOperation = (sbyte)(change.Value is null ? 1 : 0),
+        }));
+        var request = new IncrementalAlterConfigsRequest { Resources = [resource] };
+        return ((IncrementalAlterConfigsResponse)client.Ask(ApiKey.IncrementalAlterConfigs, 1, request)!).Responses[0];
+    }
+}

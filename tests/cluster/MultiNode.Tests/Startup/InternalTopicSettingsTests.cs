@@ -1,0 +1,61 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Node.Configuration;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Startup;
+
+/// <summary>Values that Kafka's table of settings allows, and no topic can have.</summary>
+public sealed class InternalTopicSettingsTests
+{
+    [Fact]
+    public async Task Groups_and_transactions_work_and_the_log_names_the_values_in_force()
+    {
+        string[] settings =
+        [
+            "offsets.topic.num.partitions=1", "offsets.topic.segment.bytes=1000", "offsets.topic.compression.codec=9",
+            "transaction.state.log.num.partitions=1", "transaction.state.log.segment.bytes=1",
+            "share.coordinator.state.topic.num.partitions=1", "share.coordinator.state.topic.segment.bytes=1048575",
+            "share.coordinator.state.topic.compression.codec=-1",
+            "log.retention.bytes=1",
+        ];
+        using var logs = new KeptLogs();
+        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, logs, more: [.. settings.SelectMany(setting => new[] { "--set", setting })]);
+        Assert.Equal(ErrorCode.None, cluster.FindCoordinator(1, "jobs").ErrorCode);
+        var ofTransactions = new FindCoordinatorRequest { Key = "id", KeyType = 1 };
+        Assert.Equal(ErrorCode.None, cluster.Ask<FindCoordinatorResponse>(1, ApiKey.FindCoordinator, 3, ofTransactions).ErrorCode);
+
+        // A share group writes to the offsets topic and to its own.
+        await using var client = node.CreateClient();
+        cluster.CreateTopic(1, "jobs", 1);
+        await client.Admin.AlterConfigAsync(ConfigResource.Group("jobs"), "share.auto.offset.reset", "earliest", patience.Token);
+        await client.SendAsync("jobs", "key", "job", cancellation: patience.Token);
+        await using var consumer = client.CreateShareConsumer<string, string>(["jobs"], "jobs");
+        Assert.Equal("job", (await consumer.NextAsync(patience.Token)).Value);
+        Assert.Equal("-1", cluster.SettingOf(1, TopicNames.ShareGroupState, "retention.bytes"));
+        Assert.Contains("The setting offsets.topic.segment.bytes is 1048576 instead of 1000: no topic has smaller segments", logs.Messages);
+    }
+
+    [Fact]
+    public void More_partitions_than_a_topic_can_be_made_with_are_as_many_as_it_can()
+    {
+        var configuration = NodeConfiguration.Load(CommandLine.Parse(["start", "--set", "offsets.topic.num.partitions=10001"]), []);
+        Assert.Equal(10_000, configuration.Kafka.GetInt("offsets.topic.num.partitions"));
+    }
+
+    [Fact]
+    public async Task An_internal_topic_that_is_refused_is_named_in_the_log()
+    {
+        using var logs = new KeptLogs();
+        await using var cluster = new InProcessCluster(1);
+        await cluster.StartAsync(1, logs);
+        cluster.CreateTopic(1, "__consumer.offsets", 1);
+        Assert.Equal(ErrorCode.CoordinatorNotAvailable, cluster.FindCoordinator(1, "jobs").ErrorCode);
+        Assert.Equal(ErrorCode.CoordinatorNotAvailable, cluster.FindCoordinator(1, "jobs").ErrorCode);
+        Assert.Single(logs.Messages, message => message.StartsWith("The internal topic __consumer_offsets cannot be made", StringComparison.Ordinal));
+    }
+}

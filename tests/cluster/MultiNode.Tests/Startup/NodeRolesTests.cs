@@ -1,0 +1,167 @@
+using System.Net;
+using System.Net.Sockets;
+using Milena.Node;
+using Milena.Node.Configuration;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Startup;
+
+/// <summary>Which services a node runs, and where they listen.</summary>
+public sealed class NodeRolesTests
+{
+    [Fact]
+    public void A_node_serves_everything_at_the_usual_ports()
+    {
+        var configuration = Load();
+        Assert.Equal(("127.0.0.1:8081", true), Tell(configuration.RegistryListen));
+        Assert.Equal(("127.0.0.1:8082", true), Tell(configuration.RestListen));
+        Assert.Equal(("127.0.0.1:8083", true), Tell(configuration.ConnectListen));
+        Assert.Equal(("127.0.0.1:8088", true), Tell(configuration.SqlListen));
+        Assert.Equal(("127.0.0.1:9021", true), Tell(configuration.ConsoleListen));
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1:5432")]
+    [InlineData("[::1]:5432", "--sql-listen", "[::1]:8088")]
+    [InlineData("10.0.0.7:5432", "--sql-listen", "10.0.0.7:8088", "--set", "milena.http.authentication=basic")]
+    [InlineData(null, "--sql-listen", "0.0.0.0:8088")]
+    [InlineData(null, "--sql-listen", "127.0.0.1:8098")]
+    [InlineData(null, "--sql-listen", "none")]
+    [InlineData(null, "--roles", "broker,rest")]
+    [InlineData(null, "--postgres-listen", "none")]
+    [InlineData("0.0.0.0:6543", "--postgres-listen", "0.0.0.0:6543")]
+    public void The_default_port_for_PostgreSQLs_clients_reaches_no_further_than_SQL_and_its_logins(string? address, params string[] options) =>
+        Assert.Equal(address, Load(options).PostgresListen?.Address.ToString());
+
+    [Fact]
+    public void A_port_for_PostgreSQLs_clients_needs_SQL() => Assert.Contains(
+        "needs SQL", Assert.Throws<StartupException>(() => Load("--sql-listen", "none", "--postgres-listen", "127.0.0.1:6543")).Message);
+
+    [Fact]
+    public void The_REST_proxy_takes_its_settings_by_Confluents_names()
+    {
+        var rest = NodeConfiguration.Load(
+            CommandLine.Parse(["start", "--set", "kafka.rest.rate.limit.enable=true"]),
+            [new("KAFKA_REST_ADVERTISED_LISTENERS", "https://node-1.example:8082")]).Rest;
+        var unlimited = Load("--set", "kafka.rest.rate.limit.permits.per.sec=7");
+
+        Assert.Equal((50, new Uri("https://node-1.example:8082")), (rest.RequestsPerSecond, rest.AdvertisedUrl));
+        Assert.Null(unlimited.Rest.RequestsPerSecond);
+        Assert.Contains("has no effect without kafka.rest.rate.limit.enable", Assert.Single(unlimited.Unknown), StringComparison.Ordinal);
+        Assert.Throws<StartupException>(() => Load("--set", "kafka.rest.advertised.listeners=node-1:8082"));
+    }
+
+    [Theory]
+    [InlineData("broker", false, false, false, false, false)]
+    [InlineData("broker, Registry", true, false, false, false, false)]
+    [InlineData("rest,broker", false, true, false, false, false)]
+    [InlineData("connect,broker", false, false, true, false, false)]
+    [InlineData("broker,sql", false, false, false, true, false)]
+    [InlineData("broker,console", false, false, false, false, true)]
+    public void Roles_choose_the_services_that_a_node_runs(
+        string roles, bool hasRegistry, bool hasRest, bool hasConnect, bool hasSql, bool hasConsole)
+    {
+        var configuration = Load("--roles", roles, "--registry-listen", "127.0.0.1:1");
+        Assert.Equal(
+            (hasRegistry, hasRest, hasConnect, hasSql, hasConsole),
+            (configuration.RegistryListen is not null, configuration.RestListen is not null, configuration.ConnectListen is not null, configuration.SqlListen is not null,
+                configuration.ConsoleListen is not null));
+    }
+
+    [Theory]
+    [InlineData("broker,web", "Unknown role 'web' in milena.roles. The roles of a node are broker, registry, rest, connect, sql, console.")]
+    [InlineData("registry", "lacks 'broker'")]
+    [InlineData("", "lacks 'broker'")]
+    public void Roles_that_no_node_can_have_are_refused(string roles, string reason) =>
+        Assert.Contains(reason, Assert.Throws<StartupException>(() => Load("--roles", roles)).Message);
+
+    [Theory]
+    [InlineData("none")]
+    [InlineData("")]
+    public void Each_address_can_be_switched_off(string off)
+    {
+        var configuration = Load(
+            "--registry-listen", off, "--rest-listen", off, "--connect-listen", off, "--sql-listen", off, "--console-listen", off,
+            "--metrics-listen", off);
+        Assert.All<object?>(
+            [
+                configuration.RegistryListen,
+                configuration.RestListen,
+                configuration.ConnectListen,
+                configuration.SqlListen,
+                configuration.ConsoleListen,
+                configuration.MetricsListen
+            ],
+            Assert.Null);
+    }
+
+    [Fact]
+    public void A_variable_of_the_process_counts_more_than_the_file_and_less_than_the_command_line()
+    {
+        var variables = new Dictionary<string, string>
+        {
+            ["MILENA_REGISTRY_LISTEN"] = "none",
+            ["MILENA_NODE_ID"] = "7",
+            ["MILENA_IMAGE"] = "milena:latest"
+        };
+        var file = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(file, "milena { node-id = 5, registry.listen = \"127.0.0.1:5\", rest.listen = \"127.0.0.1:6\" }");
+            var configuration = NodeConfiguration.Load(CommandLine.Parse(["start", "--config", file, "--node-id", "8"]), variables);
+            Assert.Equal((8, null, ("127.0.0.1:6", false)), (configuration.NodeId, configuration.RegistryListen, Tell(configuration.RestListen)));
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    [Fact]
+    public async Task A_node_that_is_told_an_address_which_is_taken_ends_before_it_joins()
+    {
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        await using var cluster = new InProcessCluster(1);
+        foreach (var option in new[] { "--registry-listen", "--rest-listen", "--connect-listen", "--sql-listen", "--console-listen" })
+        {
+            var error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, more: [option, taken.LocalEndpoint.ToString()!]));
+            Assert.Matches($"^Cannot listen on {taken.LocalEndpoint} for the .*{option}", error.Message);
+        }
+    }
+
+    [Fact]
+    public async Task A_node_runs_on_without_a_service_whose_usual_port_is_taken()
+    {
+        using var logs = new KeptLogs();
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        var usual = new ServiceAddress(new HostPort("127.0.0.1", ((IPEndPoint)taken.LocalEndpoint).Port), IsDefault: true);
+        var folder = Directory.CreateTempSubdirectory("milena-usual-ports-");
+        try
+        {
+            // The default ports themselves may be in use by others on this machine.
+            var configuration = Load(
+                "--data", folder.FullName, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0", "--connect-listen", "none", "--sql-listen",
+                "none", "--console-listen", "none") with
+            { RegistryListen = usual, RestListen = usual with { Address = new("127.0.0.1", 0) } };
+            await using var node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, CancellationToken.None);
+            Assert.Null(node.RegistryAddress);
+            Assert.NotNull(node.RestAddress);
+            Assert.Contains(
+                logs.Messages,
+                message =>
+                    message.StartsWith(
+                        $"This node runs without the schema registry, because it cannot listen on {taken.LocalEndpoint}", StringComparison.Ordinal));
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
+    private static NodeConfiguration Load(params string[] arguments) => NodeConfiguration.Load(CommandLine.Parse(["start", .. arguments]), []);
+
+    private static (string?, bool?) Tell(ServiceAddress? address) => (address?.Address.ToString(), address?.IsDefault);
+}

@@ -1,0 +1,169 @@
+using System.Text;
+using Milena.Node.Configuration;
+
+namespace Milena.MultiNode.Tests.Startup;
+
+/// <summary>A <c>server.properties</c> that ran a Kafka broker runs a node, however its editor saved it.</summary>
+public sealed class ServerPropertiesTests : IDisposable
+{
+    /// <summary>The settings of the file that Kafka 4 is shipped with.</summary>
+    private const string Shipped = """
+        #################### A heading ####################
+
+        # A comment with a full stop. The settings follow
+        process.roles=broker,controller
+        node.id=3
+        controller.quorum.bootstrap.servers=localhost:9093
+
+        listeners=PLAINTEXT://localhost:19092,CONTROLLER://:9093
+        inter.broker.listener.name=PLAINTEXT
+        advertised.listeners=PLAINTEXT://localhost:19092,CONTROLLER://localhost:9093
+        controller.listener.names=CONTROLLER
+        listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL
+        num.network.threads=3
+        num.io.threads=8
+        socket.send.buffer.bytes=102400
+        socket.receive.buffer.bytes=102400
+        socket.request.max.bytes=104857600
+
+        log.dirs=/tmp/kraft-combined-logs
+        num.partitions=1
+        num.recovery.threads.per.data.dir=1
+        offsets.topic.replication.factor=1
+        share.coordinator.state.topic.replication.factor=1
+        share.coordinator.state.topic.min.isr=1
+        transaction.state.log.replication.factor=1
+        transaction.state.log.min.isr=1
+        #log.flush.interval.messages=10000
+        log.retention.hours=168
+        log.segment.bytes=1073741824
+        log.retention.check.interval.ms=300000
+
+        """;
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-properties-");
+
+    public static TheoryData<string, string> Saved() => new()
+    {
+        { "with the line ends of Windows", Shipped.ReplaceLineEndings("\r\n") },
+        { "with the line ends of an old Mac", Shipped.ReplaceLineEndings("\r") },
+        { "with colons", Shipped.Replace('=', ':') },
+        { "with blanks around the equals signs", Shipped.Replace("=", " \t= ") },
+        { "with blanks only", Shipped.Replace('=', ' ') },
+        { "with blanks at the ends of lines", Shipped.Replace("\n", "  \n") },
+        { "indented", Shipped.Replace("\n", "\n\t") },
+        { "with long values on several lines", Shipped.Replace(",", ",\\\n    ") },
+        { "with escapes", Shipped.Replace("://", @"\:\/\/").Replace("log.dirs=/", @"log.\u0064irs=\u002f") },
+        { "with exclamation marks before its comments", Shipped.Replace('#', '!') },
+        { "with an older value above", $"log.dirs=/tmp/old\n{Shipped}" },
+        { "without an end of its last line", Shipped.TrimEnd() },
+    };
+
+    [Theory]
+    [MemberData(nameof(Saved))]
+    public void The_shipped_file_is_understood(string form, string text) => AssertShipped(form, Encoding.UTF8.GetBytes(text));
+
+    [Theory]
+    [InlineData("utf-8")]
+    [InlineData("utf-16")]
+    [InlineData("utf-16BE")]
+    [InlineData("utf-32")]
+    public void The_shipped_file_is_understood_behind_a_byte_order_mark(string name)
+    {
+        var encoding = Encoding.GetEncoding(name);
+        AssertShipped(name, [.. encoding.Preamble, .. encoding.GetBytes(Shipped)]);
+    }
+
+    [Fact]
+    public void A_name_beyond_ASCII_is_read_in_UTF_8_and_in_Latin_1()
+    {
+        const string text = "broker.rack=Zürich";
+        Assert.Equal("Zürich", Load(Encoding.UTF8.GetBytes(text)).Kafka.Find("broker.rack"));
+        Assert.Equal("Zürich", Load(Encoding.Latin1.GetBytes(text)).Kafka.Find("broker.rack"));
+        Assert.Contains("(line 1), and is read as ISO-8859-1", Load(Encoding.Latin1.GetBytes(text)).FileNotice);
+    }
+
+    [Fact]
+    public void UTF_16_that_nothing_marks_is_read() => AssertShipped("utf-16", Encoding.Unicode.GetBytes(Shipped));
+
+    [Fact]
+    public void A_key_that_nobody_knows_is_told_by_its_name_and_does_no_harm()
+    {
+        var configuration = Load("zookeeper.connect=localhost:2181\nnum.partitons=7\nnum.partitions=3"u8);
+        Assert.Collection(
+            configuration.Unknown,
+            sentence => Assert.Contains("'zookeeper.connect'", sentence),
+            sentence => Assert.Contains("'num.partitons'. The nearest known one is 'num.partitions'", sentence));
+        Assert.Equal(3, configuration.Kafka.GetInt("num.partitions"));
+    }
+
+    [Fact]
+    public void What_is_this_programs_own_may_stand_in_the_file()
+    {
+        var configuration = Load("milena.cluster-listen=127.0.0.1:4444\nakka.loglevel=DEBUG"u8);
+        Assert.Equal(new HostPort("127.0.0.1", 4444), configuration.ClusterListen);
+        Assert.Equal("DEBUG", configuration.Akka.GetString("akka.loglevel"));
+        Assert.Contains("'milena.cluster-lisen'", Assert.Throws<StartupException>(() => Load("milena.cluster-lisen=127.0.0.1:4444"u8)).Message);
+    }
+
+    [Theory]
+    [InlineData("num.partitions=many", "num.partitions")]
+    [InlineData("log.dirs=", "No data directory is named")]
+    [InlineData(@"log.dirs=C:\users\kafka", "A backslash is written as two")]
+    [InlineData("process.roles=controller\ncontroller.listener.names=CONTROLLER\nlisteners=CONTROLLER://:9093", "listeners has none for clients")]
+    [InlineData("listeners=PLAINTEXT://a:1,PLAINTEXT://b:2", "twice")]
+    [InlineData("advertised.listeners=PLAINTEXT://a:1,PLAINTEXT://b:2", "twice")]
+    public void What_cannot_be_done_is_refused_in_one_line(string text, string reason)
+    {
+        var refused = Assert.Throws<StartupException>(() => Load(Encoding.UTF8.GetBytes(text)));
+        Assert.Contains(reason, refused.Message);
+        Assert.DoesNotContain('\n', refused.Message);
+    }
+
+    [Theory]
+    [InlineData("controller.quorum.voters=1@one:9093,2@two:9093,3@three:9093")]
+    [InlineData("controller.quorum.bootstrap.servers=one:9093,two:9093,three:9093")]
+    public void A_file_of_three_nodes_makes_no_cluster_of_each(string text)
+    {
+        Assert.Contains("--join", Assert.Throws<StartupException>(() => Load(Encoding.UTF8.GetBytes(text))).Message);
+        Assert.Equal(3, Load(Encoding.UTF8.GetBytes($"{text}\nmilena.join=one:4053,two:4053,three:4053")).Join.Count);
+    }
+
+    /// <remarks>As whoever moves the compose file of three of Kafka's containers here.</remarks>
+    [Fact]
+    public void Nor_do_the_variables_of_three_nodes() =>
+        Assert.Contains("--join", Assert.Throws<StartupException>(() => NodeConfiguration.Load(
+            CommandLine.Parse(["start"]), [new("KAFKA_CONTROLLER_QUORUM_VOTERS", "1@one:9093,2@two:9093,3@three:9093")])).Message);
+
+    [Fact]
+    public void Listeners_that_another_setting_replaces_are_named() =>
+        Assert.Contains("SASL_SSL://localhost:9092", Assert.Single(NodeConfiguration.Load(
+            CommandLine.Parse(["start", "--listen", "127.0.0.1:9092", "--set", "listeners=SASL_SSL://localhost:9092"]), []).Unknown));
+
+    [Fact]
+    public void HOCON_in_a_file_of_that_name_is_still_HOCON() =>
+        Assert.Equal(7, Load("# a node\nmilena {\n  node-id = 7\n}"u8).NodeId);
+
+    [Fact]
+    public void A_comment_in_a_code_page_does_not_change_the_values_behind_a_byte_order_mark() =>
+        Assert.Equal("/tmp/Jürgen", Load([.. "\uFEFF# f"u8, 0xFC, .. "r\nlog.dirs=/tmp/Jürgen\n"u8]).DataDirectory);
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    private void AssertShipped(string form, byte[] bytes)
+    {
+        var configuration = Load(bytes);
+        Assert.Equal((form, 3, "/tmp/kraft-combined-logs"), (form, configuration.NodeId, configuration.DataDirectory));
+        var address = new HostPort("localhost", 19092);
+        Assert.Equal([new Listener("PLAINTEXT", address, address, 0)], configuration.Listeners);
+        Assert.Equal(1 << 30, configuration.Kafka.GetInt("log.segment.bytes"));
+        Assert.Empty(configuration.Unknown);
+    }
+
+    private NodeConfiguration Load(ReadOnlySpan<byte> text)
+    {
+        var file = Path.Combine(_folder.FullName, "server.properties");
+        File.WriteAllBytes(file, text);
+        return NodeConfiguration.Load(CommandLine.Parse(["start", "--config", file]), []);
+    }
+}

@@ -1,0 +1,150 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+using Milena.Node.Configuration;
+using Milena.Node.Services;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Startup;
+
+/// <summary>The list of a node's services, with services that only write down what they are asked.</summary>
+public sealed class ServiceListTests
+{
+    private readonly List<string> _calls = [];
+    private readonly FakeTimeProvider _time = new();
+
+    [Fact]
+    public void A_service_comes_after_those_that_it_needs_and_else_where_it_was_named()
+    {
+        var services = List(new("clients", "replicas"), new("replicas", "metadata", "disks"), new("console"), new("disks"), new("metadata", "disks"));
+        Assert.Equal(["console", "disks", "metadata", "replicas", "clients"], services.Names);
+    }
+
+    [Fact]
+    public void Services_that_need_each_other_are_refused_with_the_way_round()
+    {
+        var refused = Assert.Throws<ArgumentException>(
+            () => List(new("disks"), new("clients", "disks", "replicas"), new("replicas", "metadata"), new("metadata", "replicas")));
+        Assert.StartsWith("These services need each other: replicas -> metadata -> replicas.", refused.Message);
+    }
+
+    [Fact]
+    public void A_service_that_needs_a_missing_one_is_refused_with_both_names()
+    {
+        var refused = Assert.Throws<ArgumentException>(() => List(new("clients", "replicas"), new("disks")));
+        Assert.StartsWith("The service 'clients' needs 'replicas', which is not there.", refused.Message);
+    }
+
+    [Fact]
+    public void Two_services_of_one_name_are_refused() =>
+        Assert.StartsWith("Two services are named 'disks'.", Assert.Throws<ArgumentException>(() => List(new("disks"), new("disks"))).Message);
+
+    [Fact]
+    public async Task All_are_drained_before_the_first_one_stops_and_both_go_backwards()
+    {
+        var services = List(new("disks"), new("replicas", "disks"), new("clients", "replicas"));
+        await services.StartAsync(default);
+        await services.StopAsync();
+        Assert.Equal(
+            [
+                "start disks", "start replicas", "start clients",
+                "drain clients", "drain replicas", "drain disks",
+                "stop clients", "stop replicas", "stop disks",
+            ],
+            _calls);
+        _calls.Clear();
+        await services.StopAsync();
+        Assert.Empty(_calls);
+    }
+
+    [Fact]
+    public async Task When_a_service_fails_to_start_it_is_stopped_with_those_before_it_and_named()
+    {
+        var services = List(new("disks"), new("replicas", "disks") { Fails = "start replicas" }, new("clients", "replicas"));
+        var failed = await Assert.ThrowsAsync<ServiceFailedException>(() => services.StartAsync(default));
+        Assert.Equal("The service 'replicas' failed to start: It is broken.", failed.Message);
+        Assert.Equal(["start disks", "start replicas", "drain disks", "stop replicas", "stop disks"], _calls);
+    }
+
+    [Fact]
+    public async Task What_an_operator_can_change_is_told_in_the_words_of_the_service()
+    {
+        var services = List(new Service("clients") { Fails = "start clients", Failure = new StartupException("Cannot listen on port 9092.") });
+        Assert.Equal("Cannot listen on port 9092.", (await Assert.ThrowsAsync<StartupException>(() => services.StartAsync(default))).Message);
+    }
+
+    [Fact]
+    public async Task A_service_that_fails_to_stop_is_named_and_the_others_stop_all_the_same()
+    {
+        var services = List(
+            new("disks"), new("replicas", "disks") { Fails = "drain replicas" }, new("clients", "replicas") { Fails = "stop clients" });
+        await services.StartAsync(default);
+        var failed = await Assert.ThrowsAsync<AggregateException>(services.StopAsync);
+        Assert.Equal(
+            ["The service 'replicas' failed to drain: It is broken.", "The service 'clients' failed to stop: It is broken."],
+            failed.InnerExceptions.Select(failure => failure.Message));
+        Assert.Equal(["stop clients", "stop replicas", "stop disks"], _calls[^3..]);
+    }
+
+    [Fact]
+    public async Task A_service_that_takes_too_long_to_stop_is_named_in_the_log_and_left_behind()
+    {
+        using var logs = new KeptLogs();
+        var services = new ServiceList(
+            [new Service("disks") { Calls = _calls }, new Service("replicas", "disks") { Calls = _calls, Hangs = "stop replicas" }],
+            _time,
+            logs.CreateLogger("Test"));
+        await services.StartAsync(default);
+        var stopping = services.StopAsync();
+        Assert.Equal("stop replicas", _calls[^1]);
+        _time.Advance(Service.Patience);
+        await stopping.WaitAsync(InProcessCluster.Patience);
+        Assert.Equal("stop disks", _calls[^1]);
+        Assert.StartsWith("The service replicas did not stop within", Assert.Single(logs.Messages));
+    }
+
+    [Fact]
+    public void Problems_are_told_from_the_last_service_to_the_first()
+    {
+        var services = List(
+            new("disks") { Problem = "The disk is full" }, new("replicas", "disks"), new("clients", "replicas") { Problem = "The port is closed" });
+        Assert.Equal(["The port is closed", "The disk is full"], services.Problems);
+    }
+
+    private ServiceList List(params Service[] services) =>
+        new(services.Select(service => service with { Calls = _calls }), _time, NullLogger.Instance);
+
+    private sealed record Service(string Name, params string[] Needs) : INodeService
+    {
+        public static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+        public IReadOnlyList<string> After => Needs;
+
+        public TimeSpan StopTimeout => Patience;
+
+        public string? Problem { get; init; }
+
+        public List<string> Calls { get; init; } = [];
+
+        /// <summary>The call that ends with <see cref="Failure"/>.</summary>
+        public string Fails { get; init; } = "";
+
+        public Exception Failure { get; init; } = new InvalidOperationException("It is broken.");
+
+        /// <summary>The call that never ends.</summary>
+        public string Hangs { get; init; } = "";
+
+        public Task StartAsync(CancellationToken stopping) => Called("start");
+
+        public Task DrainAsync() => Called("drain");
+
+        public Task StopAsync() => Called("stop");
+
+        private Task Called(string phase)
+        {
+            var call = $"{phase} {Name}";
+            Calls.Add(call);
+            return call == Fails ? Task.FromException(Failure) : call == Hangs ? new TaskCompletionSource().Task : Task.CompletedTask;
+        }
+    }
+}

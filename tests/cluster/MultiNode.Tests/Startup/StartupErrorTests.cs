@@ -1,0 +1,177 @@
+using System.Net;
+using System.Net.Sockets;
+using Milena.Node;
+using Milena.Node.Configuration;
+using Milena.Node.Membership;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Startup;
+
+/// <summary>Nodes that are told what cannot be: each says so in one line, and the others go on.</summary>
+[Trait("Set", "Full")]
+public sealed class StartupErrorTests
+{
+    [Fact]
+    public async Task Nodes_that_are_told_to_meet_different_others_found_nothing()
+    {
+        await using var cluster = new InProcessCluster(1, 2, 3);
+        string[] two = [$"127.0.0.1:{cluster.ClusterPortOf(1)}", $"127.0.0.1:{cluster.ClusterPortOf(2)}"];
+        var misled = Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, join: string.Join(',', two)));
+        var other = Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(2));
+        // Whoever hears of the other first ends; the one that is left goes on waiting.
+        var refused = await await Task.WhenAny(misled, other).WaitAsync(InProcessCluster.Patience);
+        Assert.Contains("Write the same list at every node", refused.Message);
+        Assert.Contains(string.Join(',', two.Order(StringComparer.Ordinal)), refused.Message);
+    }
+
+    [Fact]
+    public async Task A_node_of_another_cluster_ends_and_the_others_go_on()
+    {
+        await using var another = new InProcessCluster(3);
+        var strange = (await another.StartAsync(3)).ClusterId;
+        await another.StopAsync(3);
+        await using var cluster = new InProcessCluster(1, 2);
+        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
+        var (exitCode, error) = await Task.Run(() => NodeProcess.RunToFailure(
+            "start", "--node-id", "3", "--data", another.FolderOf(3), "--listen", "127.0.0.1:0", "--cluster-listen",
+            $"127.0.0.1:{cluster.ClusterPortOf(3)}", "--join", cluster.Join));
+        Assert.Contains(
+            $"milena: This node's data belongs to the cluster {strange}, and the nodes in --join to another one, {cluster[1].ClusterId}", error);
+        Assert.Equal(2, exitCode);
+        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2]), "the others go on");
+    }
+
+    [Fact]
+    public async Task A_node_whose_advertised_name_has_no_address_does_not_start()
+    {
+        await using var cluster = new InProcessCluster(1, 2);
+        var first = cluster.StartAsync(1);
+        var refused = await Assert.ThrowsAsync<StartupException>(
+            () => cluster.StartAsync(2, more: ["--set", "advertised.listeners=PLAINTEXT://nobody.invalid:9092"]));
+        Assert.Contains("'nobody.invalid' has no address", refused.Message);
+        Assert.Contains("advertised.listeners", refused.Message);
+        Assert.False(first.IsFaulted);
+        await cluster.StartAsync(2);
+        await first;
+    }
+
+    [Fact]
+    public async Task A_node_whose_advertised_address_nobody_answers_says_so()
+    {
+        using var logs = new KeptLogs();
+        var port = FreePorts.InARow(1);
+        var listener = new Listener("PLAINTEXT", new HostPort("127.0.0.1", 0), new HostPort("127.0.0.1", port), 0);
+        await AdvertisedAddress.CheckAsync([(listener, port)], "PLAINTEXT", logs, TimeProvider.System);
+        Assert.Contains($"127.0.0.1:{port}", Assert.Single(logs.Messages));
+        await Assert.ThrowsAsync<StartupException>(() => AdvertisedAddress.CheckAsync([(listener, port)], "INTERNAL", logs, TimeProvider.System));
+    }
+
+    [Theory]
+    [InlineData("--listen")]
+    [InlineData("--cluster-listen")]
+    [InlineData("--quorum-listen")]
+    [InlineData("--metrics-listen")]
+    [InlineData("--registry-listen")]
+    [InlineData("--rest-listen")]
+    [InlineData("--connect-listen")]
+    [InlineData("--sql-listen")]
+    [InlineData("--console-listen")]
+    public void A_port_that_is_taken_is_told_in_one_line(string option)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        AssertOneLine(option, listener.LocalEndpoint.ToString()!);
+    }
+
+    // The address is one that no machine has (RFC 5737).
+    [Theory]
+    [InlineData("--listen")]
+    [InlineData("--cluster-listen")]
+    [InlineData("--metrics-listen")]
+    [InlineData("--registry-listen")]
+    [InlineData("--rest-listen")]
+    [InlineData("--connect-listen")]
+    [InlineData("--sql-listen")]
+    [InlineData("--console-listen")]
+    public void An_address_that_is_not_this_machines_is_told_in_one_line(string option) => AssertOneLine(option, "192.0.2.1:0");
+
+    [Theory]
+    [InlineData("file", "file")]
+    [InlineData("file", "file/data")]
+    [InlineData("data/__cluster_metadata-0", "data")]
+    public void A_data_directory_that_cannot_be_made_or_written_is_told_in_one_line(string file, string data)
+    {
+        var folder = Directory.CreateTempSubdirectory("milena-refused-");
+        try
+        {
+            var path = Path.Combine(folder.FullName, file);
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            File.WriteAllText(path, "");
+            var (exitCode, error) = NodeProcess.RunToFailure(
+                "start", "--data", Path.Combine(folder.FullName, data), "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0");
+            Assert.Matches($@"^milena: The directory '{Path.Combine(folder.FullName, data)}' cannot be used: [^\n]*--data[^\n]*\n$", error);
+            Assert.Equal(2, exitCode);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
+    [Fact]
+    public async Task A_process_that_is_still_listening_while_it_ends_is_found_gone()
+    {
+        // Not one that the system gives out, which others could get when it is free again.
+        var port = FreePorts.One();
+        using var listener = new TcpListener(IPAddress.Loopback, port);
+        listener.Start();
+        var stopped = new TaskCompletionSource();
+        var probing = GoneBrokers.IsRefusedAsync(NodeAddress.Of("127.0.0.1", port), new PausesUntil(stopped.Task));
+        using (await listener.AcceptSocketAsync())
+        {
+            listener.Stop();
+        }
+
+        stopped.SetResult();
+        Assert.True(await probing);
+    }
+
+    /// <summary>A clock by which a pause lasts until something has happened, and no time limit is ever over.</summary>
+    private sealed class PausesUntil(Task happened) : TimeProvider
+    {
+        private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            var timer = System.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            if (dueTime <= LongestPause)
+            {
+                happened.ContinueWith(_ => timer.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan), TaskScheduler.Default);
+            }
+
+            return timer;
+        }
+    }
+
+    private static void AssertOneLine(string option, string address)
+    {
+        var data = Directory.CreateTempSubdirectory("milena-refused-");
+        try
+        {
+            var (exitCode, error) = NodeProcess.RunToFailure(
+                "start", "--data", data.FullName, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0", "--quorum-listen", "127.0.0.1:0",
+                option, address);
+            // An address that others could reach is named before it turns out that it cannot be had.
+            error = string.Concat(
+                error.Split('\n').Where(line => line.Length > 0 && !line.Contains("OPEN TO EVERYBODY", StringComparison.Ordinal))
+                    .Select(line => $"{line}\n"));
+            Assert.Matches($@"^milena: [^\n]*{address[..address.LastIndexOf(':')]}[^\n]*{option}[^\n]*\n$", error);
+            Assert.Equal(2, exitCode);
+        }
+        finally
+        {
+            data.Delete(recursive: true);
+        }
+    }
+}
