@@ -410,6 +410,12 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
             // The disk works: the log was just deleted or moved, or no file descriptor was left. The controller does not replace a replica whose
             // directory works, so stop instead of going offline. If the replica is still needed, a new actor starts with the current log.
             Context.Stop(Self);
+            if (_replica.Leadership == Leadership.None && _host.Metadata.PartitionOf(_replica.Id) is null)
+            {
+                // The topic was deleted before this replica had a role. A new topic with its name waits until the manager has removed the folder.
+                _host.Directory.AnnounceNotBegun(_replica.Id);
+            }
+
             return;
         }
 

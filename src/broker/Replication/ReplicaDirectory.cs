@@ -17,7 +17,7 @@ public sealed class ReplicaDirectory
     /// </summary>
     public event Action<Replica>? LeadershipChanged;
 
-    /// <summary>Raised when a replica's actor can neither open nor create its log. Runs on the actor's thread.</summary>
+    /// <summary>Raised when a replica's actor ends before its first role, because it has no log. Runs on the actor's thread.</summary>
     internal event Action<ReplicaId>? NotBegun;
 
     public IEnumerable<Replica> All => _replicas.Values;

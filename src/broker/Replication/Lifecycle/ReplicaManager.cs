@@ -24,7 +24,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     /// <summary>The log of a starting replica was created. If that failed, the replica's actor will report the error.</summary>
     private sealed record LogPrepared(ReplicaId Id) : INoSerializationVerificationNeeded;
 
-    /// <summary>A replica's actor could neither open nor create its log.</summary>
+    /// <summary>A replica's actor has ended before its first role, because it has no log.</summary>
     private sealed record NotBegun(ReplicaId Id) : INoSerializationVerificationNeeded;
 
     /// <summary>The folder of a retired replica was deleted, or the deletion failed.</summary>
