@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests;
@@ -12,7 +13,8 @@ internal static class RegisteredSchemas
     public static async Task<int> AddAsync<T>(HttpClient http, InProcessCluster cluster, string path, T schema)
     {
         JsonElement answer = default;
-        await cluster.UntilAsync(() => TryPost(http, new Uri(cluster[1].RegistryAddress!, path), schema, out answer), "the registry takes a schema");
+        await Wait.UntilAsync(
+            () => TryPost(http, new Uri(cluster[1].RegistryAddress!, path), schema, out answer), () => "the registry takes a schema");
         return answer.GetProperty("id").GetInt32();
     }
 

@@ -43,7 +43,7 @@ public sealed class AuditTests : IDisposable
         await client.Admin.AlterQuotasAsync(
             new QuotaEntity("bob", QuotaEntity.Default), new Dictionary<string, double?> { ["producer_byte_rate"] = 1_000_000 });
         await client.SendAsync("orders", "key", "2 apples");
-        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        using var http = new HttpClient { Timeout = Wait.Timeout };
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(http, node.RestAddress!, HttpMethod.Get, "/topics", "alice:a wrong one"));
         Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(http, node.RestAddress!, HttpMethod.Post, "/topics/orders", "alice:a secret"));
         Assert.Equal(
@@ -53,13 +53,13 @@ public sealed class AuditTests : IDisposable
 
         var events = new List<string>();
         var whole = new StringBuilder();
-        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         while (!await IsThereAsync(client))
         {
-            patience.Token.ThrowIfCancellationRequested();
+            timeout.Token.ThrowIfCancellationRequested();
         }
 
-        await foreach (var record in client.ConsumeAsync<string, string>(Topic, group: "auditors", cancellation: patience.Token))
+        await foreach (var record in client.ConsumeAsync<string, string>(Topic, group: "auditors", cancellation: timeout.Token))
         {
             var json = JsonNode.Parse(record.Value!)!;
             var data = json["data"]!;
@@ -117,7 +117,8 @@ public sealed class AuditTests : IDisposable
         var service = new AuditService(trail, "cluster", () => node.CreateClient(), () => Task.CompletedTask, time, logs);
         await service.StartAsync(default);
         Add("first");
-        await cluster.UntilAsync(() => logs.Messages.Any(line => line.Contains("wait", StringComparison.Ordinal)), "the log tells that events wait");
+        await Wait.UntilAsync(
+            () => logs.Messages.Any(line => line.Contains("wait", StringComparison.Ordinal)), () => "the log tells that events wait");
         // Refusals have half of the room.
         const int room = AuditTrail.MaxWaiting / 2;
         for (var number = 0; number < room + 3; number++)
@@ -128,22 +129,22 @@ public sealed class AuditTests : IDisposable
         await client.Admin.CreateAclsAsync([Rule(AclOperation.Write)]);
         // It ends the pause after the failure. The clock is slow, so that the service has a minute.
         var stopped = service.StopAsync();
-        await cluster.UntilAsync(
+        await Wait.UntilAsync(
             () =>
             {
                 time.Advance(TimeSpan.FromMilliseconds(4));
                 return stopped.IsCompleted;
             },
-            "the service has stopped");
+            () => "the service has stopped");
         await stopped;
 
         Assert.Contains(
             "lost: 3 ",
             Assert.Single(logs.Messages, line => line.Contains($"{Topic} could not be written: ", StringComparison.Ordinal)),
             StringComparison.Ordinal);
-        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         var names = new List<string?>();
-        await foreach (var record in client.ConsumeAsync<string, string>(Topic, group: "auditors", cancellation: patience.Token))
+        await foreach (var record in client.ConsumeAsync<string, string>(Topic, group: "auditors", cancellation: timeout.Token))
         {
             names.Add((string?)JsonNode.Parse(record.Value!)!["data"]!["authorizationInfo"]!["resourceName"]);
             if (names.Count == room + 1)
@@ -195,7 +196,7 @@ public sealed class AuditTests : IDisposable
         using var handler = new SocketsHttpHandler();
         handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => shown?.Subject == "CN=node";
         handler.SslOptions.ClientCertificates = certificate is null ? [] : [certificate];
-        using var http = new HttpClient(handler) { Timeout = InProcessCluster.Patience };
+        using var http = new HttpClient(handler) { Timeout = Wait.Timeout };
         using var body = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");
         using var answer = await http.PostAsync(new Uri(node.RegistryAddress!, "/subjects/orders-value/versions"), body);
         return answer.StatusCode;

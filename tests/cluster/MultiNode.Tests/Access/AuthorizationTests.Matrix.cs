@@ -5,6 +5,7 @@ using Milena.Network;
 using Milena.Protocol;
 using Milena.Security;
 using Milena.Security.Rules;
+using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Access;
 
@@ -157,7 +158,7 @@ public sealed partial class AuthorizationTests
             return Allowed;
         }
 
-        var response = (await _broker.Dispatcher.DispatchAsync(context, request).AsTask().WaitAsync(Support.Nodes.InProcessCluster.Patience))!;
+        var response = (await _broker.Dispatcher.DispatchAsync(context, request).AsTask().InTime())!;
         response = response is FetchCompressedResponse packed ? Unpacked(packed) : response;
         return response switch
         {

@@ -8,7 +8,6 @@ using Milena.Protocol;
 using Milena.Security;
 using Milena.Settings;
 using Milena.Support;
-using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
 
@@ -460,7 +459,7 @@ public sealed partial class AuthorizationTests : IDisposable
         new(new ClientConnection("test", "PLAINTEXT", "10.0.0.1", default), (short)key, version, 1, null);
 
     private async Task<TResponse> AskAsync<TResponse>(ApiKey key, short version, IRequestMessage request) =>
-        (TResponse)(await _broker.Dispatcher.DispatchAsync(RequestOf(key, version), request).AsTask().WaitAsync(InProcessCluster.Patience))!;
+        (TResponse)(await _broker.Dispatcher.DispatchAsync(RequestOf(key, version), request).AsTask().InTime())!;
 
     /// <summary>Whether an answer has one of Kafka's codes for a missing permission, or tells nothing where Kafka has no code for it.</summary>
     private static bool IsRefusal(IResponseMessage response) => response switch

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
@@ -22,7 +23,7 @@ public sealed class BrokerLoginTests
             "--set", $"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker{id}\" password=\"secret{id}\" user_broker1=\"secret1\" user_broker2=\"secret2\";",
         ];
         await Task.WhenAll(cluster.StartAsync(1, more: SettingsOf(1)), cluster.StartAsync(2, more: SettingsOf(2)));
-        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        using var http = new HttpClient { Timeout = Wait.Timeout };
         foreach (var id in new[] { 1, 2 })
         {
             using var schema = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");

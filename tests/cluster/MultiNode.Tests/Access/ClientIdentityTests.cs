@@ -41,7 +41,7 @@ public sealed class ClientIdentityTests : IDisposable
         {
             Security = new() { Sasl = new() { Mechanism = "PLAIN", User = "alice", Password = "secret", ActAs = actAs } },
         });
-        await Assert.ThrowsAsync<ClientException>(() => client.Admin.CreateTopicAsync("unseen").WaitAsync(InProcessCluster.Patience));
+        await Assert.ThrowsAsync<ClientException>(() => client.Admin.CreateTopicAsync("unseen").InTime());
     }
 
     [Fact]
@@ -51,10 +51,11 @@ public sealed class ClientIdentityTests : IDisposable
         string[] settings = ["--set", "milena.audit.topic=audit"];
         await using var client = (await cluster.StartAsync(1, more: settings)).CreateClient();
         await client.Admin.CreateTopicAsync("orders", partitions: 1, replicationFactor: 1);
-        await cluster.UntilAsync(() => cluster[1].Metadata.Current.FindTopic("audit") is not null, "the first event makes the topic");
+        await Wait.UntilAsync(() => cluster[1].Metadata.Current.FindTopic("audit") is not null, () => "the first event makes the topic");
         await cluster.StartAsync(2, more: settings);
         await cluster.StartAsync(3, more: settings);
-        await cluster.UntilAsync(() => cluster[1].Metadata.Current.FindTopic("audit")!.Partitions[0].Isr.Length == 3, "the topic has three replicas");
+        await Wait.UntilAsync(
+            () => cluster[1].Metadata.Current.FindTopic("audit")!.Partitions[0].Isr.Length == 3, () => "the topic has three replicas");
     }
 
     [Fact]
@@ -88,7 +89,8 @@ public sealed class ClientIdentityTests : IDisposable
         ]);
         _nodes.IssueFile("node.pem", "CN=renewed");
         using var certificate = _clients.Issue("CN=alice");
-        await cluster.UntilAsync(() => Ask("SHOW STREAMS;") is (HttpStatusCode.OK, "CN=renewed"), "SQL has started, and shows the new certificate");
+        await Wait.UntilAsync(
+            () => Ask("SHOW STREAMS;") is (HttpStatusCode.OK, "CN=renewed"), () => "SQL has started, and shows the new certificate");
         // SQL asks the connectors' service for them, and has not before.
         Assert.Equal(HttpStatusCode.OK, Ask("SHOW CONNECTORS;").Status);
 
@@ -98,7 +100,7 @@ public sealed class ClientIdentityTests : IDisposable
             using var handler = new SocketsHttpHandler();
             handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => (served = shown?.Subject) is not null;
             handler.SslOptions.ClientCertificates = [certificate];
-            using var http = new HttpClient(handler) { Timeout = InProcessCluster.Patience };
+            using var http = new HttpClient(handler) { Timeout = Wait.Timeout };
             using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(node.SqlAddress!, "/ksql"))
             {
                 Content = new StringContent($$"""{"ksql":"{{statement}}"}""", Encoding.UTF8, "application/json")
@@ -121,7 +123,7 @@ public sealed class ClientIdentityTests : IDisposable
             },
         })
         {
-            Timeout = InProcessCluster.Patience,
+            Timeout = Wait.Timeout,
         };
         http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String("alice:secret"u8));
         return http;

@@ -29,15 +29,15 @@ public sealed class ClusterTlsTests : IDisposable
                 Sasl = new() { Mechanism = "PLAIN", User = "alice", Password = "secret" }
             },
         });
-        await client.Admin.CreateTopicAsync("orders", partitions: 3, replicationFactor: 3).WaitAsync(InProcessCluster.Patience);
+        await client.Admin.CreateTopicAsync("orders", partitions: 3, replicationFactor: 3).InTime();
         for (var i = 0; i < 9; i++)
         {
             // Acknowledged by all three.
-            await client.SendAsync("orders", $"{i}", "2 apples").AsTask().WaitAsync(InProcessCluster.Patience);
+            await client.SendAsync("orders", $"{i}", "2 apples").AsTask().InTime();
         }
 
         using var strangers = new TestCertificates("Another CA");
-        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         var isRefused = false;
         using var logs = new KeptLogs
         {
@@ -46,7 +46,7 @@ public sealed class ClusterTlsTests : IDisposable
                 if (line.Contains("TLS between nodes", StringComparison.Ordinal) && line.Contains("not trusted here", StringComparison.Ordinal))
                 {
                     isRefused = true;
-                    patience.Cancel();
+                    timeout.Cancel();
                 }
             },
         };
@@ -60,7 +60,7 @@ public sealed class ClusterTlsTests : IDisposable
             ]),
             []);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => MilenaNode.StartAsync(configuration, logs, TimeProvider.System, patience.Token));
+            () => MilenaNode.StartAsync(configuration, logs, TimeProvider.System, timeout.Token));
         Assert.True(isRefused, string.Join('\n', logs.Messages));
     }
 

@@ -41,7 +41,7 @@ public sealed class DelegationTokenTests
         Assert.Equal(
             ("User:alice", TimeSpan.FromDays(1), TimeSpan.FromDays(7)),
             (token.Owner, token.Expires - token.Issued, token.ExpiresForGood - token.Issued));
-        await cluster.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Access.Tokens.Count == 1), "both have the token");
+        await Wait.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Access.Tokens.Count == 1), () => "both have the token");
 
         var login = SaslOptions.From(
             name => name == "sasl.jaas.config"
@@ -78,7 +78,7 @@ public sealed class DelegationTokenTests
         }
 
         await alice.Admin.ExpireDelegationTokenAsync(token.Hmac);
-        await cluster.UntilAsync(() => cluster[1].Metadata.Current.Access.Tokens.IsEmpty, "the ended token and the expired one are gone");
+        await Wait.UntilAsync(() => cluster[1].Metadata.Current.Access.Tokens.IsEmpty, () => "the ended token and the expired one are gone");
         await Assert.ThrowsAsync<LoginRefusedException>(() => CreateAsync(cluster[1], login, create));
 
         MilenaClient ClientOf(SaslOptions sasl) =>
@@ -94,7 +94,7 @@ public sealed class DelegationTokenTests
 
     private static async Task<T> AskAsync<T>(MilenaNode node, SaslOptions login, ApiKey key, IRequestMessage request)
     {
-        using var client = new WireClient("127.0.0.1", node.Bound[0].Port, InProcessCluster.Patience);
+        using var client = new WireClient("127.0.0.1", node.Bound[0].Port, Wait.Timeout);
         await SaslClient.LogInAsync(login, (step, message) => Task.FromResult(client.Ask(step, 1, message)!), CancellationToken.None);
         return (T)client.Ask(key, ApiCatalog.Find((short)key)!.MaxVersion, request)!;
     }

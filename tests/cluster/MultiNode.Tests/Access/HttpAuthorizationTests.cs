@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Milena.Client;
 using Milena.Node;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
@@ -249,7 +250,7 @@ public sealed partial class HttpAuthorizationTests
             "--set", "super.users=User:admin;User:ANONYMOUS;Service:connect;Service:sql",
             "--set", "milena.http.authentication=basic",
             "--set", "connection.failed.authentication.delay.ms=1",
-            "--set", $"ksql.server.command.response.timeout.ms={InProcessCluster.Patience.TotalMilliseconds}",
+            "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         ]);
         var rows = Table.ReplaceLineEndings("\n").Split('\n').Select(line => line.Split(" | ")).ToList();
         // The registry has all of its paths once more for each context.
@@ -266,7 +267,7 @@ public sealed partial class HttpAuthorizationTests
             rights.SelectMany(right => new[] { With(right), Without(right) }).Concat([Nothing, Administrator])
                 .Select(user => client.Admin.SetScramPasswordAsync(user, "secret")));
         await client.Admin.CreateAclsAsync(rights.SelectMany(RulesOf));
-        using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = InProcessCluster.Patience };
+        using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = Wait.Timeout };
         var clusterId = (await client.Admin.DescribeClusterAsync()).Id!;
         Assert.Equal(
             HttpStatusCode.OK, await AskAsync(["registry POST /subjects/{subject}/versions", "", """{"schema":"\"int\""}"""], Administrator));

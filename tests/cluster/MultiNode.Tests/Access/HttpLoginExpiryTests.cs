@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Node;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
@@ -22,13 +23,13 @@ public sealed class HttpLoginExpiryTests
             "--rest-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0", "--console-listen", "127.0.0.1:0",
             "--set", "milena.http.authentication=basic",
             "--set", "connections.max.reauth.ms=300",
-            "--set", $"ksql.server.command.response.timeout.ms={InProcessCluster.Patience.TotalMilliseconds}",
+            "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         ]);
         await using var client = node.CreateClient();
         await Task.WhenAll(client.Admin.SetScramPasswordAsync("alice", "secret"), client.Admin.SetScramPasswordAsync("bob", "secret"));
         using var alice = new User(node, "alice");
         using var bob = new User(node, "bob");
-        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         const string Create = """{"ksql":"CREATE STREAM orders (item STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);"}""";
         using var created = await alice.AskAsync(node.SqlAddress!, "/ksql", Create);
 
@@ -38,20 +39,20 @@ public sealed class HttpLoginExpiryTests
         using var events = await bob.AskAsync(node.RestAddress!, records, body: null, accept: "text/event-stream");
         using var rows = await bob.ConnectAsync(node.SqlAddress!, $"/ws/query?request={Uri.EscapeDataString(Changes)}");
         using var tab = await bob.OpenConsoleAsync();
-        Task[] open = [changes.ReadToEndAsync(patience.Token), events.ReadToEndAsync(patience.Token), ReadAsync(rows), ReadAsync(tab)];
+        Task[] open = [changes.ReadToEndAsync(timeout.Token), events.ReadToEndAsync(timeout.Token), ReadAsync(rows), ReadAsync(tab)];
 
         await client.Admin.DeleteScramPasswordAsync("bob");
         foreach (var connection in open)
         {
             Assert.True(await Assert.ThrowsAnyAsync<Exception>(() => connection) is IOException or WebSocketException);
-            Assert.False(patience.IsCancellationRequested);
+            Assert.False(timeout.IsCancellationRequested);
         }
 
         await client.SendAsync("orders", "key", """{"item":"tea"}""");
         string? line;
         do
         {
-            line = await staying.ReadLineAsync(patience.Token);
+            line = await staying.ReadLineAsync(timeout.Token);
             Assert.NotNull(line);
         }
         while (!line.Contains("tea", StringComparison.Ordinal));
@@ -59,16 +60,16 @@ public sealed class HttpLoginExpiryTests
         // Each ping of the console is answered, as a browser's library keeps its connection alive.
         async Task ReadAsync(ClientWebSocket socket)
         {
-            while ((await socket.ReceiveAsync(new byte[4096], patience.Token)).MessageType != WebSocketMessageType.Close)
+            while ((await socket.ReceiveAsync(new byte[4096], timeout.Token)).MessageType != WebSocketMessageType.Close)
             {
-                await socket.SendAsync(new byte[] { 2, 0x91, 6 }, WebSocketMessageType.Binary, endOfMessage: true, patience.Token);
+                await socket.SendAsync(new byte[] { 2, 0x91, 6 }, WebSocketMessageType.Binary, endOfMessage: true, timeout.Token);
             }
         }
     }
 
     private sealed class User(MilenaNode node, string name) : IDisposable
     {
-        private readonly HttpClient _http = new() { Timeout = InProcessCluster.Patience };
+        private readonly HttpClient _http = new() { Timeout = Wait.Timeout };
         private readonly string _login = $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{name}:secret"))}";
 
         public async Task<StreamReader> AskAsync(Uri service, string path, string? body, string accept = "*/*")

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
@@ -7,6 +6,7 @@ using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Node;
 using Milena.Node.Configuration;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
@@ -55,7 +55,7 @@ public sealed class HttpLoginTests
 
         var found = new List<string>();
         var wanted = new List<string>();
-        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        using var http = new HttpClient { Timeout = Wait.Timeout };
         foreach (var (index, row) in rows.Index())
         {
             var statuses = new List<int>();
@@ -94,25 +94,13 @@ public sealed class HttpLoginTests
 
         // A password that was right a moment ago is forgotten with the credential.
         await client.Admin.SetScramPasswordAsync("admin", "another secret");
-        await cluster.UntilAsync(() => Status(node, http, rows[1], "admin:another secret") == HttpStatusCode.OK, "the new password counts");
+        await Wait.UntilAsync(() => Status(node, http, rows[1], "admin:another secret") == HttpStatusCode.OK, () => "the new password counts");
         Assert.Equal(HttpStatusCode.Unauthorized, Status(node, http, rows[1], "admin:admin's secret"));
     }
 
     /// <summary>Asks again while the service says that it is still starting, which it does behind its listener.</summary>
-    private static async Task<HttpResponseMessage> AskAsync(HttpClient http, Func<HttpRequestMessage> request)
-    {
-        for (var waited = Stopwatch.StartNew(); ;)
-        {
-            var answer = await http.SendAsync(request());
-            if (answer.StatusCode != HttpStatusCode.ServiceUnavailable || waited.Elapsed > InProcessCluster.Patience)
-            {
-                return answer;
-            }
-
-            answer.Dispose();
-            await Task.Delay(50);
-        }
-    }
+    private static Task<HttpResponseMessage> AskAsync(HttpClient http, Func<HttpRequestMessage> request) =>
+        Wait.UntilAsync(() => http.SendAsync(request()), response => response.StatusCode != HttpStatusCode.ServiceUnavailable);
 
     [Fact]
     public async Task A_user_of_the_proxy_has_its_own_rights_at_the_brokers_of_other_nodes()
@@ -139,7 +127,7 @@ public sealed class HttpLoginTests
         ];
         await using var cluster = new InProcessCluster(1, 2);
         await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster.StartAsync(id, more: settings)));
-        await cluster.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Brokers.Count == 2), "both nodes know each other");
+        await Wait.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Brokers.Count == 2), () => "both nodes know each other");
         await using var client = cluster[1].CreateClient();
         await client.Admin.CreateTopicAsync("orders", partitions: 2, replicationFactor: 1);
         Assert.Equal(2, (await client.Admin.DescribeTopicAsync("orders")).Partitions.Select(partition => partition.Leader).Distinct().Count());
@@ -151,21 +139,21 @@ public sealed class HttpLoginTests
             new AclRule(AclResourceType.Topic, "others", "User:carol", AclOperation.Write),
             new AclRule(AclResourceType.Topic, "orders", "User:dave", AclOperation.Write, Host: "127.0.0.2"),
         ]);
-        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
-        using var elsewhere = new HttpClient(new SocketsHttpHandler { ConnectCallback = ConnectFromAsync }) { Timeout = InProcessCluster.Patience };
+        using var http = new HttpClient { Timeout = Wait.Timeout };
+        using var elsewhere = new HttpClient(new SocketsHttpHandler { ConnectCallback = ConnectFromAsync }) { Timeout = Wait.Timeout };
         http.DefaultRequestHeaders.Add("X-Forwarded-For", "127.0.0.2");
         http.DefaultRequestHeaders.Add("Forwarded", "for=127.0.0.2");
         foreach (var partition in new[] { 0, 1 })
         {
             string[] row = ["rest", "POST", $"/topics/orders/partitions/{partition}", """{"records":[{"value":"MQ=="}]}"""];
             // The rules may reach the other node a little later.
-            await cluster.UntilAsync(
-                () => Status(cluster[1], http, row, "alice:secret") == HttpStatusCode.OK, $"alice may write to partition {partition}");
+            await Wait.UntilAsync(
+                () => Status(cluster[1], http, row, "alice:secret") == HttpStatusCode.OK, () => $"alice may write to partition {partition}");
             Assert.Equal(HttpStatusCode.Forbidden, Status(cluster[1], http, row, "carol:secret"));
             // The rule is for an address. The user's own one counts at both brokers, and not what a header says.
-            await cluster.UntilAsync(
+            await Wait.UntilAsync(
                 () => Status(cluster[1], elsewhere, row, "dave:secret") == HttpStatusCode.OK,
-                $"dave may write to partition {partition} from 127.0.0.2");
+                () => $"dave may write to partition {partition} from 127.0.0.2");
             Assert.Equal(HttpStatusCode.Forbidden, Status(cluster[1], http, row, "dave:secret"));
         }
     }

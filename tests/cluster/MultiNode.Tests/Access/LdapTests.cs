@@ -85,7 +85,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
         var waiting = DirectoryWith($"ldap.java.naming.provider.url=ldap://{silent.LocalEndpoint}", "ldap.com.sun.jndi.ldap.read.timeout=300");
-        Assert.False(await waiting.IsRightAsync("bob", "bob-päss").AsTask().WaitAsync(InProcessCluster.Patience));
+        Assert.False(await waiting.IsRightAsync("bob", "bob-päss").AsTask().InTime());
         Assert.Contains("does not answer in time", string.Join('\n', _logs.Messages), StringComparison.Ordinal);
         var second = DirectoryWith($"ldap.java.naming.provider.url=ldap://127.0.0.1:{FreePorts.One()} {ldap.Url}");
         Assert.True(await second.IsRightAsync("bob", "bob-päss"));
@@ -136,11 +136,11 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         ])).ThrowIfFailed();
         await using var alice = ClientOf("alice");
         await using var bob = ClientOf("bob");
-        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        using var http = new HttpClient { Timeout = Wait.Timeout };
 
         await UntilAsync(alice, true);
         Assert.False(await SeesAsync(bob));
-        await cluster.UntilAsync(() => Status("alice:alice-päss") == HttpStatusCode.OK, "the proxy serves alice");
+        await Wait.UntilAsync(() => Status("alice:alice-päss") == HttpStatusCode.OK, () => "the proxy serves alice");
         Assert.Equal(HttpStatusCode.Forbidden, Status("bob:bob-päss"));
         Assert.Equal((HttpStatusCode.Unauthorized, HttpStatusCode.OK), (Status("admin:admin-päss"), Status("admin:of the cluster")));
         Assert.Contains("allow Group:sales read", Assert.Single((await WhyAsync("alice")).Checks).Reason, StringComparison.Ordinal);
@@ -165,7 +165,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         static async Task<bool> SeesAsync(MilenaClient client) => (await client.Admin.DescribeTopicsAsync(["orders"])).Values.ContainsKey("orders");
 
         static Task UntilAsync(MilenaClient client, bool sees) =>
-            Wait.UntilAsync(async () => await SeesAsync(client) == sees, InProcessCluster.Patience, () => $"seeing the topic is {sees}");
+            Wait.UntilAsync(async () => await SeesAsync(client) == sees, () => $"seeing the topic is {sees}");
 
         Task<AccessAnswer> WhyAsync(string user) => AccessInquiry.AskAsync(admin.Admin, new AccessQuestion(user, Produces: false, "orders"));
 
@@ -189,10 +189,10 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
                 "milena.http.authentication=basic",
                 "super.users=User:ANONYMOUS;User:admin"),
         ]);
-        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        using var http = new HttpClient { Timeout = Wait.Timeout };
         var topics = new Uri(node.RestAddress!, "/topics");
 
-        await cluster.UntilAsync(() => StatusOf(http, topics, "alice:alice-päss") == HttpStatusCode.OK, "the proxy serves alice");
+        await Wait.UntilAsync(() => StatusOf(http, topics, "alice:alice-päss") == HttpStatusCode.OK, () => "the proxy serves alice");
         Assert.Equal(HttpStatusCode.Unauthorized, StatusOf(http, topics, "admin:admin-päss"));
     }
 

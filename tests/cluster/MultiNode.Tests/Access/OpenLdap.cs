@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Milena.Support;
-using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
 
@@ -80,7 +79,7 @@ public sealed class OpenLdap : IDisposable
         ];
         PostgreSqlServer.Run(Program, "-T", "add", "-q", "-f", settings, "-l", Certificates.Write("data.ldif", string.Join("\n\n", entries) + "\n"));
         _server = Process.Start(Program, ["-d", "0", "-f", settings, "-h", $"ldap://127.0.0.1:{_port} ldaps://127.0.0.1:{_port + 1}"]);
-        Wait.Until(() => Listens(_port) && Listens(_port + 1), InProcessCluster.Patience, () => "slapd listens");
+        Wait.Until(() => Listens(_port) && Listens(_port + 1), () => "slapd listens");
 
         static string NameOf(string user) => $"uid={user.Replace(",", @"\,", StringComparison.Ordinal)},ou=users,dc=example";
     }

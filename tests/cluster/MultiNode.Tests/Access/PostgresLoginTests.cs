@@ -37,7 +37,7 @@ public sealed class PostgresLoginTests : IDisposable
             new(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read),
             new(AclResourceType.Topic, "wages", "User:alice", AclOperation.Describe),
         ])).ThrowIfFailed();
-        await cluster.UntilAsync(() => node.Metadata.Current.Access is { Users.Count: 2, Rules.Count: 2 }, "the node has users and rules");
+        await Wait.UntilAsync(() => node.Metadata.Current.Access is { Users.Count: 2, Rules.Count: 2 }, () => "the node has users and rules");
 
         const string Scram = "Require Auth=ScramSHA256";
         Assert.Equal("28P01", await RefusalAsync(node, $"Username=alice;Password=wrong;{Scram}"));
@@ -63,10 +63,10 @@ public sealed class PostgresLoginTests : IDisposable
         }
 
         await client.Admin.DeleteScramPasswordAsync("alice", ScramMechanism.Sha256);
-        await cluster.UntilAsync(() => node.Metadata.Current.Access.Users.Count == 1, "the node has deleted the user");
+        await Wait.UntilAsync(() => node.Metadata.Current.Access.Users.Count == 1, () => "the node has deleted the user");
         Assert.Equal("28000", await AskAsync(alice, "SELECT 1"));
 
-        await cluster.UntilAsync(() => node.Metadata.Current.FindTopic("audit") is not null, "the first event makes the topic");
+        await Wait.UntilAsync(() => node.Metadata.Current.FindTopic("audit") is not null, () => "the first event makes the topic");
         Assert.Null(await AskAsync(admin, "CREATE STREAM audit (line STRING) WITH (KAFKA_TOPIC='audit', VALUE_FORMAT='KAFKA')"));
         HashSet<string> missing = ["postgres.Authentication  ", "SQL.postgres User:alice wages", "SQL.postgres User:alice orders"];
         await Wait.UntilAsync(
@@ -82,7 +82,6 @@ public sealed class PostgresLoginTests : IDisposable
 
                 return missing.Count == 0;
             },
-            InProcessCluster.Patience,
             () => $"the audit has {string.Join(", ", missing)}");
     }
 
@@ -109,7 +108,7 @@ public sealed class PostgresLoginTests : IDisposable
             "connections.max.reauth.ms=200");
         await using var client = node.CreateClient();
         await client.Admin.SetScramPasswordAsync("bob", "secret", ScramMechanism.Sha512);
-        await cluster.UntilAsync(() => node.Metadata.Current.Access.Users.Count == 1, "the node has the user");
+        await Wait.UntilAsync(() => node.Metadata.Current.Access.Users.Count == 1, () => "the node has the user");
         var file = _certificates.IssueFile("dave.pem", "CN=dave");
         var certificate = $"SSL Certificate={file};SSL Key={file}";
 
@@ -145,7 +144,7 @@ public sealed class PostgresLoginTests : IDisposable
         "--sql-listen", "127.0.0.1:0", "--postgres-listen", "127.0.0.1:0",
         "--set", "milena.http.tls=true",
         "--set", $"ssl.keystore.location={_certificates.IssueFile("node.pem", "CN=node")}",
-        "--set", $"ksql.server.command.response.timeout.ms={InProcessCluster.Patience.TotalMilliseconds}",
+        "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         .. settings.SelectMany(setting => new[] { "--set", setting }),
     ]);
 

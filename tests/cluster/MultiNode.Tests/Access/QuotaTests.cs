@@ -6,7 +6,6 @@ using Milena.Protocol;
 using Milena.Security;
 using Milena.Security.Quotas;
 using Milena.Support;
-using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
 
@@ -87,7 +86,7 @@ public sealed class QuotaTests : IDisposable
     {
         var client = new ClientConnection("test", "PLAINTEXT", "10.0.0.1", default) { Principal = user };
         var response = await dispatcher.DispatchAsync(new RequestContext(client, (short)key, version, 1, "app"), request).AsTask()
-            .WaitAsync(InProcessCluster.Patience);
+            .InTime();
         return (client, (TResponse?)response);
     }
 

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Milena.Client;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
@@ -20,7 +21,7 @@ public sealed class SqlAuthorizationTests
             "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "--set", "super.users=User:ANONYMOUS;Service:sql",
             "--set", "milena.http.authentication=basic",
-            "--set", $"ksql.server.command.response.timeout.ms={InProcessCluster.Patience.TotalMilliseconds}",
+            "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         ]);
         await using var client = node.CreateClient();
         await client.Admin.CreateTopicAsync("orders", partitions: 1);
@@ -35,7 +36,7 @@ public sealed class SqlAuthorizationTests
             // It opens no topic.
             new AclRule(AclResourceType.Cluster, "kafka-cluster", "User:bob", AclOperation.Describe),
         ]);
-        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        using var http = new HttpClient { Timeout = Wait.Timeout };
 
         await AllowedAsync("alice", "ksql", "CREATE STREAM orders (id INT, pieces INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='AVRO');");
         var created = await AllowedAsync("alice", "ksql", "CREATE STREAM large AS SELECT * FROM orders WHERE pieces > 10;");
@@ -82,7 +83,7 @@ public sealed class SqlAuthorizationTests
         await AllowedAsync("alice", "ksql", "INSERT INTO orders VALUES (3, 500);");
         Assert.Contains(
             "Authorization denied to Read on topic(s): [LARGE]",
-            await lines.ReadLineAsync().WaitAsync(InProcessCluster.Patience),
+            await lines.ReadLineAsync().InTime(),
             StringComparison.Ordinal);
 
         async Task<(int Status, string Text)> AskAsync(string user, string path, string sql)

@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Milena.Client;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
@@ -43,7 +44,7 @@ public sealed class TokenGroupTests : IDisposable
         ];
         await using var cluster = new InProcessCluster(1, 2);
         await Task.WhenAll(cluster.StartAsync(1, more: settings), cluster.StartAsync(2, more: settings));
-        await cluster.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Brokers.Count == 2), "both nodes know each other");
+        await Wait.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Brokers.Count == 2), () => "both nodes know each other");
         await using var admin = cluster[1].CreateClient();
         await admin.Admin.CreateTopicAsync("orders", partitions: 2, replicationFactor: 1);
         Assert.Equal(2, (await admin.Admin.DescribeTopicAsync("orders")).Partitions.Select(partition => partition.Leader).Distinct().Count());
@@ -54,12 +55,13 @@ public sealed class TokenGroupTests : IDisposable
             // Without a topic to write to, there would be no producer that could ask the other node.
             new(AclResourceType.Topic, "others", "User:alice", AclOperation.Write),
         ])).ThrowIfFailed();
-        await cluster.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Access.Rules.Count == 3), "both nodes have the rules");
+        await Wait.UntilAsync(
+            () => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Access.Rules.Count == 3), () => "both nodes have the rules");
 
-        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        using var http = new HttpClient { Timeout = Wait.Timeout };
         foreach (var partition in new[] { 0, 1 })
         {
-            await cluster.UntilAsync(() => Write(partition, "/eu/sales") == HttpStatusCode.OK, $"sales may write to partition {partition}");
+            await Wait.UntilAsync(() => Write(partition, "/eu/sales") == HttpStatusCode.OK, () => $"sales may write to partition {partition}");
             Assert.Equal(HttpStatusCode.Forbidden, Write(partition, "/eu/sales", "guests"));
             Assert.Equal(HttpStatusCode.Forbidden, Write(partition));
         }

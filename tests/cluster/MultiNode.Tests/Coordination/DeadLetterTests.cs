@@ -12,12 +12,12 @@ public sealed class DeadLetterTests : IAsyncLifetime
     private const string Jobs = "jobs";
     private const string Queue = "dlq.jobs";
 
-    private readonly CancellationTokenSource _patience = new(InProcessCluster.Patience);
+    private readonly CancellationTokenSource _timeout = new(Wait.Timeout);
     private readonly InProcessCluster _cluster = new(1);
     private readonly KeptLogs _logs = new();
     private MilenaClient _client = null!;
 
-    private CancellationToken Patience => _patience.Token;
+    private CancellationToken Cancellation => _timeout.Token;
 
     public async Task InitializeAsync()
     {
@@ -37,19 +37,19 @@ public sealed class DeadLetterTests : IAsyncLifetime
         await _client.DisposeAsync();
         await _cluster.DisposeAsync();
         _logs.Dispose();
-        _patience.Dispose();
+        _timeout.Dispose();
     }
 
     [Fact]
     public async Task A_rejected_record_is_delivered_again_while_the_disk_is_short()
     {
         _cluster.CreateTopic(1, "probe", 1);
-        await _client.SendAsync(Jobs, "key", "bad", cancellation: Patience);
+        await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
         await ReserveAsync(long.MaxValue / 4, ErrorCode.KafkaStorageError);
         await using var consumer = Consumer();
-        await RejectAsync(consumer, [await consumer.NextAsync(Patience)]);
+        await RejectAsync(consumer, [await consumer.NextAsync(Cancellation)]);
 
-        var again = await consumer.NextAsync(Patience);
+        var again = await consumer.NextAsync(Cancellation);
         Assert.Equal(("bad", 2), (again.Value, again.DeliveryCount));
         await ReserveAsync(0, ErrorCode.None);
         await RejectAsync(consumer, [again]);
@@ -58,7 +58,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
         Task ReserveAsync(long bytes, ErrorCode answer)
         {
             Assert.Equal(ErrorCode.None, _cluster.ConfigureBroker(1, null, "milena.disk.reserve.bytes", $"{bytes}"));
-            return _cluster.UntilAsync(() => _cluster.Produce(1, "probe") == answer, $"producers get {answer}");
+            return Wait.UntilAsync(() => _cluster.Produce(1, "probe") == answer, () => $"producers get {answer}");
         }
     }
 
@@ -69,32 +69,32 @@ public sealed class DeadLetterTests : IAsyncLifetime
         string[] values = [new('a', 400), new('b', 400), new('c', 2000)];
         foreach (var value in values)
         {
-            await _client.SendAsync(Jobs, "key", value, cancellation: Patience);
+            await _client.SendAsync(Jobs, "key", value, cancellation: Cancellation);
         }
 
         await using var consumer = Consumer();
         var records = new List<ConsumedRecord<string, string>>();
         while (records.Count < values.Length)
         {
-            records.AddRange(await consumer.NextBatchAsync(Patience));
+            records.AddRange(await consumer.NextBatchAsync(Cancellation));
         }
 
         await RejectAsync(consumer, records);
-        var again = await consumer.NextAsync(Patience);
+        var again = await consumer.NextAsync(Cancellation);
         Assert.Equal(values[2], again.Value);
         await SetAsync(ConfigResource.Topic(Queue), "max.message.bytes", "5000");
         await RejectAsync(consumer, [again]);
         // The replica takes up its new limit a moment after the broker has.
         var fetching = RejectAllAsync();
         Assert.Equal(values, await LettersAsync(3));
-        await _patience.CancelAsync();
+        await _timeout.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => fetching);
 
         async Task RejectAllAsync()
         {
             while (true)
             {
-                await RejectAsync(consumer, [await consumer.NextAsync(Patience)]);
+                await RejectAsync(consumer, [await consumer.NextAsync(Cancellation)]);
             }
         }
     }
@@ -104,10 +104,10 @@ public sealed class DeadLetterTests : IAsyncLifetime
     {
         var value = new string('a', 2 << 20);
         await using var producer = _client.CreateProducer(new ProducerOptions { Compression = CompressionCodec.Zstd, MaxRequestBytes = 4 << 20 });
-        await producer.SendAsync(Jobs, "key", value, Serdes.For<string>(), Serdes.For<string>(), cancellation: Patience);
+        await producer.SendAsync(Jobs, "key", value, Serdes.For<string>(), Serdes.For<string>(), cancellation: Cancellation);
         await using var consumer = Consumer();
 
-        await RejectAsync(consumer, [await consumer.NextAsync(Patience)]);
+        await RejectAsync(consumer, [await consumer.NextAsync(Cancellation)]);
 
         Assert.DoesNotContain(_logs.Messages, message => message.Contains("that it gave up", StringComparison.Ordinal));
         Assert.Equal([value], await LettersAsync(1));
@@ -117,15 +117,15 @@ public sealed class DeadLetterTests : IAsyncLifetime
     [Fact]
     public async Task A_closed_log_is_not_taken_for_one_without_the_record()
     {
-        await _client.SendAsync(Jobs, "key", "bad", cancellation: Patience);
+        await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
         await using var consumer = Consumer();
-        var record = await consumer.NextAsync(Patience);
+        var record = await consumer.NextAsync(Cancellation);
         _cluster[1].Replicas.Find(new TopicPartition(Jobs, 0))!.Log.Close();
         await RejectAsync(consumer, [record]);
         Assert.Contains(_logs.Messages, message => message.Contains("jobs-0 that it gave up from offset 0 on", StringComparison.Ordinal));
     }
 
-    private Task SetAsync(ConfigResource resource, string name, string value) => _client.Admin.AlterConfigAsync(resource, name, value, Patience);
+    private Task SetAsync(ConfigResource resource, string name, string value) => _client.Admin.AlterConfigAsync(resource, name, value, Cancellation);
 
     private ShareConsumer<string, string> Consumer() => _client.CreateShareConsumer<string, string>(
         [Jobs], Jobs, new ShareConsumerOptions { AcceptsByItself = false, MaxWait = TimeSpan.FromMilliseconds(100) });
@@ -133,7 +133,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
     private async Task RejectAsync(ShareConsumer<string, string> consumer, List<ConsumedRecord<string, string>> records)
     {
         records.ForEach(record => consumer.Acknowledge(record, Acknowledgement.Reject));
-        await consumer.CommitAsync(Patience);
+        await consumer.CommitAsync(Cancellation);
     }
 
     private async Task<List<string>> LettersAsync(int count)
@@ -142,7 +142,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
         var values = new List<string>();
         while (values.Count < count)
         {
-            values.Add((await reader.NextAsync(Patience)).Value!);
+            values.Add((await reader.NextAsync(Cancellation)).Value!);
         }
 
         return values;

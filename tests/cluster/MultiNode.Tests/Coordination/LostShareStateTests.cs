@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Coordination;
@@ -13,13 +14,13 @@ public sealed class LostShareStateTests
     public async Task A_group_whose_state_is_gone_begins_where_its_settings_say()
     {
         string[] settings = ["--set", "offsets.topic.num.partitions=1", "--set", "share.coordinator.state.topic.num.partitions=1"];
-        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         await using var cluster = await InProcessCluster.StartedAsync(1, settings);
         cluster.CreateTopic(1, Jobs, 1);
         await using (var client = cluster[1].CreateClient())
         {
-            await client.Admin.AlterConfigAsync(ConfigResource.Group(Jobs), "share.auto.offset.reset", "earliest", patience.Token);
-            await client.SendAsync(Jobs, "key", "job", cancellation: patience.Token);
+            await client.Admin.AlterConfigAsync(ConfigResource.Group(Jobs), "share.auto.offset.reset", "earliest", timeout.Token);
+            await client.SendAsync(Jobs, "key", "job", cancellation: timeout.Token);
             Assert.Equal("job", await NextAsync(client));
         }
 
@@ -34,7 +35,7 @@ public sealed class LostShareStateTests
         async Task<string?> NextAsync(MilenaClient client)
         {
             await using var consumer = client.CreateShareConsumer<string, string>([Jobs], Jobs);
-            return (await consumer.NextAsync(patience.Token)).Value;
+            return (await consumer.NextAsync(timeout.Token)).Value;
         }
     }
 }

@@ -1,5 +1,6 @@
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Coordination;
@@ -19,7 +20,7 @@ public sealed class RecreatedTopicOffsetTests
         var coordinator = await cluster.StartAsync(2);
         Create(TopicNames.ConsumerOffsets, broker: 2);
         Create(Topic, broker: 1);
-        await cluster.UntilAsync(() => Commit(100) == ErrorCode.None, "the former topic has an offset");
+        await Wait.UntilAsync(() => Commit(100) == ErrorCode.None, () => "the former topic has an offset");
 
         using var mayApply = new ManualResetEventSlim();
         coordinator.Metadata.Observe(_ => mayApply.Wait());
@@ -27,7 +28,8 @@ public sealed class RecreatedTopicOffsetTests
         try
         {
             Create("the-last-that-node-2-hears-of", broker: 1);
-            await cluster.UntilAsync(() => coordinator.Metadata.Current.FindTopic("the-last-that-node-2-hears-of") is not null, "node 2 is held up");
+            await Wait.UntilAsync(
+                () => coordinator.Metadata.Current.FindTopic("the-last-that-node-2-hears-of") is not null, () => "node 2 is held up");
             cluster.Ask<DeleteTopicsResponse>(1, ApiKey.DeleteTopics, 5, new DeleteTopicsRequest { TopicNames = [Topic], TimeoutMs = 30_000 });
             Create(Topic, broker: 1);
             var fetching = Task.Run(Fetch);
@@ -39,10 +41,10 @@ public sealed class RecreatedTopicOffsetTests
             mayApply.Set();
         }
 
-        await cluster.UntilAsync(() => committed == ErrorCode.None || Commit(7) == ErrorCode.None, "the commit is confirmed");
+        await Wait.UntilAsync(() => committed == ErrorCode.None || Commit(7) == ErrorCode.None, () => "the commit is confirmed");
         await coordinator.Metadata.WhenAppliedAsync(cluster[1].Metadata.Current.Offset);
         long? offset = null;
-        await cluster.UntilAsync(() => (offset = Fetch()) is not null, "the offset is told");
+        await Wait.UntilAsync(() => (offset = Fetch()) is not null, () => "the offset is told");
         Assert.Equal(7, offset);
 
         void Create(string name, int broker) => Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, new CreateTopicsRequest.CreatableTopic

@@ -1,4 +1,5 @@
 using Confluent.Kafka;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Coordination;
@@ -36,7 +37,7 @@ public sealed class TransactionFailoverTests
         }
 
         await stopping.CancelAsync();
-        var committed = await writing.WaitAsync(InProcessCluster.Patience);
+        var committed = await writing.InTime();
         var read = Read(cluster.BootstrapServers);
         Assert.All(read, values => Assert.Equal(read[0], values));
         Assert.Equal(read[0].Count, read[0].Distinct().Count());
@@ -45,7 +46,7 @@ public sealed class TransactionFailoverTests
         async Task MoreAsync()
         {
             var now = Volatile.Read(ref written);
-            await cluster.UntilAsync(() => writing.IsCompleted || Volatile.Read(ref written) >= now + 5, "five more transactions are committed");
+            await Wait.UntilAsync(() => writing.IsCompleted || Volatile.Read(ref written) >= now + 5, () => "five more transactions are committed");
             Assert.False(writing.IsCompleted, writing.Exception?.ToString());
         }
     }
@@ -57,9 +58,9 @@ public sealed class TransactionFailoverTests
     {
         var node = await cluster.StartAsync(id);
         var other = (id % 3) + 1;
-        await cluster.UntilAsync(
+        await Wait.UntilAsync(
             () => node.Ended.IsCompleted || cluster.DescribeAll(other, Topic).All(partition => partition.IsrNodes.Count == 3),
-            $"all replicas are in sync with those of node {id}");
+            () => $"all replicas are in sync with those of node {id}");
         if (node.Ended.IsCompleted)
         {
             await cluster.StopAsync(id);
@@ -86,7 +87,7 @@ public sealed class TransactionFailoverTests
                         producer.Produce(new TopicPartition(Topic, partition), new Message<Null, int> { Value = number });
                     }
 
-                    Repeat(() => producer.CommitTransaction(InProcessCluster.Patience));
+                    Repeat(() => producer.CommitTransaction(Wait.Timeout));
                     committed.Add(number);
                     committedOne();
                 }
@@ -114,7 +115,7 @@ public sealed class TransactionFailoverTests
     {
         try
         {
-            Repeat(() => producer.AbortTransaction(InProcessCluster.Patience));
+            Repeat(() => producer.AbortTransaction(Wait.Timeout));
             return true;
         }
         catch (KafkaException)
@@ -130,7 +131,7 @@ public sealed class TransactionFailoverTests
             .SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
         try
         {
-            Repeat(() => producer.InitTransactions(InProcessCluster.Patience));
+            Repeat(() => producer.InitTransactions(Wait.Timeout));
             return producer;
         }
         catch
@@ -176,13 +177,13 @@ public sealed class TransactionFailoverTests
                 last.Produce(new TopicPartition(Topic, partition), new Message<Null, int> { Value = -1 });
             }
 
-            Repeat(() => last.CommitTransaction(InProcessCluster.Patience));
+            Repeat(() => last.CommitTransaction(Wait.Timeout));
         }
 
         consumer.Assign(Enumerable.Range(0, Partitions).Select(partition => new TopicPartitionOffset(Topic, partition, 0)));
         while (!read.TrueForAll(values => values is [.., -1]))
         {
-            var result = consumer.Consume(InProcessCluster.Patience) ?? throw new TimeoutException("The last transaction is not read.");
+            var result = consumer.Consume(Wait.Timeout) ?? throw new TimeoutException("The last transaction is not read.");
             if (!result.IsPartitionEOF)
             {
                 read[result.Partition].Add(result.Message.Value);

@@ -7,7 +7,7 @@ namespace Milena.MultiNode.Tests.Coordination;
 /// <summary>
 /// What clients of both versions of the protocol are answered, and what administrators see. The client of the other tests speaks the first one.
 /// </summary>
-public sealed class TransactionProtocolTests(Transactions.Nodes nodes) : IClassFixture<Transactions.Nodes>
+public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : IClassFixture<TransactionTests.Nodes>
 {
     /// <summary>A producer as the coordinator knows it.</summary>
     private sealed record Producer(int Coordinator, string TransactionalId, long Id, short Epoch);

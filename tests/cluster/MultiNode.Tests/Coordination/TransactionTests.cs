@@ -1,14 +1,13 @@
 using Confluent.Kafka;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Coordination;
 
 /// <summary>Transactions as producers on librdkafka use them, on a cluster of three whose partitions lead on different nodes.</summary>
 [Trait("Set", "Full")]
-public sealed class TransactionTests(Transactions.Nodes nodes) : IClassFixture<Transactions.Nodes>
+public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixture<TransactionTests.Nodes>
 {
-    private static readonly TimeSpan Patience = InProcessCluster.Patience;
-
     public sealed class Nodes : IAsyncLifetime
     {
         public InProcessCluster Cluster { get; private set; } = null!;
@@ -48,7 +47,7 @@ public sealed class TransactionTests(Transactions.Nodes nodes) : IClassFixture<T
             var values = new List<string>();
             while (partitions > 0)
             {
-                var result = consumer.Consume(Patience) ?? throw new TimeoutException($"{topic} is not read to its end.");
+                var result = consumer.Consume(Wait.Timeout) ?? throw new TimeoutException($"{topic} is not read to its end.");
                 partitions -= result.IsPartitionEOF ? 1 : 0;
                 if (!result.IsPartitionEOF)
                 {
@@ -68,14 +67,14 @@ public sealed class TransactionTests(Transactions.Nodes nodes) : IClassFixture<T
     {
         var topic = nodes.Topic();
         using var producer = nodes.Producer($"writer-{topic}");
-        producer.InitTransactions(Patience);
+        producer.InitTransactions(Wait.Timeout);
         Write(producer, topic, "a");
-        producer.CommitTransaction(Patience);
+        producer.CommitTransaction(Wait.Timeout);
         Write(producer, topic, "b");
-        producer.Flush(Patience);
-        producer.AbortTransaction(Patience);
+        producer.Flush(Wait.Timeout);
+        producer.AbortTransaction(Wait.Timeout);
         Write(producer, topic, "c");
-        producer.CommitTransaction(Patience);
+        producer.CommitTransaction(Wait.Timeout);
         await nodes.Cluster.UntilAsync(() => nodes.Read(topic) == "a0 a1 a2 c0 c1 c2", "all partitions have heard of the last commit");
         Assert.Equal("a0 a1 a2 b0 b1 b2 c0 c1 c2", nodes.Read(topic, IsolationLevel.ReadUncommitted));
     }
@@ -85,15 +84,15 @@ public sealed class TransactionTests(Transactions.Nodes nodes) : IClassFixture<T
     {
         var topic = nodes.Topic();
         using var zombie = nodes.Producer($"writer-{topic}");
-        zombie.InitTransactions(Patience);
+        zombie.InitTransactions(Wait.Timeout);
         Write(zombie, topic, "zombie");
-        zombie.Flush(Patience);
+        zombie.Flush(Wait.Timeout);
         using var producer = nodes.Producer($"writer-{topic}");
-        producer.InitTransactions(Patience);
-        var failure = Assert.ThrowsAny<KafkaException>(() => zombie.CommitTransaction(Patience));
+        producer.InitTransactions(Wait.Timeout);
+        var failure = Assert.ThrowsAny<KafkaException>(() => zombie.CommitTransaction(Wait.Timeout));
         Assert.True(failure.Error.IsFatal, failure.Message);
         Write(producer, topic, "a");
-        producer.CommitTransaction(Patience);
+        producer.CommitTransaction(Wait.Timeout);
         await nodes.Cluster.UntilAsync(() => nodes.Read(topic) == "a0 a1 a2", "only the transaction of the later producer is read");
     }
 
@@ -103,27 +102,27 @@ public sealed class TransactionTests(Transactions.Nodes nodes) : IClassFixture<T
         var (source, target) = (nodes.Topic(), nodes.Topic());
         using (var writer = nodes.Producer($"writer-{source}"))
         {
-            writer.InitTransactions(Patience);
+            writer.InitTransactions(Wait.Timeout);
             Write(writer, source, "r");
-            writer.CommitTransaction(Patience);
+            writer.CommitTransaction(Wait.Timeout);
         }
 
         using var producer = nodes.Producer($"copier-{source}");
-        producer.InitTransactions(Patience);
+        producer.InitTransactions(Wait.Timeout);
         using var consumer = new ConsumerBuilder<Ignore, string>(nodes.Consumer($"copiers-{source}")).Build();
         consumer.Subscribe(source);
         Copy("aborted-");
-        producer.AbortTransaction(Patience);
-        Assert.All(consumer.Committed(Patience), partition => Assert.Equal(Offset.Unset, partition.Offset));
+        producer.AbortTransaction(Wait.Timeout);
+        Assert.All(consumer.Committed(Wait.Timeout), partition => Assert.Equal(Offset.Unset, partition.Offset));
         foreach (var partition in consumer.Assignment)
         {
             consumer.Seek(new TopicPartitionOffset(partition, 0));
         }
 
         Copy("copied-");
-        producer.CommitTransaction(Patience);
+        producer.CommitTransaction(Wait.Timeout);
         // The records, and behind them the marker or not: the position of a consumer says which.
-        Assert.All(consumer.Committed(Patience), partition => Assert.True(partition.Offset >= 1, $"{partition}"));
+        Assert.All(consumer.Committed(Wait.Timeout), partition => Assert.True(partition.Offset >= 1, $"{partition}"));
         await nodes.Cluster.UntilAsync(() => nodes.Read(target) == "copied-r0 copied-r1 copied-r2", "the copies are read");
         consumer.Close();
 
@@ -132,7 +131,7 @@ public sealed class TransactionTests(Transactions.Nodes nodes) : IClassFixture<T
             producer.BeginTransaction();
             for (var copied = 0; copied < 3;)
             {
-                var record = consumer.Consume(Patience) ?? throw new TimeoutException("The source is not read.");
+                var record = consumer.Consume(Wait.Timeout) ?? throw new TimeoutException("The source is not read.");
                 if (!record.IsPartitionEOF)
                 {
                     producer.Produce(
@@ -143,7 +142,7 @@ public sealed class TransactionTests(Transactions.Nodes nodes) : IClassFixture<T
 
             producer.SendOffsetsToTransaction(
                 consumer.Assignment.Select(partition => new TopicPartitionOffset(partition, consumer.Position(partition))),
-                consumer.ConsumerGroupMetadata, Patience);
+                consumer.ConsumerGroupMetadata, Wait.Timeout);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Akka.Configuration;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
@@ -11,7 +12,6 @@ public sealed class AkkaConnectionTests
 {
     private const int Pairs = 40;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan BusyTime = TimeSpan.FromSeconds(2);
 
@@ -60,7 +60,7 @@ public sealed class AkkaConnectionTests
     private static async Task<bool> HearsAsync(ActorSystem system, Address other)
     {
         var began = Stopwatch.StartNew();
-        while (began.Elapsed < Patience)
+        while (began.Elapsed < Wait.Timeout)
         {
             try
             {

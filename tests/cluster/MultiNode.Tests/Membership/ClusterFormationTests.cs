@@ -14,35 +14,6 @@ namespace Milena.MultiNode.Tests.Membership;
 public sealed class ClusterFormationTests
 {
     [Fact]
-    public async Task Three_empty_nodes_found_one_cluster_whatever_order_they_start_in()
-    {
-        await using var cluster = new InProcessCluster(1, 2, 3);
-        var third = cluster.StartAsync(3);
-        Assert.False(third.IsCompleted);
-        await Task.WhenAll(third, cluster.StartAsync(1), cluster.StartAsync(2));
-        Assert.Single(new[] { 1, 2, 3 }.Select(id => cluster[id].ClusterId).Distinct());
-        foreach (var id in new[] { 1, 2, 3 })
-        {
-            await cluster.UntilAsync(() => cluster.BrokersSeenBy(id).SequenceEqual([1, 2, 3]), $"node {id} sees three brokers");
-        }
-    }
-
-    [Fact]
-    public async Task A_fourth_node_that_is_not_listed_joins_and_holds_copies()
-    {
-        await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
-        var fourth = await cluster.StartAsync(4);
-        Assert.Equal(cluster[1].ClusterId, fourth.ClusterId);
-        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 3, 4]), "node 1 sees four brokers");
-        Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 4, "everywhere", replicationFactor: 4).ErrorCode);
-        await cluster.UntilAsync(
-            () => cluster.Describe(1, "everywhere") is { LeaderId: > 0 } led && cluster.Produce(led.LeaderId, "everywhere") == ErrorCode.None,
-            "a record is on all four");
-        await cluster.UntilAsync(() => cluster.Describe(4, "everywhere").IsrNodes.Order().SequenceEqual([1, 2, 3, 4]), "all four are in sync");
-    }
-
-    [Fact]
     public async Task A_node_whose_id_is_taken_is_refused()
     {
         await using var cluster = new InProcessCluster(1, 2, 3);
@@ -50,7 +21,7 @@ public sealed class ClusterFormationTests
         var refused = await Assert.ThrowsAsync<StartupException>(
             () => cluster.StartAsync(2, folder: "second", clusterPort: cluster.ClusterPortOf(9)));
         Assert.Contains("--node-id", refused.Message);
-        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 3]), "the others go on");
+        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 3]), () => "the others go on");
     }
 
     [Fact]
@@ -60,11 +31,11 @@ public sealed class ClusterFormationTests
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
         var downed = cluster[3];
         Cluster.Get(cluster[1].System).Down(Cluster.Get(downed.System).SelfAddress);
-        var end = await downed.Ended.WaitAsync(InProcessCluster.Patience);
+        var end = await downed.Ended.InTime();
         Assert.True(end.StartAgain, end.Reason);
         await cluster.StopAsync(3);
         await cluster.StartAsync(3);
-        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 3]), "node 1 sees three brokers again");
+        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 3]), () => "node 1 sees three brokers again");
     }
 
     [Fact]
@@ -89,12 +60,11 @@ public sealed class ClusterFormationTests
                             Cluster.Get(cluster[1].System).Down(address);
                             return GoneBrokers.IsRefusedAsync(address, TimeProvider.System).Result;
                         },
-                        InProcessCluster.Patience,
                         () => "the actor system of node 3 ends");
                 }
             },
         };
-        var end = await (await cluster.StartOnceAsync(3, logs)).Ended.WaitAsync(InProcessCluster.Patience);
+        var end = await (await cluster.StartOnceAsync(3, logs)).Ended.InTime();
         Assert.True(end.StartAgain, end.Reason);
         Assert.Contains(logs.Messages, message => message.Contains("unknown-0", StringComparison.Ordinal));
     }
@@ -107,13 +77,13 @@ public sealed class ClusterFormationTests
         var clusterId = cluster[1].ClusterId;
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "kept", replicationFactor: 3).ErrorCode);
         var leader = cluster.Describe(1, "kept").LeaderId;
-        await cluster.UntilAsync(() => cluster.Produce(leader, "kept") == ErrorCode.None, "a record is acknowledged");
+        await Wait.UntilAsync(() => cluster.Produce(leader, "kept") == ErrorCode.None, () => "a record is acknowledged");
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
         await Task.WhenAll(cluster.StartAsync(3), cluster.StartAsync(2), cluster.StartAsync(1));
         Assert.Equal([clusterId, clusterId, clusterId], new[] { 1, 2, 3 }.Select(id => cluster[id].ClusterId));
-        await cluster.UntilAsync(() => cluster.Describe(2, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, "all copies are in sync again");
-        await cluster.UntilAsync(
-            () => cluster.Produce(cluster.Describe(2, "kept").LeaderId, "kept") == ErrorCode.None, "the leader takes records again");
+        await Wait.UntilAsync(() => cluster.Describe(2, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all copies are in sync again");
+        await Wait.UntilAsync(
+            () => cluster.Produce(cluster.Describe(2, "kept").LeaderId, "kept") == ErrorCode.None, () => "the leader takes records again");
     }
 
     [Fact]
@@ -124,9 +94,9 @@ public sealed class ClusterFormationTests
         await Task.WhenAll(
             cluster.StartAsync(1, join: $"[::1]:{first},[::1]:{second}", more: ["--cluster-listen", $"[::1]:{first}"]),
             cluster.StartAsync(2, join: $"[0:0:0:0:0:0:0:1]:{first},[::1]:{second}", more: ["--cluster-listen", $"[::1]:{second}"]));
-        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2]), "node 1 sees both");
+        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2]), () => "node 1 sees both");
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 2, "kept", replicationFactor: 2).ErrorCode);
-        await cluster.UntilAsync(() => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 2 }, "both copies are in sync");
+        await Wait.UntilAsync(() => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 2 }, () => "both copies are in sync");
     }
 
     [Fact]
@@ -138,12 +108,12 @@ public sealed class ClusterFormationTests
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
         // Nobody answers at the address of the third, however often it is asked who it is.
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
-        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2]), "node 1 sees two brokers");
-        await cluster.UntilAsync(
+        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2]), () => "node 1 sees two brokers");
+        await Wait.UntilAsync(
             () => cluster.Describe(2, "kept") is { LeaderId: 1 or 2 } led && cluster.Produce(led.LeaderId, "kept") == ErrorCode.None,
-            "one of the two takes records");
+            () => "one of the two takes records");
         await cluster.StartAsync(3);
-        await cluster.UntilAsync(() => cluster.Describe(3, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, "all three are in sync");
+        await Wait.UntilAsync(() => cluster.Describe(3, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all three are in sync");
     }
 
     [Fact]
@@ -152,7 +122,7 @@ public sealed class ClusterFormationTests
         await using var cluster = new InProcessCluster(1, 2, 3);
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "kept", replicationFactor: 3).ErrorCode);
-        await cluster.UntilAsync(() => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, "all copies are in sync");
+        await Wait.UntilAsync(() => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all copies are in sync");
         // The oldest member runs the coordinator of the shards, which asks the others to keep what it decides.
         var oldest = Cluster.Get(cluster[1].System).State.Members.Order(Member.AgeOrdering).First();
         var others = new[] { 1, 2, 3 }.Where(id => cluster.ClusterPortOf(id) != oldest.Address.Port).ToList();
@@ -161,23 +131,8 @@ public sealed class ClusterFormationTests
         var forgets = new ClusterEvent.MemberRemoved(oldest.Copy(MemberStatus.Down).Copy(MemberStatus.Removed), MemberStatus.Down);
         cluster[mute].System.ActorSelection("/system/sharding/replicator").Tell(forgets);
         await cluster.StopAsync(restarted);
-        await cluster.UntilAsync(() => cluster.Describe(mute, "kept").IsrNodes.Count == 2, "the stopped one is out of sync");
+        await Wait.UntilAsync(() => cluster.Describe(mute, "kept").IsrNodes.Count == 2, () => "the stopped one is out of sync");
         await cluster.StartAsync(restarted);
-        await cluster.UntilAsync(() => cluster.Describe(restarted, "kept").IsrNodes.Count == 3, "it has its replica again");
-    }
-
-    [Fact]
-    public async Task A_node_that_stops_in_order_hands_its_leaders_over_first()
-    {
-        await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
-        Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "handed", replicationFactor: 3).ErrorCode);
-        var leader = cluster.Describe(1, "handed").LeaderId;
-        var other = leader == 1 ? 2 : 1;
-        await cluster.StopAsync(leader);
-        await cluster.UntilAsync(
-            () => cluster.Describe(other, "handed").LeaderId is var successor && successor > 0 && successor != leader
-                && cluster.Produce(successor, "handed") == ErrorCode.None,
-            "the successor takes records");
+        await Wait.UntilAsync(() => cluster.Describe(restarted, "kept").IsrNodes.Count == 3, () => "it has its replica again");
     }
 }

@@ -7,6 +7,7 @@ using Milena.Metadata.Image;
 using Milena.Metadata.Log;
 using Milena.Node;
 using Milena.Protocol;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
@@ -33,7 +34,7 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.PatientTests
 
     [Fact]
     public async Task It_asks_nobody_when_it_is_the_only_broker() =>
-        Assert.False(await _lifecycle.LeaveToOthersAsync(Timeout).WaitAsync(InProcessCluster.Patience));
+        Assert.False(await _lifecycle.LeaveToOthersAsync(Timeout).InTime());
 
     [Fact]
     public async Task It_waits_for_a_controller_that_does_not_answer_until_no_other_broker_is_left_that_could_lead()
@@ -45,7 +46,7 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.PatientTests
         var before = _askedInVain;
         await AdvanceUntilAsync("it asks again", () => _askedInVain > before + 1);
         Apply(new BrokerRegistrationChangeRecord { BrokerId = 3, BrokerEpoch = EpochOf(3), Fenced = 1 });
-        Assert.False(await leaving.WaitAsync(InProcessCluster.Patience));
+        Assert.False(await leaving.InTime());
     }
 
     [Fact]
@@ -59,17 +60,14 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.PatientTests
         Assert.True(_time.GetElapsedTime(began) >= Timeout, "It has given up too early.");
     }
 
-    private async Task AdvanceUntilAsync(string what, Func<bool> condition)
-    {
-        var began = TimeProvider.System.GetTimestamp();
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(2));
-        while (!condition())
+    private Task AdvanceUntilAsync(string what, Func<bool> condition) => Wait.UntilAsync(
+        () =>
         {
-            Assert.True(TimeProvider.System.GetElapsedTime(began) < InProcessCluster.Patience, $"Not within {InProcessCluster.Patience}: {what}");
-            _time.Advance(TimeSpan.FromMilliseconds(100));
-            await timer.WaitForNextTickAsync();
-        }
-    }
+            var holds = condition();
+            _time.Advance(holds ? TimeSpan.Zero : TimeSpan.FromMilliseconds(100));
+            return holds;
+        },
+        expected: what);
 
     private void Register(int id) => Apply(new RegisterBrokerRecord { BrokerId = id, BrokerEpoch = id, Fenced = false });
 

@@ -23,28 +23,28 @@ public sealed class EmptiedNodeTests
         await cluster.StartAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 1).ErrorCode);
         Assert.Equal(ErrorCode.None, cluster.Reassign(1, Topic, 3));
-        await cluster.UntilAsync(() => cluster.Describe(1, Topic) is { LeaderId: 3, ReplicaNodes: [3] }, "3 alone has the partition");
+        await Wait.UntilAsync(() => cluster.Describe(1, Topic) is { LeaderId: 3, ReplicaNodes: [3] }, () => "3 alone has the partition");
         // The metadata names the leader a moment before its replica takes records.
-        await cluster.UntilAsync(() => cluster.Produce(3, Topic) == ErrorCode.None, "a record is acknowledged");
+        await Wait.UntilAsync(() => cluster.Produce(3, Topic) == ErrorCode.None, () => "a record is acknowledged");
 
         await cluster.StopAsync(3);
         Directory.Delete(cluster.FolderOf(3), recursive: true);
         using var logs = new KeptLogs();
         await cluster.StartAsync(3, logs);
-        await cluster.UntilAsync(
+        await Wait.UntilAsync(
             () => logs.Messages.Any(
                 message => message.Contains($"{Topic}-0", StringComparison.Ordinal) && message.Contains("accept the loss", StringComparison.Ordinal)),
-            "it says what is to be done");
-        await cluster.UntilAsync(() => cluster.Describe(1, Topic).LeaderId == PartitionRegistration.NoLeader, "the partition has no leader");
+            () => "it says what is to be done");
+        await Wait.UntilAsync(() => cluster.Describe(1, Topic).LeaderId == PartitionRegistration.NoLeader, () => "the partition has no leader");
 
         Assert.Equal(ErrorCode.None, Elect(cluster));
-        await cluster.UntilAsync(() => cluster.Describe(3, Topic).LeaderId == 3, "3 leads the partition");
+        await Wait.UntilAsync(() => cluster.Describe(3, Topic).LeaderId == 3, () => "3 leads the partition");
         Assert.True(cluster.Fetch(3, Topic).Records.IsEmpty);
-        await cluster.UntilAsync(() => cluster.Produce(3, Topic) == ErrorCode.None, "a record is acknowledged");
+        await Wait.UntilAsync(() => cluster.Produce(3, Topic) == ErrorCode.None, () => "a record is acknowledged");
 
         await cluster.StopAsync(3);
         await cluster.StartAsync(3);
-        await cluster.UntilAsync(() => !cluster.Fetch(3, Topic).Records.IsEmpty, "3 leads the partition after a restart, and has its record");
+        await Wait.UntilAsync(() => !cluster.Fetch(3, Topic).Records.IsEmpty, () => "3 leads the partition after a restart, and has its record");
     }
 
     [Fact]
@@ -52,8 +52,8 @@ public sealed class EmptiedNodeTests
     {
         await using var cluster = new InProcessCluster(1);
         await VoteInThreeAsync(cluster);
-        await cluster.UntilAsync(
-            () => cluster[1].Health.SafeToRestart().IsSafe && cluster[3].Health.SafeToRestart().IsSafe, "each of the others can be spared");
+        await Wait.UntilAsync(
+            () => cluster[1].Health.SafeToRestart().IsSafe && cluster[3].Health.SafeToRestart().IsSafe, () => "each of the others can be spared");
         var old = cluster.VotersSeenBy(1)[2];
 
         await cluster.StopAsync(2);
@@ -62,9 +62,9 @@ public sealed class EmptiedNodeTests
         // One of the two leads the quorum, and the other has to learn it from the leader.
         foreach (var id in new[] { 1, 3 })
         {
-            await cluster.UntilAsync(
+            await Wait.UntilAsync(
                 () => cluster[id].Health.SafeToRestart().Reasons.Any(reason => reason.Contains(Uuid.ToText(old), StringComparison.Ordinal)),
-                $"node {id} is needed, and says why");
+                () => $"node {id} is needed, and says why");
         }
 
         Assert.Equal(old, cluster.VotersSeenBy(1)[2]);
@@ -81,13 +81,13 @@ public sealed class EmptiedNodeTests
         await cluster.StopAsync(2);
         Directory.Delete(cluster.FolderOf(2), recursive: true);
         await cluster.StartAsync(2);
-        await cluster.UntilAsync(() => cluster.VotersSeenBy(1) is { Count: 3 } voters && voters[2] != old, "node 2 votes with its new directory");
+        await Wait.UntilAsync(() => cluster.VotersSeenBy(1) is { Count: 3 } voters && voters[2] != old, () => "node 2 votes with its new directory");
         // What an actor logs is written a little later.
-        await cluster.UntilAsync(
+        await Wait.UntilAsync(
             () => logs.Messages.Any(message => message.Contains($"its old one, {Uuid.ToText(old)}, no longer votes", StringComparison.Ordinal)),
-            "the leader logs it");
+            () => "the leader logs it");
 
-        await cluster.UntilAsync(() => cluster[3].Health.SafeToRestart().IsSafe, "node 3 can be spared");
+        await Wait.UntilAsync(() => cluster[3].Health.SafeToRestart().IsSafe, () => "node 3 can be spared");
         await cluster.StopAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 2).ErrorCode);
     }
@@ -97,7 +97,7 @@ public sealed class EmptiedNodeTests
         logs ??= NullLoggerFactory.Instance;
         await cluster.StartAsync(1, logs);
         await Task.WhenAll(cluster.StartAsync(2, logs), cluster.StartAsync(3, logs));
-        await cluster.UntilAsync(() => cluster.VotersSeenBy(1).Count == 3, "all three vote");
+        await Wait.UntilAsync(() => cluster.VotersSeenBy(1).Count == 3, () => "all three vote");
     }
 
     private static ErrorCode Elect(InProcessCluster cluster) => cluster.Ask<ElectLeadersResponse>(1, ApiKey.ElectLeaders, 2, new ElectLeadersRequest

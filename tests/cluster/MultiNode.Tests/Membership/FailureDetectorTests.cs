@@ -5,7 +5,6 @@ using Milena.Node.Configuration;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Support;
-using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
 
@@ -79,7 +78,7 @@ public sealed class FailureDetectorTests
 
     private static NodeConfiguration Configure(string[] arguments) => NodeConfiguration.Load(CommandLine.Parse(["start", .. arguments]), []);
 
-    private static void Until(Func<bool> condition, string what) => Wait.Until(condition, InProcessCluster.Patience, () => what);
+    private static void Until(Func<bool> condition, string what) => Wait.Until(condition, () => what);
 
     private static void ProduceToAll(NodeProcess[] nodes)
     {

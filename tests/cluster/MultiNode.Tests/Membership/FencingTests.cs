@@ -5,6 +5,7 @@ using Milena.Metadata.Quorum;
 using Milena.Node.Configuration;
 using Milena.Node.Membership;
 using Milena.Protocol;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
@@ -31,7 +32,7 @@ public sealed class FencingTests
             TimeProvider.System,
             Rejoin: reason => askedAgain.TrySetException(new InvalidOperationException(reason)),
             Fail: reason => askedAgain.TrySetException(new InvalidOperationException(reason)))));
-        await askedAgain.Task.WaitAsync(InProcessCluster.Patience);
+        await askedAgain.Task.InTime();
     }
 
     private sealed class ThrowingController : ReceiveActor

@@ -6,6 +6,7 @@ using Milena.Model;
 using Milena.Node;
 using Milena.Node.Configuration;
 using Milena.Node.Membership;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
@@ -39,7 +40,7 @@ public sealed class NodeIdTests
         var again = await Task.WhenAll(
             cluster.StartAsync(1, more: Auto), cluster.StartAsync(2, more: Auto), cluster.StartAsync(3, folder: "emptied", more: joiner));
         Assert.Equal([founders[0].NodeId, founders[1].NodeId, 1002], again.Select(node => node.NodeId));
-        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 1002]), "the new broker has replaced the one at its address");
+        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 1002]), () => "the new broker has replaced the one at its address");
     }
 
     [Fact]
@@ -47,7 +48,7 @@ public sealed class NodeIdTests
     public async Task Founders_that_choose_different_feature_levels_are_refused()
     {
         await using var cluster = new InProcessCluster(1, 2);
-        using var stopping = new CancellationTokenSource(InProcessCluster.Patience);
+        using var stopping = new CancellationTokenSource(Wait.Timeout);
         Task<MilenaNode>[] starts = [Start(1, "4.1"), Start(2, "4.2")];
         var first = await Task.WhenAny(starts);
         await stopping.CancelAsync();

@@ -1,6 +1,7 @@
 using Milena.Metadata.Quorum;
 using Milena.Model;
 using Milena.Node.Membership;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
@@ -14,19 +15,19 @@ public sealed class QuorumGrowthTests
         await using var cluster = new InProcessCluster(1);
         await cluster.StartAsync(1);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "early", replicationFactor: 1).ErrorCode);
-        await cluster.UntilAsync(() => cluster.Produce(1, "early") == ErrorCode.None, "a record is acknowledged");
+        await Wait.UntilAsync(() => cluster.Produce(1, "early") == ErrorCode.None, () => "a record is acknowledged");
         await cluster.StartAsync(2);
         Assert.Equal([1], cluster.VotersSeenBy(1).Keys);
         await cluster.StartAsync(3);
-        await cluster.UntilAsync(() => cluster.VotersSeenBy(1).Keys.Order().SequenceEqual([1, 2, 3]), "all three vote");
+        await Wait.UntilAsync(() => cluster.VotersSeenBy(1).Keys.Order().SequenceEqual([1, 2, 3]), () => "all three vote");
         Assert.Equal(ErrorCode.None, cluster.Reassign(1, "early", 1, 2, 3));
-        await cluster.UntilAsync(() => cluster.Describe(2, "early").IsrNodes.Count == 3, "the record is on all three");
+        await Wait.UntilAsync(() => cluster.Describe(2, "early").IsrNodes.Count == 3, () => "the record is on all three");
 
         await cluster.StopAsync(1);
-        await cluster.UntilAsync(() => cluster.Describe(2, "early") is { LeaderId: 2 or 3 }, "another node leads");
+        await Wait.UntilAsync(() => cluster.Describe(2, "early") is { LeaderId: 2 or 3 }, () => "another node leads");
         var leader = cluster.Describe(2, "early").LeaderId;
-        await cluster.UntilAsync(() => !cluster.Fetch(leader, "early").Records.IsEmpty, "the record is read there");
-        await cluster.UntilAsync(() => cluster.Produce(leader, "early") == ErrorCode.None, "the new leader takes records");
+        await Wait.UntilAsync(() => !cluster.Fetch(leader, "early").Records.IsEmpty, () => "the record is read there");
+        await Wait.UntilAsync(() => cluster.Produce(leader, "early") == ErrorCode.None, () => "the new leader takes records");
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 3, "late", replicationFactor: 2).ErrorCode);
 
         await cluster.StartAsync(1);
@@ -121,14 +122,14 @@ public sealed class QuorumGrowthTests
         await using var cluster = new InProcessCluster(1);
         await cluster.StartAsync(1);
         await Task.WhenAll(cluster.StartAsync(2), cluster.StartAsync(3));
-        await cluster.UntilAsync(() => cluster.VotersSeenBy(1).Count == 3, "all three vote");
-        await cluster.UntilAsync(
-            () => !cluster.VotersSeenBy(1).ContainsKey(3) || cluster.RemoveVoter(askedAt: 1, 3) == ErrorCode.None, "3 does not vote any more");
+        await Wait.UntilAsync(() => cluster.VotersSeenBy(1).Count == 3, () => "all three vote");
+        await Wait.UntilAsync(
+            () => !cluster.VotersSeenBy(1).ContainsKey(3) || cluster.RemoveVoter(askedAt: 1, 3) == ErrorCode.None, () => "3 does not vote any more");
         await cluster.StopAsync(3);
         await cluster.StartAsync(3);
         // Two voters, and would 3 take part by itself, it would be before the one that comes only now.
         await cluster.StartAsync(4);
-        await cluster.UntilAsync(() => cluster.VotersSeenBy(1).Count == 3, "another node votes in its place");
+        await Wait.UntilAsync(() => cluster.VotersSeenBy(1).Count == 3, () => "another node votes in its place");
         Assert.Equal([1, 2, 4], cluster.VotersSeenBy(1).Keys.Order());
     }
 
@@ -140,7 +141,7 @@ public sealed class QuorumGrowthTests
         await cluster.StartAsync(2, more: ["--set", "controller.quorum.auto.join.enable=false"]);
         await cluster.StartAsync(3);
         await cluster.StartAsync(4);
-        await cluster.UntilAsync(() => cluster.VotersSeenBy(1).Count == 3, "three vote");
+        await Wait.UntilAsync(() => cluster.VotersSeenBy(1).Count == 3, () => "three vote");
         Assert.Equal([1, 3, 4], cluster.VotersSeenBy(1).Keys.Order());
     }
 }

@@ -17,18 +17,18 @@ namespace Milena.MultiNode.Tests.Membership;
 
 /// <summary>A node whose Akka cluster is not that of the quorum's leader, and what it can tell that by.</summary>
 [Trait("Set", "Full")]
-public sealed class SplitClusterTests : IAsyncDisposable
+public sealed class SplitClusterTests : IAsyncLifetime
 {
     private const int Leader = 1, Follower = 2, Third = 3;
-
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly ActorSystem _leader = ActorSystem.Create(NodeAddress.SystemName, QuietSystem.With());
     private readonly ActorSystem _follower = ActorSystem.Create(NodeAddress.SystemName, QuietSystem.With());
     private readonly ActorSystem _third = ActorSystem.Create(NodeAddress.SystemName, QuietSystem.With());
     private readonly TaskCompletionSource<string> _rejoins = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public async ValueTask DisposeAsync() => await Task.WhenAll(_leader.Terminate(), _follower.Terminate(), _third.Terminate());
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await Task.WhenAll(_leader.Terminate(), _follower.Terminate(), _third.Terminate());
 
     /// <remarks>
     /// It asked one to be taken into his cluster, and made its own before it was, as where who leads the quorum changes several times while all nodes
@@ -39,17 +39,17 @@ public sealed class SplitClusterTests : IAsyncDisposable
     {
         var (leader, follower) = (Cluster.Get(_leader), Cluster.Get(_follower));
         leader.Join(leader.SelfAddress);
-        Wait.Until(() => Has(leader, leader), Patience, () => "the leader has a cluster");
+        Wait.Until(() => Has(leader, leader), () => "the leader has a cluster");
         follower.Join(leader.SelfAddress);
         follower.Join(follower.SelfAddress);
         Wait.Until(
-            () => Has(leader, follower) && Has(follower, follower), Patience, () => "the follower is in the leader's cluster and in one of its own");
+            () => Has(leader, follower) && Has(follower, follower), () => "the follower is in the leader's cluster and in one of its own");
         Assert.False(Has(follower, leader));
         var self = new NodeSelf(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1));
         self.Knows(() => Following, () => true, new ControllerClient());
         _leader.ActorOf(Greeter.Props(self), Greeter.Name);
         Watch(Following, (Leader, _leader));
-        Assert.Contains("another Akka cluster", await _rejoins.Task.WaitAsync(Patience));
+        Assert.Contains("another Akka cluster", await _rejoins.Task.InTime());
     }
 
     /// <remarks>
@@ -61,7 +61,7 @@ public sealed class SplitClusterTests : IAsyncDisposable
         var follower = Cluster.Get(_follower);
         follower.Join(follower.SelfAddress);
         Watch(Following, (Leader, _leader));
-        Assert.Contains("answers nothing", await _rejoins.Task.WaitAsync(Patience));
+        Assert.Contains("answers nothing", await _rejoins.Task.InTime());
     }
 
     /// <remarks>It was away, and nobody leads the quorum yet: it may soon.</remarks>
@@ -73,7 +73,7 @@ public sealed class SplitClusterTests : IAsyncDisposable
         Quarantine(_leader);
         Quarantine(_third);
         Watch(Following with { Role = QuorumRole.Unattached, LeaderId = null, HearsLeader = false }, (Leader, _leader), (Third, _third));
-        Assert.Contains("have downed this node", await _rejoins.Task.WaitAsync(Patience));
+        Assert.Contains("have downed this node", await _rejoins.Task.InTime());
     }
 
     /// <remarks>After a cut, its connection to the other node may be silent for long.</remarks>
@@ -89,7 +89,6 @@ public sealed class SplitClusterTests : IAsyncDisposable
                 _follower.ActorSelection(new RootActorPath(Cluster.Get(_third).SelfAddress) / "user").Tell(new Identify(null));
                 return _rejoins.Task.IsCompleted;
             },
-            Patience,
             () => "the node starts again");
         Assert.True(_rejoins.Task is { IsCompletedSuccessfully: true, Result: "a node of the cluster has downed this node" });
     }
@@ -102,13 +101,13 @@ public sealed class SplitClusterTests : IAsyncDisposable
         self.Join(self.SelfAddress);
         heard.Join(self.SelfAddress);
         away.Join(self.SelfAddress);
-        Wait.Until(() => Has(self, heard) && Has(self, away), Patience, () => "the three are one cluster");
+        Wait.Until(() => Has(self, heard) && Has(self, away), () => "the three are one cluster");
         Silence(_leader);
         Silence(_third);
-        Wait.Until(() => self.State.Unreachable.Count == 2, Patience, () => "both are out of reach");
+        Wait.Until(() => self.State.Unreachable.Count == 2, () => "both are out of reach");
         var fetching = new ReplicaStatus(new ReplicaKey(Leader, Guid.Empty), IsVoter: true, 5, Following.AtMs, Following.AtMs);
         Watch(Following with { Role = QuorumRole.Leader, LeaderId = Follower, Replicas = [fetching] }, (Leader, _leader), (Third, _third));
-        Wait.Until(() => !Has(self, away), Patience, () => "the one that is away is downed");
+        Wait.Until(() => !Has(self, away), () => "the one that is away is downed");
         Assert.True(Has(self, heard));
 
         static void Silence(ActorSystem system) => ((IRemoteActorRefProvider)((ExtendedActorSystem)system).Provider).Transport.Shutdown();

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using Milena.Client;
@@ -17,12 +16,20 @@ public sealed class AlertWebhookTests
     [Fact]
     public async Task A_receiver_hears_once_that_a_group_lags_and_once_that_it_has_caught_up()
     {
-        using var receiver = new HttpListener();
-        var address = $"http://127.0.0.1:{FreePorts.One()}/";
-        receiver.Prefixes.Add(address);
-        receiver.Start();
         var heard = Channel.CreateUnbounded<JsonNode>();
-        var hearing = HearAsync(receiver, heard.Writer);
+        var requests = 0;
+        await using var receiver = await MockHttpServer.StartAsync(async context =>
+        {
+            // The first alert is refused, and then sent again.
+            if (Interlocked.Increment(ref requests) == 1)
+            {
+                context.Response.StatusCode = 503;
+                return;
+            }
+
+            heard.Writer.TryWrite((await JsonNode.ParseAsync(context.Request.Body))!);
+        });
+        var address = receiver.Address;
 
         await using (var cluster = new InProcessCluster(1))
         {
@@ -51,46 +58,36 @@ public sealed class AlertWebhookTests
                 ((string?)passed["status"], (string?)passed["id"], (string?)passed["since"]));
         }
 
-        receiver.Stop();
-        await hearing;
+        heard.Writer.Complete();
         Assert.DoesNotContain(heard.Reader.ReadAllAsync().ToBlockingEnumerable(), IsOfGroup);
     }
 
     [Fact]
     public async Task A_receiver_has_taken_an_alert_when_it_says_so_and_whatever_else_it_says()
     {
-        using var receiver = new HttpListener();
-        var address = $"http://127.0.0.1:{FreePorts.One()}/";
-        receiver.Prefixes.Add(address);
-        receiver.Start();
-        using var webhook = new AlertWebhook(new Uri(address), "cluster", nodeId: 1, InProcessCluster.Patience);
-        var sending = webhook.SendAsync(
+        long? length = null;
+        await using var receiver = await MockHttpServer.StartAsync(async context =>
+        {
+            length = context.Request.ContentLength;
+            // The response has no end.
+            await context.Response.Body.WriteAsync("ok"u8.ToArray());
+            await context.Response.Body.FlushAsync();
+            await Task.Delay(Timeout.Infinite, context.RequestAborted);
+        });
+        using var webhook = new AlertWebhook(receiver.Address, "cluster", nodeId: 1, Wait.Timeout);
+        await webhook.SendAsync(
             new Alert("one", new Finding(Danger.Warning, "It is late.", "Wait."), DateTimeOffset.UnixEpoch), CancellationToken.None);
-
-        var request = await receiver.GetContextAsync();
-        Assert.True(request.Request.ContentLength64 > 0);
-        // The answer has no end.
-        request.Response.SendChunked = true;
-        await request.Response.OutputStream.WriteAsync("ok"u8.ToArray());
-        await request.Response.OutputStream.FlushAsync();
-        await sending;
+        Assert.True(length > 0);
     }
 
     [Fact]
     public async Task The_text_of_an_alert_is_one_line_whatever_names_it_has()
     {
-        using var receiver = new HttpListener();
-        var address = $"http://127.0.0.1:{FreePorts.One()}/";
-        receiver.Prefixes.Add(address);
-        receiver.Start();
-        using var webhook = new AlertWebhook(new Uri(address), "cluster", nodeId: 1, InProcessCluster.Patience);
+        JsonNode? alert = null;
+        await using var receiver = await MockHttpServer.StartAsync(async context => alert = await JsonNode.ParseAsync(context.Request.Body));
+        using var webhook = new AlertWebhook(receiver.Address, "cluster", nodeId: 1, Wait.Timeout);
         var finding = new Finding(Danger.Warning, "The group a\r\nserious: b\u2028 is late.", "Wait.");
-        var sending = webhook.SendAsync(new Alert("one", finding, DateTimeOffset.UnixEpoch), CancellationToken.None);
-
-        var request = await receiver.GetContextAsync();
-        var alert = await JsonNode.ParseAsync(request.Request.InputStream);
-        request.Response.Close();
-        await sending;
+        await webhook.SendAsync(new Alert("one", finding, DateTimeOffset.UnixEpoch), CancellationToken.None);
         Assert.Equal(@"warning: The group a\r\nserious: b\u2028 is late. Wait.", (string?)alert!["text"]);
     }
 
@@ -106,10 +103,10 @@ public sealed class AlertWebhookTests
     /// <summary>The next alert about the group: the disk of the machine may be nearly full too.</summary>
     private static async Task<JsonNode> NextAsync(ChannelReader<JsonNode> heard)
     {
-        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         while (true)
         {
-            var alert = await heard.ReadAsync(patience.Token);
+            var alert = await heard.ReadAsync(timeout.Token);
             if (IsOfGroup(alert))
             {
                 return alert;
@@ -118,31 +115,4 @@ public sealed class AlertWebhookTests
     }
 
     private static bool IsOfGroup(JsonNode alert) => ((string?)alert["id"])!.StartsWith("LateGroups", StringComparison.Ordinal);
-
-    /// <summary>Refuses the first alert, which is then sent again.</summary>
-    private static async Task HearAsync(HttpListener receiver, ChannelWriter<JsonNode> heard)
-    {
-        var isFirst = true;
-        try
-        {
-            while (true)
-            {
-                var request = await receiver.NextRequestAsync();
-                var alert = (await JsonNode.ParseAsync(request.Request.InputStream))!;
-                if (!isFirst)
-                {
-                    heard.TryWrite(alert);
-                }
-
-                request.Response.StatusCode = isFirst ? 503 : 200;
-                request.Response.Close();
-                isFirst = false;
-            }
-        }
-        catch (Exception e) when (e is HttpListenerException or ObjectDisposedException || (e is InvalidOperationException && !receiver.IsListening))
-        {
-            // The test is over.
-            heard.Complete();
-        }
-    }
 }

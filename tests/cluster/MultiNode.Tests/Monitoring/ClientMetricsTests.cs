@@ -36,9 +36,9 @@ public sealed class ClientMetricsTests
         using (var producer = new ProducerBuilder<Null, string>(config).Build())
         {
             await producer.ProduceAsync("orders", new() { Value = "one" });
-            await cluster.UntilAsync(
+            await Wait.UntilAsync(
                 () => Page().Contains("kafka_client_producer_connection_creation_total{client_id=\"shop-1\"", StringComparison.Ordinal),
-                "librdkafka has pushed its metrics");
+                () => "librdkafka has pushed its metrics");
         }
 
         using var wire = new WireClient("127.0.0.1", cluster[1].Bound[0].Port);

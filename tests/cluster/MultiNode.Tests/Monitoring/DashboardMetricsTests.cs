@@ -23,7 +23,7 @@ public sealed class DashboardMetricsTests
         var node = await cluster.StartAsync(1, join: "", more:
         [
             "--metrics-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0",
-            "--set", $"ksql.server.command.response.timeout.ms={InProcessCluster.Patience.TotalMilliseconds}",
+            "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         ]);
         await using var client = node.CreateClient();
         cluster.CreateTopic(1, "boards", replicationFactor: 1);
@@ -50,7 +50,7 @@ public sealed class DashboardMetricsTests
         Assert.InRange(page["kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent"], 0, 0.9999);
         Assert.InRange(page["kafka_server_raftmetrics_commit_latency_avg"], 0.001, page["kafka_server_raftmetrics_commit_latency_max"]);
 
-        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        using var http = new HttpClient { Timeout = Wait.Timeout };
         await SqlAsync("CREATE STREAM boards (pieces INT) WITH (KAFKA_TOPIC='boards', VALUE_FORMAT='JSON');"
             + "CREATE STREAM large_boards AS SELECT * FROM boards WHERE pieces > 10;"
             + "INSERT INTO boards VALUES (5); INSERT INTO boards VALUES (6); INSERT INTO boards VALUES (50);");
@@ -71,7 +71,7 @@ public sealed class DashboardMetricsTests
             page.Where(one => one.Key.StartsWith($"{name}{{", StringComparison.Ordinal) && IsOfQueryThroughput(one.Key)).Sum(one => one.Value);
 
         Task UntilAsync(string what, Func<bool> holds) =>
-            Wait.UntilAsync(async () => await ReadAsync() && holds(), InProcessCluster.Patience, () => what);
+            Wait.UntilAsync(async () => await ReadAsync() && holds(), () => what);
 
         async Task<bool> ReadAsync()
         {

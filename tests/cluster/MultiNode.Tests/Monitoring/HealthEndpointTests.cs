@@ -9,6 +9,7 @@ using Milena.Node.Configuration;
 using Milena.Node.Health;
 using Milena.Protocol;
 using Milena.Settings;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Monitoring;
@@ -116,26 +117,26 @@ public sealed class HealthEndpointTests
         endpoints.Node = cluster[1].Health;
         Assert.Equal(HttpStatusCode.OK, (await AskAsync(endpoints, "health/startup")).Status);
         await UntilReadyAsync();
-        await cluster.UntilAsync(
+        await Wait.UntilAsync(
             () => cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists,
-            "there are three brokers");
-        await cluster.UntilAsync(() => IsSafe(endpoints), "all can spare node 1");
+            () => "there are three brokers");
+        await Wait.UntilAsync(() => IsSafe(endpoints), () => "all can spare node 1");
 
         // Each may have to be asked for again where the quorum elects another leader meanwhile.
-        await cluster.UntilAsync(() => IsDone(endpoints, HttpMethod.Post, isDrained: true), "it is drained");
+        await Wait.UntilAsync(() => IsDone(endpoints, HttpMethod.Post, isDrained: true), () => "it is drained");
         Assert.NotEqual(1, cluster.Describe(1, Topic).LeaderId);
         Assert.DoesNotContain(1, cluster.Describe(1, Topic).IsrNodes);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await AskAsync(endpoints, "health/ready")).Status);
-        await cluster.UntilAsync(() => IsDone(endpoints, HttpMethod.Delete, isDrained: false), "it takes part again");
+        await Wait.UntilAsync(() => IsDone(endpoints, HttpMethod.Delete, isDrained: false), () => "it takes part again");
         await UntilReadyAsync();
-        await cluster.UntilAsync(() => cluster.Describe(1, Topic).IsrNodes.Contains(1), "it is in sync again");
+        await Wait.UntilAsync(() => cluster.Describe(1, Topic).IsrNodes.Contains(1), () => "it is in sync again");
 
         await cluster.StopAsync(3);
-        await cluster.UntilAsync(() => !IsSafe(endpoints), "node 1 is needed");
+        await Wait.UntilAsync(() => !IsSafe(endpoints), () => "node 1 is needed");
         await UntilReadyAsync();
 
         Task UntilReadyAsync() =>
-            cluster.UntilAsync(() => AskAsync(endpoints, "health/ready").GetAwaiter().GetResult().Status == HttpStatusCode.OK, "it is ready");
+            Wait.UntilAsync(() => AskAsync(endpoints, "health/ready").GetAwaiter().GetResult().Status == HttpStatusCode.OK, () => "it is ready");
     }
 
     private static bool IsDone(HealthEndpoints endpoints, HttpMethod method, bool isDrained)

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Model;
 using Milena.Node.Configuration;
 using Milena.Node.Health;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
@@ -20,28 +21,28 @@ public sealed class BalancerTests
     {
         await using var cluster = new InProcessCluster(1, 2, 3);
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
-        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).Count() == 3, "there are three brokers");
+        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).Count() == 3, () => "there are three brokers");
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3, Partitions).ErrorCode);
         Set(cluster, null, "milena.balancer.enable", "true");
         Set(cluster, null, "milena.balancer.settle.ms", "500");
         Set(cluster, null, "milena.balancer.partitions.in.flight", "3");
         await using var load = new TopicUnderLoad(cluster, Topic, Partitions, askedAt: 1);
-        await cluster.UntilAsync(() => load.Acknowledged > 20, "records are acknowledged");
+        await Wait.UntilAsync(() => load.Acknowledged > 20, () => "records are acknowledged");
 
         await cluster.StartAsync(4);
-        await cluster.UntilAsync(
+        await Wait.UntilAsync(
             () => Enumerable.Range(1, 4).All(id => Held(cluster, id) == 6) && cluster.Reassignments(1).Topics.Count == 0,
-            "each node holds a fourth of 24 replicas");
+            () => "each node holds a fourth of 24 replicas");
         await UntilMoreIsAcknowledgedAsync(cluster, load);
 
         Set(cluster, 3, "milena.broker.decommission", "true");
         await using var endpoints = await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
         endpoints.Node = cluster[2].Health;
-        await cluster.UntilAsync(() => IsEmpty(endpoints, 3), "node 3 is empty");
+        await Wait.UntilAsync(() => IsEmpty(endpoints, 3), () => "node 3 is empty");
         // Node 2 has said so, and node 1 may hear of it a moment later.
-        await cluster.UntilAsync(() => Held(cluster, 3) == 0, "node 1 knows it too");
-        await cluster.UntilAsync(
-            () => Enumerable.Range(0, Partitions).All(index => !cluster.HasFolder(3, $"{Topic}-{index}")), "its replicas are deleted");
+        await Wait.UntilAsync(() => Held(cluster, 3) == 0, () => "node 1 knows it too");
+        await Wait.UntilAsync(
+            () => Enumerable.Range(0, Partitions).All(index => !cluster.HasFolder(3, $"{Topic}-{index}")), () => "its replicas are deleted");
         await UntilMoreIsAcknowledgedAsync(cluster, load);
         await cluster.StopAsync(3);
         await UntilMoreIsAcknowledgedAsync(cluster, load);
@@ -57,7 +58,7 @@ public sealed class BalancerTests
     private static Task UntilMoreIsAcknowledgedAsync(InProcessCluster cluster, TopicUnderLoad load)
     {
         var before = load.Acknowledged;
-        return cluster.UntilAsync(() => load.Acknowledged > before + 20, "more records are acknowledged");
+        return Wait.UntilAsync(() => load.Acknowledged > before + 20, () => "more records are acknowledged");
     }
 
     private static bool IsEmpty(HealthEndpoints endpoints, int id)

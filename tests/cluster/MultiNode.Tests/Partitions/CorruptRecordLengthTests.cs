@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using Milena.Client;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
@@ -13,17 +14,17 @@ public sealed class CorruptRecordLengthTests
     [Fact]
     public async Task A_record_that_announces_an_impossible_length_is_unreadable_and_reading_goes_on()
     {
-        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         await using var cluster = await InProcessCluster.StartedAsync();
         await using var client = cluster[1].CreateClient();
         cluster.CreateTopic(1, Topic, 1);
-        await client.SendAsync(Topic, "bad", new byte[] { 0x7F, 0xFF, 0xFF, 0xFF }, cancellation: patience.Token);
-        await client.SendAsync(Topic, "good", new byte[] { 0, 0, 0, 1, 7 }, cancellation: patience.Token);
+        await client.SendAsync(Topic, "bad", new byte[] { 0x7F, 0xFF, 0xFF, 0xFF }, cancellation: timeout.Token);
+        await client.SendAsync(Topic, "good", new byte[] { 0, 0, 0, 1, 7 }, cancellation: timeout.Token);
         await using var consumer = client.CreateConsumer<string, byte[]>([Topic], group: null, values: new LengthFirst());
 
-        var first = await Record.ExceptionAsync(async () => await consumer.NextAsync(patience.Token));
+        var first = await Record.ExceptionAsync(async () => await consumer.NextAsync(timeout.Token));
 
-        Assert.Equal("good", (await consumer.NextAsync(patience.Token)).Key);
+        Assert.Equal("good", (await consumer.NextAsync(timeout.Token)).Key);
         Assert.IsType<UnreadableRecordException>(first);
     }
 

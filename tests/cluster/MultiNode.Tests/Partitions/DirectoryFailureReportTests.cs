@@ -46,7 +46,7 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.PatientT
         _directories.Failed += (_, _) => _lifecycle.DirectoryFailed();
         await _lifecycle.RegisterAsync(
             new BrokerRegistrationRequest { BrokerId = 1, ClusterId = ClusterId, LogDirs = [.. _directories.OnlineIds] }, default);
-        await _lifecycle.WhenUnfencedAsync(default).WaitAsync(InProcessCluster.Patience);
+        await _lifecycle.WhenUnfencedAsync(default).InTime();
     }
 
     public async Task DisposeAsync()
@@ -112,17 +112,14 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.PatientT
             step);
     }
 
-    private async Task UntilAsync(string what, Func<bool> condition, TimeSpan step)
-    {
-        var began = TimeProvider.System.GetTimestamp();
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(2));
-        while (!condition())
+    private Task UntilAsync(string what, Func<bool> condition, TimeSpan step) => Wait.UntilAsync(
+        () =>
         {
-            Assert.True(TimeProvider.System.GetElapsedTime(began) < InProcessCluster.Patience, $"Not within {InProcessCluster.Patience}: {what}");
-            _time.Advance(step);
-            await timer.WaitForNextTickAsync();
-        }
-    }
+            var holds = condition();
+            _time.Advance(holds ? TimeSpan.Zero : step);
+            return holds;
+        },
+        expected: what);
 
     private sealed class Reach
     {

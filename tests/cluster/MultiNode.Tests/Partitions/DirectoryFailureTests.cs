@@ -1,6 +1,7 @@
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Storage;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
@@ -17,13 +18,14 @@ public sealed class DirectoryFailureTests
         await using var cluster = new InProcessCluster(1, 2, 3);
         await Task.WhenAll(Start(cluster, 1, 2), Start(cluster, 2, 2), Start(cluster, 3, 2));
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
-        await cluster.UntilAsync(() => Produce(cluster, 1), "a record is acknowledged");
+        await Wait.UntilAsync(() => Produce(cluster, 1), () => "a record is acknowledged");
         var leader = cluster.Describe(1, Topic).LeaderId;
         var other = leader == 1 ? 2 : 1;
         var replica = cluster[leader].Replicas.Find(new TopicPartition(Topic, 0))!;
         cluster[leader].Replicas.LogDirectories.DiskFailed(Path.GetDirectoryName(replica.Log.Folder)!, new IOException("Input/output error."));
-        await cluster.UntilAsync(
-            () => cluster.Describe(other, Topic).LeaderId is var led && led > 0 && led != leader && Produce(cluster, other), "another node leads");
+        await Wait.UntilAsync(
+            () => cluster.Describe(other, Topic).LeaderId is var led && led > 0 && led != leader && Produce(cluster, other),
+            () => "another node leads");
         var described = cluster.Describe(other, Topic);
         Assert.DoesNotContain(leader, described.IsrNodes);
         Assert.Equal([leader], described.OfflineReplicas);
@@ -34,7 +36,7 @@ public sealed class DirectoryFailureTests
         Assert.Equal([1, 2, 3], cluster.BrokersSeenBy(leader));
         await cluster.StopAsync(leader);
         await Start(cluster, leader, 2);
-        await cluster.UntilAsync(() => cluster.Describe(other, Topic).IsrNodes.Count == 3, "the disk is well again, and the replica in sync");
+        await Wait.UntilAsync(() => cluster.Describe(other, Topic).IsrNodes.Count == 3, () => "the disk is well again, and the replica in sync");
     }
 
     [Fact]
@@ -43,16 +45,16 @@ public sealed class DirectoryFailureTests
         await using var cluster = new InProcessCluster(1, 2, 3);
         await Task.WhenAll(Start(cluster, 1, 1), Start(cluster, 2, 1), Start(cluster, 3, 1));
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
-        await cluster.UntilAsync(() => Produce(cluster, 1), "a record is acknowledged");
+        await Wait.UntilAsync(() => Produce(cluster, 1), () => "a record is acknowledged");
         var leader = cluster.Describe(1, Topic).LeaderId;
         var other = leader == 1 ? 2 : 1;
         Assert.All([1, 2, 3], id => Assert.NotEqual(DirectoryIds.Unassigned, cluster[leader].Replicas.BrokerOf(id)!.OnlyDirectory));
         cluster[leader].Replicas.LogDirectories.DiskFailed(Path.Combine(cluster.FolderOf(leader), "1"), new IOException("Input/output error."));
-        var end = await cluster[leader].Ended.WaitAsync(InProcessCluster.Patience);
+        var end = await cluster[leader].Ended.InTime();
         Assert.False(end.StartAgain);
         Assert.Contains("the last log directory that worked, failed: Input/output error.", end.Reason);
-        await cluster.UntilAsync(() => !cluster.Describe(other, Topic).IsrNodes.Contains(leader), "the others know that it is out of sync");
-        await cluster.UntilAsync(() => Produce(cluster, other), "a record is acknowledged by the others");
+        await Wait.UntilAsync(() => !cluster.Describe(other, Topic).IsrNodes.Contains(leader), () => "the others know that it is out of sync");
+        await Wait.UntilAsync(() => Produce(cluster, other), () => "a record is acknowledged by the others");
         await cluster.StopAsync(leader);
     }
 
@@ -65,7 +67,7 @@ public sealed class DirectoryFailureTests
         await cluster.StopAsync(2);
         var failed = Path.Combine(cluster.FolderOf(3), "1");
         cluster[3].Replicas.LogDirectories.DiskFailed(failed, new IOException("Input/output error."));
-        var end = await cluster[3].Ended.WaitAsync(InProcessCluster.Patience);
+        var end = await cluster[3].Ended.InTime();
         Assert.False(end.StartAgain);
         Assert.StartsWith(
             $"The disk under {failed} failed, and the controller could not be told so within 500 ms (log.dir.failure.timeout.ms)", end.Reason);
@@ -83,7 +85,7 @@ public sealed class DirectoryFailureTests
         await Start(cluster, 1, 2);
         Assert.True(cluster[1].Replicas.LogDirectories.IsOffline(unwritable));
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 1).ErrorCode);
-        await cluster.UntilAsync(() => Produce(cluster, 1), "a record is acknowledged");
+        await Wait.UntilAsync(() => Produce(cluster, 1), () => "a record is acknowledged");
     }
 
     private static Task Start(InProcessCluster cluster, int id, int directories, params string[] more) => cluster.StartAsync(

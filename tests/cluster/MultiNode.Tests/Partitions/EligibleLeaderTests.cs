@@ -1,5 +1,6 @@
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
@@ -15,19 +16,19 @@ public sealed class EligibleLeaderTests
     {
         await using var cluster = await WithBothAwayAsync();
         await cluster.StartAsync(4, more: Two);
-        await cluster.UntilAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, "4 leads, alone in sync");
+        await Wait.UntilAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, () => "4 leads, alone in sync");
         Assert.Equal([3], cluster.DescribeFully(1, Topic).EligibleLeaderReplicas!);
         // The metadata names it a moment before it leads.
-        await cluster.UntilAsync(() => cluster.Produce(4, Topic) == ErrorCode.NotEnoughReplicas, "4 takes nothing alone");
+        await Wait.UntilAsync(() => cluster.Produce(4, Topic) == ErrorCode.NotEnoughReplicas, () => "4 takes nothing alone");
         // What was committed before the stop is read though too few are in sync.
         Assert.False(cluster.Fetch(4, Topic).Records.IsEmpty);
 
         await cluster.StartAsync(3, more: Two);
-        await cluster.UntilAsync(
-            () => cluster.DescribeFully(1, Topic) is { IsrNodes.Count: 2, EligibleLeaderReplicas.Count: 0 }, "both are in sync again");
+        await Wait.UntilAsync(
+            () => cluster.DescribeFully(1, Topic) is { IsrNodes.Count: 2, EligibleLeaderReplicas.Count: 0 }, () => "both are in sync again");
         Assert.False(cluster.Fetch(4, Topic).Records.IsEmpty);
         // The others hear of the second one from the controller, as the leader does.
-        await cluster.UntilAsync(() => cluster.Produce(4, Topic) == ErrorCode.None, "4 takes records again");
+        await Wait.UntilAsync(() => cluster.Produce(4, Topic) == ErrorCode.None, () => "4 takes records again");
     }
 
     [Fact]
@@ -37,7 +38,7 @@ public sealed class EligibleLeaderTests
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2));
         await cluster.StartInVainAsync(4, more: Two);
         await Task.WhenAll(cluster.StartAsync(1, more: Two), cluster.StartAsync(2, more: Two), cluster.StartAsync(4, more: Two));
-        await cluster.UntilAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, "4 leads, alone in sync");
+        await Wait.UntilAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, () => "4 leads, alone in sync");
     }
 
     [Fact]
@@ -46,13 +47,13 @@ public sealed class EligibleLeaderTests
         await using var cluster = await WithBothAwayAsync();
         cluster.ForgetCleanStop(4);
         var fourth = cluster.StartAsync(4, more: Two);
-        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).Contains(4), "4 is let in");
+        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).Contains(4), () => "4 is let in");
         var described = cluster.DescribeFully(1, Topic);
         Assert.Equal((PartitionRegistration.NoLeader, 0), (described.LeaderId, described.IsrNodes.Count));
         Assert.Equal([3], described.EligibleLeaderReplicas!);
 
         await Task.WhenAll(fourth, cluster.StartAsync(3, more: Two));
-        await cluster.UntilAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 }, "3 leads, and 4 follows it");
+        await Wait.UntilAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 }, () => "3 leads, and 4 follows it");
         Assert.False(cluster.Fetch(3, Topic).Records.IsEmpty);
     }
 
@@ -63,7 +64,7 @@ public sealed class EligibleLeaderTests
         cluster.ForgetCleanStop(3);
         cluster.ForgetCleanStop(4);
         await Task.WhenAll(cluster.StartAsync(3, more: Two), cluster.StartAsync(4, more: Two));
-        await cluster.UntilAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 }, "3 leads, and 4 follows it");
+        await Wait.UntilAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 }, () => "3 leads, and 4 follows it");
         Assert.False(cluster.Fetch(3, Topic).Records.IsEmpty);
     }
 
@@ -77,21 +78,21 @@ public sealed class EligibleLeaderTests
         await cluster.StartAsync(4, more: Two);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, Topic, replicationFactor: 2).ErrorCode);
         Assert.Equal(ErrorCode.None, cluster.Reassign(1, Topic, 3, 4));
-        await cluster.UntilAsync(
+        await Wait.UntilAsync(
             () => cluster.DescribeFully(1, Topic) is { LeaderId: > 0 } led && led.ReplicaNodes.Order().SequenceEqual([3, 4])
                 && cluster.Produce(led.LeaderId, Topic) == ErrorCode.None,
-            "3 and 4 have a record");
-        await cluster.UntilAsync(
+            () => "3 and 4 have a record");
+        await Wait.UntilAsync(
             () => cluster[4].Replicas.Find(new TopicPartition(Topic, 0)) is { HighWatermark: > 0 } replica
                 && replica.HighWatermark == replica.Log.LogEndOffset,
-            "4 has heard that it is committed");
+            () => "4 has heard that it is committed");
         await cluster.StopAsync(4);
-        await cluster.UntilAsync(
-            () => cluster.DescribeFully(1, Topic) is { IsrNodes: [3], EligibleLeaderReplicas: [4] }, "4 is eligible, and 3 in sync");
+        await Wait.UntilAsync(
+            () => cluster.DescribeFully(1, Topic) is { IsrNodes: [3], EligibleLeaderReplicas: [4] }, () => "4 is eligible, and 3 in sync");
         await cluster.StopAsync(3);
-        await cluster.UntilAsync(
+        await Wait.UntilAsync(
             () => cluster.DescribeFully(1, Topic) is { IsrNodes.Count: 0, EligibleLeaderReplicas.Count: 2, LastKnownElr: [3] },
-            "both are eligible, and nobody in sync");
+            () => "both are eligible, and nobody in sync");
         return cluster;
     }
 }

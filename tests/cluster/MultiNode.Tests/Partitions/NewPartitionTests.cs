@@ -1,4 +1,5 @@
 using Milena.Model;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
@@ -22,14 +23,14 @@ public sealed class NewPartitionTests
         for (var i = 0; i < 6; i++)
         {
             var topic = $"topic-{i}";
-            await cluster.UntilAsync(
+            await Wait.UntilAsync(
                 () => cluster.CreateTopic(1, topic, replicationFactor: 3).ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists,
-                "there are three brokers");
+                () => "there are three brokers");
             var (leader, error) = (0, ErrorCode.None);
-            await cluster.UntilAsync(() => (leader = cluster.Describe(1, topic).LeaderId) > 0, "it has a leader");
-            await cluster.UntilAsync(
+            await Wait.UntilAsync(() => (leader = cluster.Describe(1, topic).LeaderId) > 0, () => "it has a leader");
+            await Wait.UntilAsync(
                 () => (error = cluster.Produce(leader, topic)) is not (ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition),
-                "the leader knows that it leads");
+                () => "the leader knows that it leads");
             Assert.Equal(ErrorCode.None, error);
         }
     }

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
@@ -12,20 +13,20 @@ public sealed class RecreatedTopicFetchTests
     [Fact]
     public async Task The_consumer_reads_the_new_topic_from_its_first_record()
     {
-        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         await using var cluster = await InProcessCluster.StartedAsync(1, "--set", "auto.create.topics.enable=false");
         await using var reader = cluster[1].CreateClient();
         await FillAsync("old", 2);
         await using var consumer = reader.CreateConsumer<string, string>([Orders.Topic], group: null);
-        await consumer.NextAsync(patience.Token);
-        Assert.Equal("old 1", (await consumer.NextAsync(patience.Token)).Value);
+        await consumer.NextAsync(timeout.Token);
+        Assert.Equal("old 1", (await consumer.NextAsync(timeout.Token)).Value);
 
         consumer.Pause(Orders);
-        await reader.Admin.DeleteTopicAsync(Orders.Topic, patience.Token);
+        await reader.Admin.DeleteTopicAsync(Orders.Topic, timeout.Token);
         await FillAsync("new", 5);
         consumer.Resume(Orders);
 
-        Assert.Equal("new 0", (await consumer.NextAsync(patience.Token)).Value);
+        Assert.Equal("new 0", (await consumer.NextAsync(timeout.Token)).Value);
 
         async Task FillAsync(string name, int records)
         {
@@ -33,7 +34,7 @@ public sealed class RecreatedTopicFetchTests
             await using var writer = cluster[1].CreateClient();
             for (var number = 0; number < records; number++)
             {
-                await writer.SendAsync(Orders.Topic, "key", $"{name} {number}", cancellation: patience.Token);
+                await writer.SendAsync(Orders.Topic, "key", $"{name} {number}", cancellation: timeout.Token);
             }
         }
     }

@@ -5,7 +5,7 @@ using Akka.Configuration;
 using Akka.TestKit;
 using Akka.TestKit.Xunit2;
 using Milena.Replication;
-using Milena.Support.Nodes;
+using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Partitions;
 
@@ -35,7 +35,7 @@ public sealed class ShardAllocationTests() : TestKit(ConfigurationFactory.ParseS
                 new BrokerPinnedAllocation(cluster, _ => Interlocked.Increment(ref asked) == 1 ? null : cluster.SelfAddress),
                 PoisonPill.Instance);
             region.Tell("begin");
-            await ExpectMsgAsync("begin", InProcessCluster.Patience);
+            await ExpectMsgAsync("begin", Wait.Timeout);
         });
         Assert.True(asked > 1, "The coordinator has placed what has no place.");
     }

@@ -64,9 +64,9 @@ public sealed class TierStoreChangeTests : IDisposable
         Assert.Empty(await ProblemsAsync(node));
         await using (var client = node.CreateClient())
         {
-            using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+            using var timeout = new CancellationTokenSource(Wait.Timeout);
             var read = new List<int>();
-            await foreach (var record in client.ConsumeAsync<string, int>(Topic, group: "all", cancellation: patience.Token))
+            await foreach (var record in client.ConsumeAsync<string, int>(Topic, group: "all", cancellation: timeout.Token))
             {
                 read.Add(record.Value);
                 if (record.Value == 2)
@@ -126,11 +126,11 @@ public sealed class TierStoreChangeTests : IDisposable
     {
         await client.SendAsync(Topic, "key", value);
         var log = cluster[1].Replicas.Find(Partition)!.Log;
-        await cluster.UntilAsync(() => log.LogStartOffset == value + 1, "the record has left the disk");
+        await Wait.UntilAsync(() => log.LogStartOffset == value + 1, () => "the record has left the disk");
     }
 
     private static async Task<IEnumerable<string>> ProblemsAsync(MilenaNode node) =>
-        (await node.Health.JudgeAsync(InProcessCluster.Patience, CancellationToken.None)).Alerts
+        (await node.Health.JudgeAsync(Wait.Timeout, CancellationToken.None)).Alerts
             .Where(alert => alert.Id.StartsWith("LeftRecords", StringComparison.Ordinal))
             .Select(alert => alert.Finding.Problem);
 }

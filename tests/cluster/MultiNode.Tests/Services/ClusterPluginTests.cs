@@ -22,7 +22,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
 
     private readonly InProcessCluster _cluster = new(1);
     private readonly DirectoryInfo _feed = Directory.CreateTempSubdirectory("milena-feed-");
-    private readonly HttpClient _http = new() { Timeout = 2 * InProcessCluster.Patience };
+    private readonly HttpClient _http = new() { Timeout = 2 * Wait.Timeout };
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -112,7 +112,6 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         // The first request may find the old topic gone.
         await Wait.UntilAsync(
             async () => (await AskAsync(1, "PUT", "connector-packages/Acme.Next")).Status == HttpStatusCode.OK,
-            InProcessCluster.Patience,
             () => "a package is installed");
         await StartAsync(2);
         var kept = Shared(await UntilAsync(2, all => Shared(all).Count(one => one.Nodes.Count == 2) == 2)).Single(one => one.Id == "Acme.Kept");
@@ -180,11 +179,11 @@ public sealed class ClusterPluginTests : IAsyncLifetime
 
     private static async Task<string> FindListAsync(MilenaClient client, string text)
     {
-        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         await using var consumer = client.CreateConsumer<string, string>([HubOptions.ListTopic], group: null);
         while (true)
         {
-            foreach (var record in await consumer.NextBatchAsync(patience.Token))
+            foreach (var record in await consumer.NextBatchAsync(timeout.Token))
             {
                 if (record.Key == "list" && record.Value!.Contains(text, StringComparison.Ordinal))
                 {
@@ -250,7 +249,6 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         await Wait.UntilAsync(
             async () => (last = await AskAsync(node, "GET", "connector-packages")).Status == HttpStatusCode.OK
                 && condition(PluginPackages.Of(JsonNode.Parse(last.Body))),
-            InProcessCluster.Patience,
             () => $"node {node} has the expected packages; it says {last.Body}");
         return PluginPackages.Of(JsonNode.Parse(last.Body));
     }

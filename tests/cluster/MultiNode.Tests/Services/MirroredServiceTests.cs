@@ -97,7 +97,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await UntilNotesAsync("connectors", "in: It is stopped here. Switch lines.");
         await UntilOffsetsAsync(own, "in", "\"position\":4");
 
-        await _client.Admin.SwitchMirrorAsync(Mirror, ["lines"], now: true, InProcessCluster.Patience);
+        await _client.Admin.SwitchMirrorAsync(Mirror, ["lines"], now: true, Wait.Timeout);
         await File.AppendAllLinesAsync(from, ["3"]);
         await SendAsync(HttpMethod.Put, old, "connectors/in/resume");
         await UntilWrittenAsync(3);
@@ -109,7 +109,6 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         Task UntilWrittenAsync(long count) => Wait.UntilAsync(
             async () => (await source.Admin.ListTopicsAsync()).Any(topic => topic.Name == "lines")
                 && (await source.Admin.ListOffsetsAsync("lines", OffsetSpec.Latest))[0].Offset == count,
-            InProcessCluster.Patience,
             () => $"the source has {count} lines");
     }
 
@@ -139,7 +138,6 @@ public sealed class MirroredServiceTests : IAsyncLifetime
                 await using var client = MilenaClient.Connect(_source.BootstrapServers);
                 return (await client.Admin.DescribeGroupAsync("_confluent-ksql-default_query_CSAS_BIG_1")).Members.Count == 0;
             },
-            InProcessCluster.Patience,
             () => "the query has paused");
         await old.ExecuteAsync("INSERT INTO things VALUES (3);");
         await SwitchAsync("BIG");
@@ -155,7 +153,6 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await Wait.UntilAsync(
             async () => (await SendAsync(HttpMethod.Get, _source[1].RegistryAddress!, $"schemas/ids/{key.Body!["id"]}", succeeds: false)).Status
                 == HttpStatusCode.OK,
-            InProcessCluster.Patience,
             () => "the new schema has gone back");
     }
 
@@ -187,7 +184,6 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         string[] found = [];
         await Wait.UntilAsync(
             async () => (found = File.Exists(file) ? await File.ReadAllLinesAsync(file) : []).SequenceEqual(lines),
-            InProcessCluster.Patience,
             () => $"{file} has {string.Join(", ", found)}");
     }
 
@@ -201,14 +197,12 @@ public sealed class MirroredServiceTests : IAsyncLifetime
                 found = [.. body!.AsArray().Select(part => part!["row"]?["columns"]?.ToJsonString()).OfType<string>().Order()];
                 return found.SequenceEqual(rows);
             },
-            InProcessCluster.Patience,
             () => string.Join(", ", found));
     }
 
     private Task UntilOffsetsAsync(Uri worker, string connector, string part) => Wait.UntilAsync(
         async () => (await SendAsync(HttpMethod.Get, worker, $"connectors/{connector}/offsets")).Body!.ToJsonString()
             .Contains(part, StringComparison.Ordinal),
-        InProcessCluster.Patience,
         () => $"{connector} has the offset {part}");
 
     private async Task<List<string>> UntilNotesAsync(string kind, params string[] beginnings)
@@ -222,7 +216,6 @@ public sealed class MirroredServiceTests : IAsyncLifetime
                 return notes.Count == beginnings.Length
                     && notes.Zip(beginnings).All(one => one.First.StartsWith(one.Second, StringComparison.Ordinal));
             },
-            InProcessCluster.Patience,
             () => string.Join('\n', [error, .. notes]));
         return notes;
     }
@@ -233,10 +226,10 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         (settings["bootstrap.servers"], settings["topics"], settings["switch.quiet.ms"]) = (_source.BootstrapServers, topics, "1");
         var chosen = await _client.Admin.StartMirrorAsync(Mirror, settings);
         await Wait.UntilAsync(
-            async () => (await _client.Admin.DescribeMirrorsAsync(Mirror))[0].Topics.Count == chosen.Count, InProcessCluster.Patience, () => topics);
+            async () => (await _client.Admin.DescribeMirrorsAsync(Mirror))[0].Topics.Count == chosen.Count, () => topics);
     }
 
-    private Task SwitchAsync(string topic) => _client.Admin.SwitchMirrorAsync(Mirror, [topic], now: false, InProcessCluster.Patience);
+    private Task SwitchAsync(string topic) => _client.Admin.SwitchMirrorAsync(Mirror, [topic], now: false, Wait.Timeout);
 
     private async Task<(HttpStatusCode Status, JsonNode? Body)> SendAsync(
         HttpMethod method, Uri service, string path, JsonNode? body = null, bool succeeds = true)

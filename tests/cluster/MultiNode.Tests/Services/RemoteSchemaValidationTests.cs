@@ -3,6 +3,7 @@ using System.Net.Http.Json;
 using Milena.Client;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Services;
@@ -23,7 +24,7 @@ public sealed class RemoteSchemaValidationTests
             cluster.StartAsync(1, more: ["--registry-listen", "127.0.0.1:0", .. alone]),
             cluster.StartAsync(2, more: alone),
             cluster.StartAsync(3, more: alone));
-        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).Count() == 3, "all nodes know each other");
+        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).Count() == 3, () => "all nodes know each other");
         Create(cluster, "_schemas", on: 3, new() { Name = "cleanup.policy", Value = "compact" });
         Create(cluster, Topic, on: 2, new() { Name = "confluent.value.schema.validation", Value = "true" });
 
@@ -51,9 +52,9 @@ public sealed class RemoteSchemaValidationTests
         await cluster.StopAsync(3);
         Assert.Equal(ErrorCode.None, cluster.Produce(2, Topic, batch: Batch(known)));
         // Until its connection has heard that node 3 is away, the leader takes what it has read for all that there is.
-        await cluster.UntilAsync(() => cluster.Produce(2, Topic, batch: Batch(99999)) == ErrorCode.NotEnoughReplicas, "the producer has to wait");
+        await Wait.UntilAsync(() => cluster.Produce(2, Topic, batch: Batch(99999)) == ErrorCode.NotEnoughReplicas, () => "the producer has to wait");
         await cluster.StartAsync(3);
-        await cluster.UntilAsync(() => cluster.Produce(2, Topic, batch: Batch(99999)) == ErrorCode.InvalidRecord, "the schemas can be read again");
+        await Wait.UntilAsync(() => cluster.Produce(2, Topic, batch: Batch(99999)) == ErrorCode.InvalidRecord, () => "the schemas can be read again");
     }
 
     private static void Create(InProcessCluster cluster, string topic, int on, CreateTopicsRequest.CreatableTopicConfig config) => Assert.Equal(ErrorCode.None, cluster.CreateTopic(
@@ -70,7 +71,7 @@ public sealed class RemoteSchemaValidationTests
     private static async Task<int> RegisterAsync(InProcessCluster cluster, string schema)
     {
         using var http = new HttpClient();
-        await cluster.UntilAsync(() => IsCompatibilityOff(cluster, http), "the registry takes its setting");
+        await Wait.UntilAsync(() => IsCompatibilityOff(cluster, http), () => "the registry takes its setting");
         return await RegisteredSchemas.AddAsync(http, cluster, $"/subjects/{Topic}-value/versions", new { schema });
     }
 

@@ -20,14 +20,14 @@ public sealed class SqlRestartTests
         "--set", "offsets.topic.num.partitions=1",
         "--set", "transaction.state.log.num.partitions=1",
         "--set", "ksql.streams.processing.guarantee=exactly_once_v2",
-        "--set", $"ksql.server.command.response.timeout.ms={InProcessCluster.Patience.TotalMilliseconds}",
+        "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
     ];
 
     [Fact]
     public async Task Each_node_takes_the_place_of_its_old_member_and_records_count_once()
     {
         await using var cluster = new InProcessCluster(Nodes);
-        using var http = new HttpClient { Timeout = InProcessCluster.Patience };
+        using var http = new HttpClient { Timeout = Wait.Timeout };
         await Task.WhenAll(Nodes.Select(id => cluster.StartAsync(id, more: Settings)));
         using var created = await PostAsync("/ksql", """
             CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='parts', VALUE_FORMAT='JSON', PARTITIONS=3, REPLICAS=3);
@@ -55,7 +55,6 @@ public sealed class SqlRestartTests
                     members = (await client.Admin.DescribeGroupsAsync([Group])).Values.GetValueOrDefault(Group)?.Members ?? [];
                     return members.Count(member => !old.Contains(member.Id)) == Nodes.Length;
                 },
-                InProcessCluster.Patience,
                 () => $"all nodes are members: {string.Join(", ", members)}");
             return members;
         }
@@ -71,7 +70,6 @@ public sealed class SqlRestartTests
                     using var answer = await PostAsync("/query", "SELECT * FROM counts;");
                     return (rows = await answer.Content.ReadAsStringAsync()).Contains($"""["RED",{count}]""", StringComparison.Ordinal);
                 },
-                InProcessCluster.Patience,
                 () => $"RED is counted {count} times: {rows}");
         }
     }

@@ -8,12 +8,10 @@ namespace Milena.MultiNode.Tests.Startup;
 [Trait("Set", "Full")]
 public sealed class DemoTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
-
     [Fact]
     public async Task Shows_data_that_flows_and_leaves_nothing_behind()
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         string[] options =
         [
             "--listen", "--cluster-listen", "--quorum-listen", "--registry-listen", "--rest-listen", "--connect-listen", "--sql-listen",
@@ -30,7 +28,7 @@ public sealed class DemoTests
             while (lines.LastOrDefault()?.Contains("Ctrl+C", StringComparison.Ordinal) != true)
             {
                 lines.Add(
-                    await demo.StandardOutput.ReadLineAsync(patience.Token)
+                    await demo.StandardOutput.ReadLineAsync(timeout.Token)
                         ?? throw new InvalidOperationException($"The demo has ended: {string.Join('\n', lines)}"));
             }
 
@@ -42,15 +40,15 @@ public sealed class DemoTests
             foreach (var result in new[] { "widgets_red", "widgets_by_line", "warm_sensors", "orders_by_city", "widgets_damp" })
             {
                 Assert.Single(
-                    await sql.QueryAsync($"SELECT * FROM {(SqlStatement)result} EMIT CHANGES LIMIT 1", patience.Token).ToListAsync(patience.Token));
+                    await sql.QueryAsync($"SELECT * FROM {(SqlStatement)result} EMIT CHANGES LIMIT 1", timeout.Token).ToListAsync(timeout.Token));
             }
 
             using (var kill = Process.Start("kill", ["-TERM", $"{demo.Id}"]))
             {
-                await kill.WaitForExitAsync(patience.Token);
+                await kill.WaitForExitAsync(timeout.Token);
             }
 
-            await demo.WaitForExitAsync(patience.Token);
+            await demo.WaitForExitAsync(timeout.Token);
             Assert.Equal((0, false), (demo.ExitCode, Directory.Exists(folder)));
         }
         finally

@@ -55,11 +55,10 @@ public sealed class DurabilitySettingsTests
         await Wait.UntilAsync(
             async () =>
             {
-                var status = await cluster[1].Health.JudgeAsync(InProcessCluster.Patience, CancellationToken.None);
+                var status = await cluster[1].Health.JudgeAsync(Wait.Timeout, CancellationToken.None);
                 alerts = string.Join('\n', status.Alerts.Select(alert => alert.Finding));
                 return alerts.Contains("orders-0", StringComparison.Ordinal);
             },
-            InProcessCluster.Patience,
             () => $"an alert about orders-0: {alerts}");
         Assert.Contains("serious: Broker 1 cannot read the records of orders-0 at offsets 1 to 1", alerts, StringComparison.Ordinal);
         Assert.Contains("milena.repair.accept-loss=orders-0", alerts, StringComparison.Ordinal);

@@ -7,7 +7,6 @@ using Milena.Node;
 using Milena.Node.Configuration;
 using Milena.Protocol;
 using Milena.Support;
-using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Startup;
 
@@ -103,7 +102,7 @@ public sealed class DynamicConfigTests : IAsyncLifetime
         Assert.Contains(kept.Messages, message => message.EndsWith("by 7 threads", StringComparison.Ordinal));
         AwaitAdvertised("localhost:19092");
         Assert.Equal(ErrorCode.None, Alter(Broker, (Map, null), ("listeners", null), ("advertised.listeners", null)).ErrorCode);
-        Wait.Until(() => Registered("OLD") == $"127.0.0.1:{oldPort}", InProcessCluster.Patience, () => "the configured listener is back");
+        Wait.Until(() => Registered("OLD") == $"127.0.0.1:{oldPort}", () => "the configured listener is back");
 
         async Task<MilenaNode> StartAsync() => _node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, CancellationToken.None);
 
@@ -125,7 +124,7 @@ public sealed class DynamicConfigTests : IAsyncLifetime
 
         void AwaitAdvertised(string address)
         {
-            Wait.Until(() => Registered("NEW") == address, InProcessCluster.Patience, () => $"{address} is registered");
+            Wait.Until(() => Registered("NEW") == address, () => $"{address} is registered");
             using var client = new WireClient("127.0.0.1", newPort);
             var told = Assert.Single(((MetadataResponse)client.Ask(ApiKey.Metadata, 12, new MetadataRequest())!).Brokers);
             Assert.Equal(address, $"{told.Host}:{told.Port}");

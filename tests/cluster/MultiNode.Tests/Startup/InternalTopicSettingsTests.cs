@@ -22,7 +22,7 @@ public sealed class InternalTopicSettingsTests
             "log.retention.bytes=1",
         ];
         using var logs = new KeptLogs();
-        using var patience = new CancellationTokenSource(InProcessCluster.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         await using var cluster = new InProcessCluster(1);
         var node = await cluster.StartAsync(1, logs, more: [.. settings.SelectMany(setting => new[] { "--set", setting })]);
         Assert.Equal(ErrorCode.None, cluster.FindCoordinator(1, "jobs").ErrorCode);
@@ -32,10 +32,10 @@ public sealed class InternalTopicSettingsTests
         // A share group writes to the offsets topic and to its own.
         await using var client = node.CreateClient();
         cluster.CreateTopic(1, "jobs", 1);
-        await client.Admin.AlterConfigAsync(ConfigResource.Group("jobs"), "share.auto.offset.reset", "earliest", patience.Token);
-        await client.SendAsync("jobs", "key", "job", cancellation: patience.Token);
+        await client.Admin.AlterConfigAsync(ConfigResource.Group("jobs"), "share.auto.offset.reset", "earliest", timeout.Token);
+        await client.SendAsync("jobs", "key", "job", cancellation: timeout.Token);
         await using var consumer = client.CreateShareConsumer<string, string>(["jobs"], "jobs");
-        Assert.Equal("job", (await consumer.NextAsync(patience.Token)).Value);
+        Assert.Equal("job", (await consumer.NextAsync(timeout.Token)).Value);
         Assert.Equal("-1", cluster.SettingOf(1, TopicNames.ShareGroupState, "retention.bytes"));
         Assert.Contains("The setting offsets.topic.segment.bytes is 1048576 instead of 1000: no topic has smaller segments", logs.Messages);
     }

@@ -3,7 +3,6 @@ using Microsoft.Extensions.Time.Testing;
 using Milena.Node.Configuration;
 using Milena.Node.Services;
 using Milena.Support;
-using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Startup;
 
@@ -97,8 +96,8 @@ public sealed class ServiceListTests
         await services.StartAsync(default);
         var stopping = services.StopAsync();
         Assert.Equal("stop replicas", _calls[^1]);
-        _time.Advance(Service.Patience);
-        await stopping.WaitAsync(InProcessCluster.Patience);
+        _time.Advance(Service.StopLimit);
+        await stopping.InTime();
         Assert.Equal("stop disks", _calls[^1]);
         Assert.StartsWith("The service replicas did not stop within", Assert.Single(logs.Messages));
     }
@@ -116,11 +115,11 @@ public sealed class ServiceListTests
 
     private sealed record Service(string Name, params string[] Needs) : INodeService
     {
-        public static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+        public static readonly TimeSpan StopLimit = TimeSpan.FromMinutes(1);
 
         public IReadOnlyList<string> After => Needs;
 
-        public TimeSpan StopTimeout => Patience;
+        public TimeSpan StopTimeout => StopLimit;
 
         public string? Problem { get; init; }
 

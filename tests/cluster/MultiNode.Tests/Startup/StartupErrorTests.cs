@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Node;
 using Milena.Node.Configuration;
 using Milena.Node.Membership;
@@ -20,7 +21,7 @@ public sealed class StartupErrorTests
         var misled = Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, join: string.Join(',', two)));
         var other = Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(2));
         // Whoever hears of the other first ends; the one that is left goes on waiting.
-        var refused = await await Task.WhenAny(misled, other).WaitAsync(InProcessCluster.Patience);
+        var refused = await await Task.WhenAny(misled, other).InTime();
         Assert.Contains("Write the same list at every node", refused.Message);
         Assert.Contains(string.Join(',', two.Order(StringComparer.Ordinal)), refused.Message);
     }
@@ -39,7 +40,7 @@ public sealed class StartupErrorTests
         Assert.Contains(
             $"milena: This node's data belongs to the cluster {strange}, and the nodes in --join to another one, {cluster[1].ClusterId}", error);
         Assert.Equal(2, exitCode);
-        await cluster.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2]), "the others go on");
+        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2]), () => "the others go on");
     }
 
     [Fact]
@@ -138,7 +139,7 @@ public sealed class StartupErrorTests
     }
 
     /// <summary>A clock by which a pause lasts until something has happened, and no time limit is ever over.</summary>
-    private sealed class PausesUntil(Task happened) : TimeProvider
+    private sealed class PausesUntil(Task happened) : FakeTimeProvider
     {
         private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
 
