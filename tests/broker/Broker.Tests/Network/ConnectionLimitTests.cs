@@ -24,7 +24,7 @@ public sealed class ConnectionLimitTests
 
         for (var id = 1; id <= 20; id++)
         {
-            await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+            await server.Dispatcher.ArrivalsAsync(1);
             // One more than the limit may have been started: it is the one that found the queue full; and one is with the writer.
             Assert.InRange(server.Dispatcher.Count, id, id + 3);
             server.Dispatcher.Answer(id, new MetadataResponse());
@@ -42,10 +42,10 @@ public sealed class ConnectionLimitTests
             client.Send(ApiKey.Metadata, MetadataVersion, id, AnyRequest);
         }
 
-        await server.Dispatcher.ArrivalsAsync(2, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(2);
         Assert.Equal(2 * FrameBytes, server.Budget.Held);
         server.Dispatcher.Answer(1, new MetadataResponse());
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Answer(2, new MetadataResponse());
         server.Dispatcher.Answer(3, new MetadataResponse());
         for (var id = 1; id <= 3; id++)
@@ -55,6 +55,7 @@ public sealed class ConnectionLimitTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_thousand_clients_may_come_before_the_first_one_is_accepted()
     {
         await using var server = await Server.StartAsync(open: false);
@@ -156,7 +157,7 @@ public sealed class ConnectionLimitTests
         using var client = server.Connect();
         using var other = server.Connect();
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         var end = server.Time.GetUtcNow().AddSeconds(5);
         server.Dispatcher[1].Context.Connection.PauseUntil(end);
         server.Dispatcher.Answer(1, new MetadataResponse());
@@ -167,14 +168,12 @@ public sealed class ConnectionLimitTests
             await IsServedAsync(other);
         }
 
-        using var patience = new CancellationTokenSource(RawClient.Patience);
-        while (!server.Dispatcher.HasParked(2))
+        await Wait.UntilAsync(() =>
         {
-            Assert.False(patience.IsCancellationRequested, "the request is still kept back");
-            server.Time.Advance(TimeSpan.FromMilliseconds(100));
-            await Task.Delay(5);
-        }
-
+            var isParked = server.Dispatcher.HasParked(2);
+            server.Time.Advance(TimeSpan.FromMilliseconds(isParked ? 0 : 250));
+            return isParked;
+        });
         Assert.InRange(server.Time.GetUtcNow(), end, DateTimeOffset.MaxValue);
         server.Dispatcher.Answer(2, new MetadataResponse());
         Assert.Equal(2, await client.ReadCorrelationIdAsync());
@@ -211,7 +210,7 @@ public sealed class ConnectionLimitTests
         using var waiting = server.Connect();
         await IsServedAsync(silent);
         waiting.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         await server.PassUntilAsync(silent.ClosedAsync("ten silent minutes"), TimeSpan.FromMinutes(11));
         server.Dispatcher.Answer(1, new MetadataResponse());
         Assert.Equal(1, await waiting.ReadCorrelationIdAsync());
@@ -234,7 +233,7 @@ public sealed class ConnectionLimitTests
         await using var server = await Server.StartAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMinutes(10) });
         using var client = server.Connect();
         client.Send(ApiKey.Fetch, 11, 1, new FetchRequest());
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Answer(1, LogOnDisk.Answer(new Watched(log.Read(0), showsFile: true)));
         for (var i = 0; i < 3; i++)
         {
@@ -243,10 +242,10 @@ public sealed class ConnectionLimitTests
         }
 
         Assert.Equal(1, server.Quota.Total);
-        using var patience = new CancellationTokenSource(RawClient.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         while (server.Quota.Total > 0)
         {
-            Assert.False(patience.IsCancellationRequested, "the connection is still there");
+            Assert.False(timeout.IsCancellationRequested, "the connection is still there");
             // Time only counts once the answer has filled what the system keeps for the client.
             server.Time.Advance(TimeSpan.FromMinutes(1));
             await Task.Yield();
@@ -259,12 +258,12 @@ public sealed class ConnectionLimitTests
         var server = await Server.StartAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         var stopped = server.DisposeAsync().AsTask();
         await client.ClosedAsync("the server stops");
         Assert.False(stopped.IsCompleted);
         server.Dispatcher.Answer(1, new MetadataResponse());
-        await stopped.WaitAsync(RawClient.Patience);
+        await stopped.InTime();
         Assert.Equal(0, server.Budget.Held);
     }
 
@@ -277,17 +276,17 @@ public sealed class ConnectionLimitTests
         // With an answer to another one before it: the writer may not have come to the request yet when the server stops, and names the last that it
         // had.
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Answer(1, new MetadataResponse());
         Assert.Equal(1, await client.ReadCorrelationIdAsync());
         client.Send(ApiKey.Metadata, MetadataVersion, 2, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         var stopped = server.DisposeAsync().AsTask();
         await client.ClosedAsync("the server stops");
-        using var patience = new CancellationTokenSource(RawClient.Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         while (!stopped.IsCompleted)
         {
-            Assert.False(patience.IsCancellationRequested, "the server has not stopped");
+            Assert.False(timeout.IsCancellationRequested, "the server has not stopped");
             // Time only counts once it is waited for.
             server.Time.Advance(TimeSpan.FromSeconds(1));
             await Task.Yield();

@@ -22,7 +22,7 @@ public sealed class FramingTests
         }
 
         // All three are in work at once: a fetch that waits holds up nobody's produce.
-        await server.Dispatcher.ArrivalsAsync(3, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(3);
         server.Dispatcher.Answer(3, new MetadataResponse());
         server.Dispatcher.Answer(2, new MetadataResponse());
         server.Dispatcher.Answer(1, new MetadataResponse());
@@ -44,10 +44,10 @@ public sealed class FramingTests
             .. RawClient.Frame(ApiKey.OffsetCommit, 8, 3, new OffsetCommitRequest()),
             .. RawClient.Frame(ApiKey.Metadata, MetadataVersion, 4, AnyRequest),
         ]);
-        await server.Dispatcher.ArrivalsAsync(2, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(2);
         server.Dispatcher.Answer(2, new MetadataResponse());
         server.Dispatcher.Answer(1, new MetadataResponse());
-        await server.Dispatcher.ArrivalsAsync(2, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(2);
         Assert.Equal(0, server.Dispatcher[3].UnansweredBefore);
         Assert.Equal(1, server.Dispatcher[4].UnansweredBefore);
         server.Dispatcher.Answer(3, new OffsetCommitResponse());
@@ -64,7 +64,7 @@ public sealed class FramingTests
         await using var server = await Server.StartAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Fetch, 12, 1, new FetchRequest());
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         var connection = server.Dispatcher[1].Context.Connection;
         var (woken, other) = (0, 0);
         using var watch = connection.OnHurry(() => woken++);
@@ -75,10 +75,10 @@ public sealed class FramingTests
 
         Assert.Equal((1, 1, 1), (connection.Hurries, woken, other));
         client.Send(ApiKey.Fetch, 12, 2, new FetchRequest());
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         Assert.Equal((1, 1), (connection.Hurries, woken));
         client.Send(ApiKey.Metadata, MetadataVersion, 3, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         Assert.Equal((2, 2, 1), (connection.Hurries, woken, other));
         for (var id = 1; id <= 3; id++)
         {
@@ -93,7 +93,7 @@ public sealed class FramingTests
         using var client = server.Connect();
         client.Send(ApiKey.Produce, 9, 1, new ProduceRequest { Acks = 0 });
         client.Send(ApiKey.Metadata, MetadataVersion, 2, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(2, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(2);
         server.Dispatcher.Answer(1, null);
         server.Dispatcher.Answer(2, new MetadataResponse());
         Assert.Equal(2, await client.ReadCorrelationIdAsync());
@@ -109,7 +109,7 @@ public sealed class FramingTests
             client.Send(ApiKey.Metadata, MetadataVersion, id, AnyRequest);
         }
 
-        await server.Dispatcher.ArrivalsAsync(3, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(3);
         server.Dispatcher[2].Context.ClosesBecause = "of the test";
         server.Dispatcher.Answer(3, new MetadataResponse());
         server.Dispatcher.Answer(2, new MetadataResponse());
@@ -166,7 +166,7 @@ public sealed class FramingTests
         other.Send(ApiKey.ApiVersions, 0, 5, new ApiVersionsRequest());
         Assert.Equal(5, await other.ReadCorrelationIdAsync());
         // What the other's request holds is given back when its answer has been sent, which the client may have read by then.
-        Wait.Until(() => server.Budget.Held == 0, RawClient.Patience, () => $"nothing is held, and not {server.Budget.Held} bytes");
+        Wait.Until(() => server.Budget.Held == 0, () => $"nothing is held, and not {server.Budget.Held} bytes");
     }
 
     /// <summary>As librdkafka 2.16 asks for all topics: it reserves four bytes for the list, and one is enough to say that there is none.</summary>
@@ -176,7 +176,7 @@ public sealed class FramingTests
         await using var server = await Server.StartAsync();
         using var client = server.Connect();
         client.Send(Longer(RawClient.Frame(ApiKey.Metadata, 13, 3, new MetadataRequest { Topics = null })));
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         Assert.Null(((MetadataRequest)server.Dispatcher[3].Request).Topics);
         server.Dispatcher.Answer(3, new MetadataResponse());
         Assert.Equal(3, await client.ReadCorrelationIdAsync());
@@ -202,7 +202,7 @@ public sealed class FramingTests
         using var client = server.Connect();
         using var other = server.Connect();
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Fail(1, new InvalidOperationException("a bug"));
         await client.ClosedAsync("a bug");
         other.Send(ApiKey.ApiVersions, 0, 5, new ApiVersionsRequest());
@@ -217,11 +217,11 @@ public sealed class FramingTests
         using (var client = server.Connect())
         {
             client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
-            await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+            await server.Dispatcher.ArrivalsAsync(1);
             server.Dispatcher[1].Context.Connection.Closed.Register(closed.SetResult);
         }
 
-        await closed.Task.WaitAsync(RawClient.Patience);
+        await closed.Task.InTime();
         server.Dispatcher.Answer(1, new MetadataResponse());
     }
 

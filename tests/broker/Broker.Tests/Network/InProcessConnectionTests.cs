@@ -11,8 +11,6 @@ namespace Milena.Broker.Tests.Network;
 /// <summary>Clients in the node's own process.</summary>
 public sealed class InProcessConnectionTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly ParkingDispatcher _node = new();
     private readonly InProcessListener _listener;
     private IBrokerConnection _connection = null!;
@@ -41,7 +39,7 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
         Assert.Equal(1, _node.Count);
         _node.Answer(1, new HeartbeatResponse());
         await heartbeat;
-        await _node.ArrivalsAsync(3, Patience);
+        await _node.ArrivalsAsync(3);
         Assert.Equal(0, _node[2].UnansweredBefore);
         Assert.Equal(1, _node[3].UnansweredBefore);
         _node.Answer(3, new HeartbeatResponse());
@@ -55,7 +53,7 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
     [InlineData(ApiKey.JoinGroup)]
     public async Task What_waits_for_others_holds_nothing_up(ApiKey waiting)
     {
-        var parked = _connection.AskAsync<FetchResponse>(waiting, new FetchRequest(), Patience, default);
+        var parked = _connection.AskAsync<FetchResponse>(waiting, new FetchRequest(), Wait.Timeout, default);
         var commit = AskAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, new OffsetCommitRequest());
         Assert.Equal(1, _node[2].UnansweredBefore);
         _node.Answer(2, new OffsetCommitResponse());
@@ -110,7 +108,7 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
         Assert.False(_connection.IsClosed);
         var records = new Disposed();
         _node.Answer(1, new FetchResponse { Responses = [new() { Partitions = [new() { Records = new Records(records) }] }] });
-        await records.Task.WaitAsync(Patience);
+        await records.Task.InTime();
     }
 
     [Fact]
@@ -122,7 +120,7 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
         _listener.Dispose();
         await Assert.ThrowsAsync<IOException>(() => heartbeat);
         await Assert.ThrowsAsync<IOException>(() => waiting);
-        await Assert.ThrowsAsync<IOException>(() => told.WaitAsync(Patience));
+        await Assert.ThrowsAsync<IOException>(() => told.InTime());
         Assert.True(_connection.IsClosed);
         await Assert.ThrowsAsync<IOException>(() => AskAsync<HeartbeatResponse>(ApiKey.Heartbeat, new HeartbeatRequest()));
         await Assert.ThrowsAsync<IOException>(ConnectAsync);
@@ -135,16 +133,16 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
         var produce = _connection.TellAsync(ApiKey.Produce, new ProduceRequest { Acks = 0 }, default);
         _node.Fail(2, new CloseConnectionException("produce was refused"));
         Assert.Contains(
-            "produce was refused", (await Assert.ThrowsAsync<IOException>(() => produce.WaitAsync(Patience))).Message, StringComparison.Ordinal);
+            "produce was refused", (await Assert.ThrowsAsync<IOException>(() => produce.InTime())).Message, StringComparison.Ordinal);
         Assert.True(_connection.IsClosed);
         _node.Answer(1, new FetchResponse());
         await fetch;
     }
 
-    private Task<IBrokerConnection> ConnectAsync() => new InProcessCarrier(_listener).ConnectAsync("localhost", 9092, "test", Patience, default);
+    private Task<IBrokerConnection> ConnectAsync() => new InProcessCarrier(_listener).ConnectAsync("localhost", 9092, "test", Wait.Timeout, default);
 
     private Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request)
-        where T : IResponseMessage => _connection.AskAsync<T>(key, request, Patience, default);
+        where T : IResponseMessage => _connection.AskAsync<T>(key, request, Wait.Timeout, default);
 
     /// <summary>Records whose reader is done with them when the task completes.</summary>
     private sealed class Disposed : TaskCompletionSource, IRecordsSource

@@ -14,14 +14,14 @@ public sealed class LargeBufferTests
         using var client = server.Connect();
         var request = new ProduceRequest { TopicData = [new() { Name = "t", PartitionData = [new() { Records = new Records(new byte[9 << 20]) }] }] };
         client.Send(ApiKey.Produce, version: 9, correlationId: 1, request);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         var buffer = TakeBuffer((ProduceRequest)server.Dispatcher[1].Request);
 
         server.Dispatcher.Answer(1, new ProduceResponse());
         await client.ReadCorrelationIdAsync();
-        Wait.Until(() => server.Budget.Held == 0, RawClient.Patience, () => "the request is done with");
+        Wait.Until(() => server.Budget.Held == 0, () => "the request is done with");
 
-        // Less patience than usual: .NET's shared pool too lets go of an array, after half a minute or more.
+        // Less timeout than usual: .NET's shared pool too lets go of an array, after half a minute or more.
         Wait.Until(() => IsCollected(buffer), TimeSpan.FromSeconds(10), () => "the garbage collector takes the buffer");
     }
 

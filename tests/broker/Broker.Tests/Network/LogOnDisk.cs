@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Protocol;
 using Milena.Storage;
 using Milena.Support;
@@ -7,7 +8,7 @@ namespace Milena.Broker.Tests.Network;
 /// <summary>A partition's log in a folder of its own, with records that differ from place to place.</summary>
 internal sealed class LogOnDisk : IDiskErrorSink, IDisposable
 {
-    private readonly ManualTime _time = new();
+    private readonly FakeTimeProvider _time = TestClock.Create();
 
     public LogOnDisk(int batches, int batchBytes, int segmentBytes, int seed = 1)
     {

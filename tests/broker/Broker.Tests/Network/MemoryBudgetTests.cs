@@ -18,15 +18,15 @@ public sealed class MemoryBudgetTests
         await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = 64 * MiB });
         var clients = Enumerable.Range(0, 6).Select(_ => server.Connect()).ToList();
         clients.ForEach(client => client.Send((byte[])[.. RawClient.Size(20 * MiB), 0, 0, 0, (byte)ProduceVersion, 0, 0, 0, 1]));
-        Wait.Until(() => server.Budget.Held >= clients.Count * 4096, RawClient.Patience, () => "all have been heard");
+        Wait.Until(() => server.Budget.Held >= clients.Count * 4096, () => "all have been heard");
         using var honest = server.Connect();
         honest.Send(Produce);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         clients.ForEach(client => client.Dispose());
         server.Dispatcher.Answer(1, new ProduceResponse());
         Assert.Equal(1, await honest.ReadCorrelationIdAsync());
         await server.RoomAsync(1);
-        Wait.Until(() => server.Budget.Held == 0, RawClient.Patience, () => $"nothing is held, and not {server.Budget.Held} bytes");
+        Wait.Until(() => server.Budget.Held == 0, () => $"nothing is held, and not {server.Budget.Held} bytes");
     }
 
     [Fact]
@@ -37,7 +37,7 @@ public sealed class MemoryBudgetTests
         slow.ForEach(client => client.Send(Produce[..100_000]));
         using var quick = server.Connect();
         quick.Send(Produce);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Answer(1, new ProduceResponse());
         Assert.Equal(1, await quick.ReadCorrelationIdAsync());
         slow.ForEach(client => client.Dispose());
@@ -51,7 +51,7 @@ public sealed class MemoryBudgetTests
             .Select(id => (Client: server.Connect(), Bytes: RawClient.Frame(ApiKey.Produce, ProduceVersion, id, Of(new byte[3 * MiB])))).ToList();
         // What the server does not read yet may be more than the system keeps for a connection: then sending waits.
         var halves = uploads.ConvertAll(upload => Task.Run(() => upload.Client.Send(upload.Bytes[..(MiB + (MiB / 2))])));
-        Wait.Until(() => server.Budget.Held >= 4 * MiB, RawClient.Patience, () => "the memory is full");
+        Wait.Until(() => server.Budget.Held >= 4 * MiB, () => "the memory is full");
         var rest = uploads.Zip(halves, async (upload, half) =>
         {
             await half;
@@ -60,7 +60,7 @@ public sealed class MemoryBudgetTests
         var answered = new HashSet<int>();
         while (answered.Count < uploads.Count)
         {
-            await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+            await server.Dispatcher.ArrivalsAsync(1);
             Assert.InRange(server.Budget.Held, 1, (4 * MiB) + Produce.Length);
             var arrived = Enumerable.Range(0, uploads.Count).First(id => server.Dispatcher.HasParked(id) && !answered.Contains(id));
             answered.Add(arrived);
@@ -81,13 +81,13 @@ public sealed class MemoryBudgetTests
         await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = 4 * MiB, MaxIdle = Timeout.InfiniteTimeSpan });
         using var withholding = server.Connect();
         withholding.Send([.. RawClient.Size(6 * MiB), .. Produce[sizeof(int)..], .. new byte[MiB + (MiB / 2)]]);
-        Wait.Until(() => server.Budget.Held >= 4 * MiB, RawClient.Patience, () => "the memory is full");
+        Wait.Until(() => server.Budget.Held >= 4 * MiB, () => "the memory is full");
         server.Time.Advance(TimeSpan.FromMinutes(1));
         using var other = server.Connect();
         other.Send(Produce);
-        Wait.Until(() => server.Budget.IsShort, RawClient.Patience, () => "the second request waits");
+        Wait.Until(() => server.Budget.IsShort, () => "the second request waits");
         await server.PassUntilAsync(withholding.ClosedAsync("eleven seconds in which nothing came"), TimeSpan.FromSeconds(11));
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Answer(1, new ProduceResponse());
         Assert.Equal(1, await other.ReadCorrelationIdAsync());
     }
@@ -99,18 +99,18 @@ public sealed class MemoryBudgetTests
         using var first = server.Connect();
         using var second = server.Connect();
         first.Send(Produce);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         second.Send(RawClient.Frame(ApiKey.Produce, ProduceVersion, 2, Of(new byte[MiB])));
-        Wait.Until(() => server.Budget.IsShort, RawClient.Patience, () => "the second producer waits");
+        Wait.Until(() => server.Budget.IsShort, () => "the second producer waits");
 
         using var follower = server.Connect();
         follower.Send(ApiKey.Fetch, 12, 3, new FetchRequest());
         // With this one a follower ends the wait of its own fetch.
         follower.Send(ApiKey.Produce, ProduceVersion, 4, new ProduceRequest { Acks = 0 });
         follower.Send(ApiKey.Heartbeat, 4, 5, new HeartbeatRequest { GroupId = "g", MemberId = "m" });
-        await server.Dispatcher.ArrivalsAsync(3, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(3);
         server.Dispatcher.Answer(1, new ProduceResponse());
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         for (var id = 2; id <= 5; id++)
         {
             server.Dispatcher.Answer(id, id == 4 ? null : new ProduceResponse());
@@ -125,7 +125,7 @@ public sealed class MemoryBudgetTests
         await using var server = await Server.StartAsync();
         using var client = server.Connect();
         client.Send(Produce);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         var context = server.Dispatcher[1].Context;
         using (context.HoldBytes())
         {

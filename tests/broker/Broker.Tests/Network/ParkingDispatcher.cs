@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Milena.Network;
 using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Broker.Tests.Network;
 
@@ -58,11 +59,11 @@ internal sealed class ParkingDispatcher : IRequestDispatcher
         new ApiVersionsResponse { ErrorCode = Model.ErrorCode.UnsupportedVersion, ApiKeys = [new() { ApiKey = 18, MaxVersion = 4 }] };
 
     /// <summary>Waits until that many more requests have come.</summary>
-    public async Task ArrivalsAsync(int count, TimeSpan patience)
+    public async Task ArrivalsAsync(int count)
     {
         for (var i = 0; i < count; i++)
         {
-            Assert.True(await _arrived.WaitAsync(patience), $"request {i + 1} of {count} did not come within {patience}");
+            Assert.True(await _arrived.WaitAsync(Wait.Timeout), $"request {i + 1} of {count} did not come within {Wait.Timeout}");
         }
     }
 

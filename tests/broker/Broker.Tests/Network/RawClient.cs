@@ -9,8 +9,6 @@ namespace Milena.Broker.Tests.Network;
 /// <param name="secured">What lies over the client's own stream; null for nothing.</param>
 internal sealed class RawClient(TcpClient client, Stream? secured = null) : IDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly Stream _stream = secured ?? client.GetStream();
 
     public void Send(params byte[] bytes) => _stream.Write(bytes);
@@ -30,9 +28,9 @@ internal sealed class RawClient(TcpClient client, Stream? secured = null) : IDis
 
     public async Task<byte[]> ReadAsync(int count)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         var bytes = new byte[count];
-        await _stream.ReadExactlyAsync(bytes, patience.Token);
+        await _stream.ReadExactlyAsync(bytes, timeout.Token);
         return bytes;
     }
 
@@ -48,10 +46,10 @@ internal sealed class RawClient(TcpClient client, Stream? secured = null) : IDis
     /// <returns>Bytes that came before the server closed.</returns>
     public async Task<long> ReadToEndAsync()
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         var buffer = new byte[64 * 1024];
         var count = 0L;
-        while (await _stream.ReadAsync(buffer, patience.Token) is var read and > 0)
+        while (await _stream.ReadAsync(buffer, timeout.Token) is var read and > 0)
         {
             count += read;
         }
@@ -73,10 +71,10 @@ internal sealed class RawClient(TcpClient client, Stream? secured = null) : IDis
     /// <summary>Waits until the server has closed, in order or by a reset, and fails when it answers instead.</summary>
     public async Task ClosedAsync(string why)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         try
         {
-            Assert.True(await _stream.ReadAsync(new byte[1], patience.Token) == 0, $"{why}: there was an answer");
+            Assert.True(await _stream.ReadAsync(new byte[1], timeout.Token) == 0, $"{why}: there was an answer");
         }
         catch (IOException e) when (e.InnerException is SocketException)
         {
@@ -84,7 +82,7 @@ internal sealed class RawClient(TcpClient client, Stream? secured = null) : IDis
         }
         catch (OperationCanceledException)
         {
-            Assert.Fail($"{why}: the connection is still open after {Patience}");
+            Assert.Fail($"{why}: the connection is still open after {Wait.Timeout}");
         }
     }
 

@@ -18,6 +18,7 @@ public sealed class RecordsWriterTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Set", "Full")]
     public async Task Answers_hold_the_bytes_of_their_segments_in_order_whichever_way_they_go(bool fromFile)
     {
         using var log = new LogOnDisk(batches: 200, batchBytes: 30_000, segmentBytes: 1_000_000);
@@ -34,7 +35,7 @@ public sealed class RecordsWriterTests
             client.Send(ApiKey.Fetch, FetchVersion, id, AnyRequest);
         }
 
-        await server.Dispatcher.ArrivalsAsync(answers.Length, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(answers.Length);
         var sources = answers.Select(answer => answer.Select(part => new Watched(log.Read(part.Offset, part.MaxBytes), fromFile)).ToArray())
             .ToArray();
         for (var id = answers.Length - 1; id >= 0; id--)
@@ -83,6 +84,7 @@ public sealed class RecordsWriterTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Set", "Full")]
     public async Task A_client_that_is_reset_in_the_middle_of_its_records_lets_go_of_everything(bool fromFile)
     {
         using var log = Large();
@@ -106,6 +108,7 @@ public sealed class RecordsWriterTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Set", "Full")]
     public async Task A_segment_that_retention_deletes_meanwhile_still_arrives_whole(bool fromFile)
     {
         using var log = Large();
@@ -156,7 +159,7 @@ public sealed class RecordsWriterTests
         using var client = server.Connect();
         client.Send(ApiKey.Metadata, 12, 1, new MetadataRequest { Topics = [] });
         client.Send(ApiKey.Produce, 9, 2, new ProduceRequest { Acks = 0 });
-        await server.Dispatcher.ArrivalsAsync(2, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(2);
         server.Dispatcher.Fail(2, new CloseConnectionException("refused"));
         server.Dispatcher.Answer(1, new MetadataResponse());
         Assert.Equal(1, await client.ReadCorrelationIdAsync());
@@ -178,7 +181,7 @@ public sealed class RecordsWriterTests
                 .. RawClient.Frame(ApiKey.Produce, 9, 2, large),
                 .. RawClient.Frame(ApiKey.Metadata, 12, 3, new MetadataRequest { Topics = null })
             ]);
-        await server.Dispatcher.ArrivalsAsync(3, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(3);
         var arrived = (ProduceRequest)server.Dispatcher[2].Request;
         Assert.True(arrived.TopicData[0].PartitionData[0].Records.Memory.Span.SequenceEqual(records));
         Assert.Null(((MetadataRequest)server.Dispatcher[3].Request).Topics);
@@ -197,7 +200,7 @@ public sealed class RecordsWriterTests
     private static async Task FetchAsync(Server server, RawClient client, int id, IRecordsSource records)
     {
         client.Send(ApiKey.Fetch, FetchVersion, id, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Answer(id, LogOnDisk.Answer(records));
     }
 

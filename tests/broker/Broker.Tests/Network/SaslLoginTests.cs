@@ -26,7 +26,7 @@ public sealed class SaslLoginTests
         Assert.Equal(1, await client.ReadCorrelationIdAsync());
         Assert.Equal(ErrorCode.None, (await LogInAsync(client, 2, "alice", "secret")).ErrorCode);
         client.Send(ApiKey.Metadata, MetadataVersion, 4, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         Assert.Equal(Principal.User("alice"), server.Dispatcher[4].Context.Connection.Principal);
         server.Dispatcher.Answer(4, new MetadataResponse());
         Assert.Equal(4, await client.ReadCorrelationIdAsync());
@@ -53,12 +53,7 @@ public sealed class SaslLoginTests
             using var client = server.Connect();
             var begun = server.Time.GetUtcNow();
             var login = LogInAsync(client, 1, user, "wrong");
-            while (!login.IsCompleted)
-            {
-                server.Time.Advance(TimeSpan.FromMilliseconds(1));
-                await Task.WhenAny(login, Task.Delay(1));
-            }
-
+            await server.PassUntilAsync(login, TimeSpan.FromMilliseconds(2));
             Assert.True(server.Time.GetUtcNow() - begun >= TimeSpan.FromMilliseconds(100));
             Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await login).ErrorCode);
             answers.Add((await login).ErrorMessage);
@@ -99,7 +94,7 @@ public sealed class SaslLoginTests
         Assert.Equal(60_000, (await LogInAsync(client, 3, "alice", "secret")).SessionLifetimeMs);
         server.Time.Advance(TimeSpan.FromSeconds(50));
         client.Send(ApiKey.Metadata, MetadataVersion, 5, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Answer(5, new MetadataResponse());
         Assert.Equal(5, await client.ReadCorrelationIdAsync());
         server.Time.Advance(TimeSpan.FromSeconds(10));
@@ -131,11 +126,12 @@ public sealed class SaslLoginTests
         using var other = server.Connect();
         other.Send(RawClient.Size((512 * 1024) + 1));
         await other.ClosedAsync("more than a login needs");
-        Assert.True(Wait.TryUntil(() => server.Budget.Held > 0, RawClient.Patience), "the first request has not begun");
+        await Wait.UntilAsync(() => server.Budget.Held > 0);
         Assert.InRange(server.Budget.Held, 1, 8 * 1024);
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task Whatever_comes_before_a_login_costs_only_its_connection()
     {
         const int Connections = 300;

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Milena.Network;
 using Milena.Storage;
+using Milena.Support;
 using Milena.Wire;
 
 namespace Milena.Broker.Tests.Network;
@@ -60,8 +61,8 @@ internal sealed class Server : IAsyncDisposable
     /// <summary>As <see cref="Connect"/>, without a thread that waits.</summary>
     public async Task<RawClient> ConnectAsync()
     {
-        var client = new TcpClient { NoDelay = true, SendTimeout = (int)RawClient.Patience.TotalMilliseconds };
-        await client.ConnectAsync(_listener.EndPoint).WaitAsync(RawClient.Patience);
+        var client = new TcpClient { NoDelay = true, SendTimeout = (int)Wait.Timeout.TotalMilliseconds };
+        await client.ConnectAsync(_listener.EndPoint).InTime();
         return new RawClient(client);
     }
 
@@ -69,31 +70,23 @@ internal sealed class Server : IAsyncDisposable
     /// <exception cref="IOException">One side does not accept the other.</exception>
     public async Task<RawClient> ConnectAsync(TlsOptions options)
     {
-        var client = new TcpClient { NoDelay = true, SendTimeout = (int)RawClient.Patience.TotalMilliseconds };
-        await client.ConnectAsync(_listener.EndPoint).WaitAsync(RawClient.Patience);
+        var client = new TcpClient { NoDelay = true, SendTimeout = (int)Wait.Timeout.TotalMilliseconds };
+        await client.ConnectAsync(_listener.EndPoint).InTime();
         return new RawClient(
             client,
             await ClientTls.OpenAsync(client.GetStream(), "localhost", new CertificateStores(options, TimeProvider.System), CancellationToken.None)
-                .WaitAsync(RawClient.Patience));
+                .InTime());
     }
 
     public RawClient Connect()
     {
-        var client = new TcpClient { NoDelay = true, SendTimeout = (int)RawClient.Patience.TotalMilliseconds };
+        var client = new TcpClient { NoDelay = true, SendTimeout = (int)Wait.Timeout.TotalMilliseconds };
         client.Connect(_listener.EndPoint);
         return new RawClient(client);
     }
 
     /// <summary>Waits until no more connections are left: the server learns of a closed one a moment after its client has closed it.</summary>
-    public async Task RoomAsync(int connections)
-    {
-        using var patience = new CancellationTokenSource(RawClient.Patience);
-        while (Quota.Total > connections)
-        {
-            Assert.False(patience.IsCancellationRequested, $"{Quota.Total} connections are still counted");
-            await Task.Delay(1);
-        }
-    }
+    public Task RoomAsync(int connections) => Wait.UntilAsync(() => Quota.Total <= connections, () => $"{Quota.Total} connections are still counted");
 
     /// <summary>Lets time pass until something has happened: the server may not have begun to count when the first step is over.</summary>
     public async Task PassUntilAsync(Task happened, TimeSpan step)
@@ -111,7 +104,7 @@ internal sealed class Server : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         var stopped = _listener.DisposeAsync().AsTask();
-        if (await Task.WhenAny(stopped, Task.Delay(RawClient.Patience)) != stopped)
+        if (await Task.WhenAny(stopped, Task.Delay(Wait.Timeout)) != stopped)
         {
             while (!stopped.IsCompleted)
             {

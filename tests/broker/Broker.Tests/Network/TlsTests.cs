@@ -31,7 +31,7 @@ public sealed class TlsTests : IDisposable
         using var client = await server.ConnectAsync(Trusting);
         (long Offset, int MaxBytes)[] parts = [(0, int.MaxValue), (5, 100), (60, 128 * 1024), (150, 700_001), (398, 1)];
         client.Send(ApiKey.Fetch, FetchVersion, 7, new FetchRequest());
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Answer(7, LogOnDisk.Answer([.. parts.Select(part => new Watched(log.Read(part.Offset, part.MaxBytes), showsFile: true))]));
         var frame = await client.ReadFrameAsync();
         Assert.True(ApiCatalog.TryReadResponse((short)ApiKey.Fetch, FetchVersion, frame.AsMemory(sizeof(int)), out var answer));
@@ -51,7 +51,7 @@ public sealed class TlsTests : IDisposable
             var sent = new byte[id % 2 == 0 ? 3_000_000 : 10];
             random.NextBytes(sent);
             client.Send(ApiKey.JoinGroup, 5, id, Joining(sent));
-            await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+            await server.Dispatcher.ArrivalsAsync(1);
             Assert.Equal(sent, ((JoinGroupRequest)server.Dispatcher[id].Request).Protocols[0].Metadata.ToArray());
             server.Dispatcher.Answer(id, new JoinGroupResponse());
             Assert.Equal(id, await client.ReadCorrelationIdAsync());
@@ -190,7 +190,7 @@ public sealed class TlsTests : IDisposable
     {
         using var client = await server.ConnectAsync(Trusting with { KeyStoreFile = file });
         client.Send(ApiKey.Metadata, MetadataVersion, id, AnyRequest);
-        await server.Dispatcher.ArrivalsAsync(1, RawClient.Patience);
+        await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Answer(id, new MetadataResponse());
         return server.Dispatcher[id].Context.Connection.Principal.ToString();
     }

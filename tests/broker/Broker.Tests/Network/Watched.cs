@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Win32.SafeHandles;
 using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Broker.Tests.Network;
 
@@ -36,11 +37,11 @@ internal sealed class Watched(IRecordsSource inner, bool showsFile) : IRecordsSo
     {
         try
         {
-            await _disposed.Task.WaitAsync(RawClient.Patience);
+            await _disposed.Task.InTime();
         }
         catch (TimeoutException)
         {
-            Assert.Fail($"The records were not let go of within {RawClient.Patience}");
+            Assert.Fail($"The records were not let go of within {Wait.Timeout}");
         }
     }
 

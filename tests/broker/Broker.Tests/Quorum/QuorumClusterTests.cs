@@ -5,6 +5,7 @@ using Milena.Metadata.Quorum;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Storage;
+using Milena.Support;
 using Xunit.Abstractions;
 
 namespace Milena.Broker.Tests.Quorum;
@@ -12,7 +13,6 @@ namespace Milena.Broker.Tests.Quorum;
 /// <summary>Whole replicas in one process: real disks, ports on the loopback.</summary>
 public sealed class QuorumClusterTests : IAsyncLifetime
 {
-    private readonly TimeSpan _patience = TimeSpan.FromMinutes(2);
     private readonly ITestOutputHelper _output;
     private readonly string _root = Directory.CreateTempSubdirectory("milena-quorum-").FullName;
     private readonly QuorumNode[] _nodes;
@@ -38,6 +38,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task Three_replicas_elect_a_leader_and_hear_of_the_same_decisions()
     {
         Start(_nodes);
@@ -89,6 +90,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task All_killed_at_once_come_back_with_everything()
     {
         Start(_nodes);
@@ -110,6 +112,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_minority_decides_nothing()
     {
         foreach (var node in _nodes)
@@ -161,6 +164,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_leader_describes_its_voters_and_observers_and_others_refuse()
     {
         Start(_nodes);
@@ -170,21 +174,12 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         var before = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         await leader.AppendAsync("topic");
         var request = new DescribeQuorumRequest { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }] };
-        DescribeQuorumResponse.PartitionData? described = null;
         var end = leader.Log!.EndOffset;
-        for (var patience = Stopwatch.StartNew(); ;)
-        {
-            described = Assert.IsType<DescribeQuorumResponse>(
-                await observer.Transport.SendAsync(leader.Voter.Peer, request, _patience)).Topics[0].Partitions[0];
-            if (described.Observers.Count == 1
-                && described.CurrentVoters.Concat(described.Observers).All(one => one.LogEndOffset == end && one.LastCaughtUpTimestamp >= before))
-            {
-                break;
-            }
-
-            Assert.True(patience.Elapsed < _patience, $"Waited {_patience} for four replicas that caught up with offset {end}; got {described.CurrentVoters.Count} and {described.Observers.Count}.");
-        }
-
+        var described = await Wait.UntilAsync(
+            async () => Assert.IsType<DescribeQuorumResponse>(await observer.Transport.SendAsync(leader.Voter.Peer, request, Wait.Timeout))
+                .Topics[0].Partitions[0],
+            quorum => quorum.Observers.Count == 1 && quorum.CurrentVoters.Concat(quorum.Observers)
+                .All(replica => replica.LogEndOffset == end && replica.LastCaughtUpTimestamp >= before));
         Assert.Equal((leader.Id, leader.LeadsInEpoch, end), (described.LeaderId, described.LeaderEpoch, described.HighWatermark));
         Assert.Equal(
             _nodes.Select(node => node.Voter.Key), described.CurrentVoters.Select(one => new ReplicaKey(one.ReplicaId, one.ReplicaDirectoryId)));
@@ -210,14 +205,14 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         foreach (var node in _nodes.Append(newcomer))
         {
             var described = await node.Log!.AskLeaderAsync<DescribeQuorumResponse>(
-                new DescribeQuorumRequest { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }] }, _patience);
+                new DescribeQuorumRequest { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }] }, Wait.Timeout);
             Assert.Equal(leader.Id, described.Topics[0].Partitions[0].LeaderId);
         }
 
-        Assert.Equal(ErrorCode.None, (await newcomer.Log!.AskLeaderAsync<AddRaftVoterResponse>(Add(newcomer), _patience)).ErrorCode);
+        Assert.Equal(ErrorCode.None, (await newcomer.Log!.AskLeaderAsync<AddRaftVoterResponse>(Add(newcomer), Wait.Timeout)).ErrorCode);
         await QuorumNode.Until(() => newcomer.Log.Status.IsVoter, "the newcomer to hear that it votes");
         var removal = new RemoveRaftVoterRequest { ClusterId = null, VoterId = 4, VoterDirectoryId = newcomer.Voter.Key.DirectoryId };
-        Assert.Equal(ErrorCode.None, (await newcomer.Log.AskLeaderAsync<RemoveRaftVoterResponse>(removal, _patience)).ErrorCode);
+        Assert.Equal(ErrorCode.None, (await newcomer.Log.AskLeaderAsync<RemoveRaftVoterResponse>(removal, Wait.Timeout)).ErrorCode);
         await QuorumNode.Until(() => !newcomer.Log.Status.IsVoter, "the newcomer to hear that it votes no more");
     }
 
@@ -226,7 +221,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     {
         _nodes[0].Start(_first);
         await Assert.ThrowsAsync<NotControllerException>(
-            () => _nodes[0].Log!.AskLeaderAsync<DescribeQuorumResponse>(new DescribeQuorumRequest(), _patience));
+            () => _nodes[0].Log!.AskLeaderAsync<DescribeQuorumResponse>(new DescribeQuorumRequest(), Wait.Timeout));
     }
 
     [Fact]
@@ -237,7 +232,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         await leader.AppendAsync("topic");
         var nobody = new QuorumNode(4, _root);
         await nobody.DisposeAsync();
-        var answer = await leader.Log!.AskLeaderAsync<AddRaftVoterResponse>(Add(nobody), _patience);
+        var answer = await leader.Log!.AskLeaderAsync<AddRaftVoterResponse>(Add(nobody), Wait.Timeout);
         Assert.Equal(ErrorCode.RequestTimedOut, answer.ErrorCode);
         Assert.StartsWith("Nobody answers at ", answer.ErrorMessage);
     }
@@ -263,13 +258,14 @@ public sealed class QuorumClusterTests : IAsyncLifetime
                         }
                     ]
                 },
-                _patience);
+                Wait.Timeout);
             Assert.All(described.Topics.Single().Partitions, partition => Assert.Equal(ErrorCode.UnknownTopicOrPartition, partition.ErrorCode));
             Assert.Equal((partitions.Length, 0), (described.Topics[0].Partitions.Count, described.Nodes.Count));
         }
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_leader_that_is_removed_leaves_the_others_to_lead()
     {
         foreach (var node in _nodes)

@@ -17,7 +17,7 @@ public sealed class QuorumLogTests : IDiskErrorSink
     private readonly FaultyDisk _disk = new();
     private readonly List<Exception> _failures = [];
 
-    private LogEnvironment Environment => new(_disk, new ManualTime(), new Random(1), this);
+    private LogEnvironment Environment => new(_disk, TestClock.Create(), new Random(1), this);
 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => _failures.Add(error);
 
@@ -105,7 +105,7 @@ public sealed class QuorumLogTests : IDiskErrorSink
         for (var seed = 0; seed < 300; seed++)
         {
             var (disk, random) = (new FaultyDisk(), new Random(seed));
-            var environment = new LogEnvironment(disk, new ManualTime(), random, this);
+            var environment = new LogEnvironment(disk, TestClock.Create(), random, this);
             var settings = new MetadataLogSettings { SegmentBytes = 200 };
             var id = new SnapshotId(6, 5);
             var log = QuorumLog.Open(Directory, false, environment, settings);

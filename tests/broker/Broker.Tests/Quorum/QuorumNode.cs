@@ -14,7 +14,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
 {
     /// <summary>
     /// A pause of the machine is no reason for an election: who leads goes on, until its process is seen to be gone or gives up. A vote that ends
-    /// without a winner is repeated after the same time, which is far below the patience of the tests.
+    /// without a winner is repeated after the same time, which is far below the timeout of the tests.
     /// </summary>
     public static readonly QuorumSettings Steady = new()
     {
@@ -23,8 +23,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
         VoterChangeMaxMs = 600_000,
     };
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
+    private readonly ConcurrentDictionary<string, TaskCompletionSource> _awaited = new();
     private readonly string _directory;
     private bool _wasClean = true;
 
@@ -91,30 +90,15 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
         await Log!.DisposeAsync();
     }
 
-    /// <returns>The offset of the record, once it is decided here.</returns>
-    public async Task AppendAsync(string topic)
+    /// <summary>Completes when the record is committed and applied here.</summary>
+    public Task AppendAsync(string topic)
     {
+        var applied = _awaited[topic] = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Log!.Append(LeadsInEpoch, [new TopicRecord { Name = topic, TopicId = Guid.NewGuid() }]);
-        await Until(() => Topics.Contains(topic), $"topic {topic} to be decided at node {Id}");
+        return applied.Task.InTime($"node {Id} applies the topic {topic}");
     }
 
-    /// <summary>Polls, because what it waits for has no event of its own to await.</summary>
-    public static async Task Until(Func<bool> holds, string what, TimeSpan? patience = null)
-    {
-        using var timeout = new CancellationTokenSource(patience ?? Patience);
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        while (!holds())
-        {
-            try
-            {
-                await timer.WaitForNextTickAsync(timeout.Token);
-            }
-            catch (OperationCanceledException)
-            {
-                Assert.Fail($"Waited {patience ?? Patience} for {what}.");
-            }
-        }
-    }
+    public static Task Until(Func<bool> holds, string what) => Wait.UntilAsync(holds, expected: what);
 
     /// <summary>The one that all of them follow: while one does not, it may yet elect another.</summary>
     public static async Task<QuorumNode> LeaderAsync(params QuorumNode[] nodes)
@@ -141,6 +125,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
         foreach (var topic in records.OfType<TopicRecord>())
         {
             Topics.Enqueue(topic.Name);
+            _awaited.GetValueOrDefault(topic.Name)?.TrySetResult();
         }
     }
 

@@ -47,6 +47,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Set", "Full")]
     public void A_sole_voter_starts_with_all_its_records_or_refuses_and_changes_nothing(bool hasSnapshot)
     {
         var refusals = 0;
@@ -205,7 +206,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     }
 
     private QuorumLog Open(FaultyDisk disk) => QuorumLog.Open(
-        Directory, wasCleanShutdown: false, new LogEnvironment(disk, new ManualTime(), new Random(1), this), new() { MaxRetentionBytes = 0 });
+        Directory, wasCleanShutdown: false, new LogEnvironment(disk, TestClock.Create(), new Random(1), this), new() { MaxRetentionBytes = 0 });
 
     private static byte[] BatchAt(long offset) => MachineFixture.Batch(offset, epoch: 1 + (int)(offset / 4), records: 2);
 

@@ -32,6 +32,7 @@ public sealed class QuorumRepairTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_voter_that_lost_its_folder_elects_no_lagging_voter_and_copies_the_log_when_the_intact_one_returns()
     {
         var (leader, damaged, lagging) = await CommitWithoutOneAsync();
@@ -48,6 +49,7 @@ public sealed class QuorumRepairTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_leader_that_finds_damage_while_it_serves_stops_and_is_repaired_by_the_next_leader()
     {
         var (leader, _, lagging) = await CommitWithoutOneAsync();

@@ -9,8 +9,6 @@ namespace Milena.Broker.Tests.Quorum;
 
 public sealed class QuorumTransportTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly TcpQuorumTransport _server = TcpQuorumTransport.Bind(new IPEndPoint(IPAddress.Loopback, FreePorts.One()), TimeProvider.System);
     private readonly TcpQuorumTransport _client = TcpQuorumTransport.Bind(new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System);
 
@@ -32,7 +30,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
                 Task.FromResult<IResponseMessage?>(MachineFixture.Voted(((VoteRequest)request).Topics[0].Partitions[0].ReplicaEpoch, granted: true)));
         for (var epoch = 1; epoch < 20; epoch++)
         {
-            var answer = await _client.SendAsync(Server, MachineFixture.Vote(2, epoch), Patience);
+            var answer = await _client.SendAsync(Server, MachineFixture.Vote(2, epoch), Wait.Timeout);
             Assert.Equal(epoch, Assert.IsType<VoteResponse>(answer).Topics[0].Partitions[0].LeaderEpoch);
         }
     }
@@ -43,8 +41,8 @@ public sealed class QuorumTransportTests : IAsyncLifetime
         var parked = new TaskCompletionSource<IResponseMessage?>();
         _server.Serve(
             (request, _) => request is FetchRequest ? parked.Task : Task.FromResult<IResponseMessage?>(MachineFixture.Voted(1, granted: true)));
-        var fetch = _client.SendAsync(Server, MachineFixture.Fetch(2, 1, 0, 0), Patience);
-        Assert.IsType<VoteResponse>(await _client.SendAsync(Server, MachineFixture.Vote(2, 1), Patience));
+        var fetch = _client.SendAsync(Server, MachineFixture.Fetch(2, 1, 0, 0), Wait.Timeout);
+        Assert.IsType<VoteResponse>(await _client.SendAsync(Server, MachineFixture.Vote(2, 1), Wait.Timeout));
         Assert.False(fetch.IsCompleted);
         parked.SetResult(MachineFixture.Fetched(1, 1, 5));
         Assert.Equal(5, Assert.IsType<FetchResponse>(await fetch).Responses[0].Partitions[0].HighWatermark);
@@ -57,7 +55,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
         var server = Server;
         Assert.Null(await _client.SendAsync(server, MachineFixture.Vote(2, 1), TimeSpan.FromMilliseconds(50)));
         await _server.DisposeAsync();
-        Assert.Null(await _client.SendAsync(server, MachineFixture.Vote(2, 1), Patience));
+        Assert.Null(await _client.SendAsync(server, MachineFixture.Vote(2, 1), Wait.Timeout));
     }
 
     [Theory]
@@ -72,7 +70,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
         using var hostile = new TcpClient("127.0.0.1", _server.Port);
         await hostile.GetStream().WriteAsync(bytes);
         Assert.True(await ClosedAsync(hostile), "the connection is still open");
-        Assert.NotNull(await _client.SendAsync(Server, MachineFixture.Vote(2, 1), Patience));
+        Assert.NotNull(await _client.SendAsync(Server, MachineFixture.Vote(2, 1), Wait.Timeout));
     }
 
     [Fact]
@@ -80,7 +78,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     {
         _server.Serve((request, _) => Task.FromResult<IResponseMessage?>(new MachineFixture().Ask<ApiVersionsResponse>(request)));
         var answer = Assert.IsType<ApiVersionsResponse>(
-            await _client.SendAsync(Server, new ApiVersionsRequest { ClientSoftwareName = "test", ClientSoftwareVersion = "1" }, Patience));
+            await _client.SendAsync(Server, new ApiVersionsRequest { ClientSoftwareName = "test", ClientSoftwareVersion = "1" }, Wait.Timeout));
         Assert.Equal(ErrorCode.None, answer.ErrorCode);
         Assert.Equal([1, 18, 52, 53, 54, 55, 59, 80, 81, 82], answer.ApiKeys.Select(api => (int)api.ApiKey));
         Assert.All(answer.ApiKeys, api => Assert.Equal(ApiCatalog.Find(api.ApiKey)!.MaxVersion, api.MaxVersion));
@@ -93,11 +91,11 @@ public sealed class QuorumTransportTests : IAsyncLifetime
         _server.Serve((_, _) => Task.FromResult<IResponseMessage?>(null));
         using var client = new TcpClient("127.0.0.1", _server.Port);
         await client.GetStream().WriteAsync(new byte[] { 0, 0, 0, 11, 0, 18, 0, 99, 0, 0, 0, 7, 0xff, 0xff, 0 });
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         var size = new byte[4];
-        await client.GetStream().ReadExactlyAsync(size, patience.Token);
+        await client.GetStream().ReadExactlyAsync(size, timeout.Token);
         var frame = new byte[size[3] + (size[2] << 8)];
-        await client.GetStream().ReadExactlyAsync(frame, patience.Token);
+        await client.GetStream().ReadExactlyAsync(frame, timeout.Token);
         Assert.Equal(new byte[] { 0, 0, 0, 7, 0, (byte)ErrorCode.UnsupportedVersion, 0, 0, 0, 10 }, frame[..10]);
     }
 
@@ -119,16 +117,16 @@ public sealed class QuorumTransportTests : IAsyncLifetime
         await using var client = TcpQuorumTransport.Bind(new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System, Flipped);
         server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.Voted(3, granted: true)));
         var peer = new QuorumPeer(1, "127.0.0.1", (ushort)server.Port);
-        Assert.IsType<VoteResponse>(await client.SendAsync(peer, MachineFixture.Vote(2, 1), Patience));
-        Assert.Null(await _client.SendAsync(peer, MachineFixture.Vote(2, 1), Patience));
+        Assert.IsType<VoteResponse>(await client.SendAsync(peer, MachineFixture.Vote(2, 1), Wait.Timeout));
+        Assert.Null(await _client.SendAsync(peer, MachineFixture.Vote(2, 1), Wait.Timeout));
     }
 
     private static async Task<bool> ClosedAsync(TcpClient client)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
         try
         {
-            return await client.GetStream().ReadAsync(new byte[1], patience.Token) == 0;
+            return await client.GetStream().ReadAsync(new byte[1], timeout.Token) == 0;
         }
         catch (IOException)
         {

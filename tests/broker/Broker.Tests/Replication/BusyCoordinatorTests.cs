@@ -5,6 +5,7 @@ using Milena.Coordinators.Runtime;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Security;
+using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
@@ -12,7 +13,7 @@ namespace Milena.Broker.Tests.Replication;
 /// What members hear while their coordinator reads its log, or cannot write to it: of some errors Java's consumers know nothing, and throw them out
 /// of poll().
 /// </summary>
-public sealed class BusyCoordinatorTests : IAsyncDisposable
+public sealed class BusyCoordinatorTests : IAsyncLifetime
 {
     private static readonly TopicPartition Offsets = new(TopicNames.ConsumerOffsets, 0);
 
@@ -48,6 +49,7 @@ public sealed class BusyCoordinatorTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task Offsets_that_are_asked_for_behind_a_commit_that_fails_are_asked_for_again()
     {
         await using var cluster = TestCluster.Start(settings: ("replica.lag.time.max.ms", "1000"));
@@ -109,13 +111,15 @@ public sealed class BusyCoordinatorTests : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync() => await _system.Terminate();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _system.Terminate();
 
     private static GroupCoordinator NewCoordinator() => new(new GroupSettings(), Guid.NewGuid);
 
     private static async Task<TResponse> AskAsync<TResponse>(RequestDispatcher dispatcher, ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage =>
-        (TResponse)(await dispatcher.DispatchAsync(TestNode.RequestOf(key, version), request).AsTask().WaitAsync(TimeSpan.FromMinutes(1)))!;
+        (TResponse)(await dispatcher.DispatchAsync(TestNode.RequestOf(key, version), request).AsTask().InTime())!;
 
     /// <summary>Runs the only group coordinator, on broker 1.</summary>
     private async Task<RequestDispatcher> RunAsync(TestCluster cluster, Func<ICoordinator> create)

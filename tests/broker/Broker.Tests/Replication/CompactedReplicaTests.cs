@@ -49,6 +49,7 @@ public sealed class CompactedReplicaTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_follower_gets_a_record_back_that_it_had_removed_for_one_that_an_unclean_election_takes_away()
     {
         await using var cluster = Start();
@@ -79,7 +80,7 @@ public sealed class CompactedReplicaTests
     {
         using var builder = new RecordBatchBuilder();
         var padded = value is null ? null : Encoding.ASCII.GetBytes(value.PadRight(700));
-        builder.Add(Support.ManualTime.DefaultNowMs, Encoding.ASCII.GetBytes(key), padded);
+        builder.Add(TestClock.StartMs, Encoding.ASCII.GetBytes(key), padded);
         return builder.Build();
     }
 

@@ -1,14 +1,16 @@
 using Akka.Actor;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Coordinators.Groups;
 using Milena.Coordinators.Runtime;
 using Milena.Coordinators.Transactions;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>A machine's clock was ahead, and is set right while a coordinator runs: what has begun since is not old.</summary>
-public sealed class CoordinatorClockTests : IAsyncDisposable
+public sealed class CoordinatorClockTests : IAsyncLifetime
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
@@ -62,7 +64,9 @@ public sealed class CoordinatorClockTests : IAsyncDisposable
         Assert.Equal(5, fetched.Groups.Single().Topics.Single().Partitions.Single().CommittedOffset);
     }
 
-    public async ValueTask DisposeAsync() => await _system.Terminate();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _system.Terminate();
 
     /// <summary>Runs a coordinator on broker 1, until it answers: then its timers are set.</summary>
     private async Task RunAsync(TestCluster cluster, Func<ICoordinator> create, IRequestMessage question, short version)
@@ -80,19 +84,18 @@ public sealed class CoordinatorClockTests : IAsyncDisposable
         where TResponse : class, IResponseMessage
     {
         var asked = new CoordinatorRequest(request, version, "", "", ReplyTo: null!) { SpareProducerId = 1000 };
-        var answer = await _directory.AskAsync(Orders, asked).WaitAsync(TimeSpan.FromMinutes(1));
+        var answer = await _directory.AskAsync(Orders, asked).InTime();
         Assert.Equal(ErrorCode.None, answer.Error);
         return (TResponse)answer.Response!;
     }
 
     /// <summary>Its timers go off when the test says so.</summary>
-    private sealed class AlarmClock : TimeProvider
+    private sealed class AlarmClock() : FakeTimeProvider(new DateTimeOffset(2026, 1, 31, 0, 0, 0, TimeSpan.Zero))
     {
         private readonly Lock _lock = new();
         private readonly List<Alarm> _alarms = [];
-        private long _nowTicks = new DateTimeOffset(2026, 1, 31, 0, 0, 0, TimeSpan.Zero).UtcTicks;
 
-        public void SetBack(TimeSpan time) => Interlocked.Add(ref _nowTicks, -time.Ticks);
+        public void SetBack(TimeSpan time) => AdjustTime(GetUtcNow() - time);
 
         public void Ring()
         {
@@ -107,8 +110,6 @@ public sealed class CoordinatorClockTests : IAsyncDisposable
                 alarm.Ring();
             }
         }
-
-        public override DateTimeOffset GetUtcNow() => new(Interlocked.Read(ref _nowTicks), TimeSpan.Zero);
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {

@@ -11,7 +11,7 @@ namespace Milena.Broker.Tests.Replication;
 
 /// <summary>What a coordinator tells whose broker has just come to lead.</summary>
 [Trait("Set", "Full")]
-public sealed class CoordinatorLoadTests : IAsyncDisposable
+public sealed class CoordinatorLoadTests : IAsyncLifetime
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
     private readonly ActorSystem _system = ActorSystem.Create("coordinators");
@@ -46,7 +46,7 @@ public sealed class CoordinatorLoadTests : IAsyncDisposable
         Run(cluster.Nodes[1]).Tell(new CoordinatorActor.Apply((_, _, _) => replayedBefore.TrySetResult(Volatile.Read(ref _replayed))));
         Assert.Equal(ErrorCode.CoordinatorLoadInProgress, (await AskAsync()).Error);
         cluster.Network.HealAll();
-        Assert.Equal(2, await replayedBefore.Task.WaitAsync(TimeSpan.FromMinutes(1)));
+        Assert.Equal(2, await replayedBefore.Task.InTime());
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class CoordinatorLoadTests : IAsyncDisposable
         var committed = node.Find(Orders)!.WhenCommittedAsync(2, leaderEpoch: 1);
         Run(node);
         cluster.Controller.Elect(Orders, 2);
-        Assert.False(await committed.WaitAsync(TimeSpan.FromMinutes(1)));
+        Assert.False(await committed.InTime());
         Assert.Equal((ErrorCode.CoordinatorLoadInProgress, 0), ((await AskAsync()).Error, _replayed));
     }
 
@@ -95,12 +95,12 @@ public sealed class CoordinatorLoadTests : IAsyncDisposable
         await TestCluster.UntilAsync("the coordinator answers", async () => (await AskAsync()).Error == ErrorCode.None);
         _handled.Reset();
         var first = AskAsync();
-        await _handling.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        await _handling.Task.InTime();
         actor.Tell(PoisonPill.Instance);
         var second = AskAsync();
         _handled.Set();
-        Assert.Equal(ErrorCode.None, (await first.WaitAsync(TimeSpan.FromMinutes(1))).Error);
-        Assert.Equal(ErrorCode.NotCoordinator, (await second.WaitAsync(TimeSpan.FromMinutes(1))).Error);
+        Assert.Equal(ErrorCode.None, (await first.InTime()).Error);
+        Assert.Equal(ErrorCode.NotCoordinator, (await second.InTime()).Error);
     }
 
     [Fact]
@@ -113,12 +113,14 @@ public sealed class CoordinatorLoadTests : IAsyncDisposable
         await TestCluster.UntilAsync("the coordinator answers", async () => (await AskAsync()).Error == ErrorCode.None);
         var parked = _directory.AskAsync(Orders, new JoinGroupRequest(), 9, "client", "host");
         var fatal = _directory.AskAsync(Orders, new LeaveGroupRequest(), 5, "client", "host");
-        Assert.Equal(ErrorCode.UnknownServerError, (await fatal.WaitAsync(TimeSpan.FromMinutes(1))).Error);
-        Assert.Equal(ErrorCode.CoordinatorNotAvailable, (await parked.WaitAsync(TimeSpan.FromMinutes(1))).Error);
+        Assert.Equal(ErrorCode.UnknownServerError, (await fatal.InTime()).Error);
+        Assert.Equal(ErrorCode.CoordinatorNotAvailable, (await parked.InTime()).Error);
         await TestCluster.UntilAsync("the coordinator answers again", async () => (await AskAsync()).Error == ErrorCode.None);
     }
 
-    public async ValueTask DisposeAsync() => await _system.Terminate();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _system.Terminate();
 
     private IActorRef Run(TestNode node, int leaderEpoch = 1) => _system.ActorOf(CoordinatorActor.Props(
         new CoordinatorActor.Kind(TestCluster.Topic, () => new Echo(this), CompressionCodec.None, node.Host.Contact, TimeProvider.System),

@@ -24,6 +24,7 @@ public sealed partial class DamageRepairTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Set", "Full")]
     public async Task A_last_replica_that_lost_committed_records_in_a_crash_waits_for_the_others(bool losesFolder)
     {
         await using var cluster = Start(NoScrubbing);
@@ -92,6 +93,7 @@ public sealed partial class DamageRepairTests
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(true, true)]
+    [Trait("Set", "Full")]
     public async Task A_replay_across_a_lost_commit_marker_does_not_abort_its_transaction(bool losesSnapshot, bool isSealed)
     {
         await using var cluster = Start(NoScrubbing);
@@ -201,6 +203,7 @@ public sealed partial class DamageRepairTests
     [InlineData(3, "no epochs")]
     [InlineData(2, "crash, no epochs")]
     [InlineData(2, "no epochs")]
+    [Trait("Set", "Full")]
     public async Task A_raised_epoch_of_the_last_batch_costs_no_record(int victim, string circumstances)
     {
         await using var cluster = Start(Scrubbing);
@@ -242,6 +245,7 @@ public sealed partial class DamageRepairTests
     [InlineData(3, new[] { 1, 2 }, "")]
     [InlineData(3, new int[0], "leads alone")]
     [InlineData(3, new int[0], "follows damage")]
+    [Trait("Set", "Full")]
     public async Task A_raised_epoch_does_not_reach_the_leader(int raised, int[] shortened, string circumstances)
     {
         await using var cluster = Start(Scrubbing);

@@ -142,6 +142,7 @@ public sealed partial class DamageRepairTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_last_replica_that_lost_its_end_waits_for_the_others_and_does_not_make_them_truncate()
     {
         await using var cluster = Start(NoScrubbing);
@@ -342,6 +343,18 @@ public sealed partial class DamageRepairTests
         var isElected = false;
         await TestCluster.UntilAsync("the consumer has read everything", async () =>
         {
+            for (var before = -1L; before < offset && offset < endOffset;)
+            {
+                before = offset;
+                await FetchNextAsync();
+            }
+
+            return offset >= endOffset;
+        }, describe);
+        return [.. bytes];
+
+        async Task FetchNextAsync()
+        {
             if (preferred is { } broker && !isElected && cluster.Controller.TryElect(partition, broker))
             {
                 isElected = true;
@@ -350,7 +363,7 @@ public sealed partial class DamageRepairTests
             if (cluster.LeaderOf(partition) is not { } leader || leader.Find(partition) is not { Leadership.IsLeader: true }
                 || (preferred > 0 && !isElected))
             {
-                return false;
+                return;
             }
 
             var from = offset;
@@ -372,10 +385,7 @@ public sealed partial class DamageRepairTests
                 Assert.True(served.TrueForAll(found => aborted.Exists(known => (known.ProducerId, known.FirstOffset) == found)), describe());
                 Assert.True(needed.All(transaction => served.Contains((transaction.ProducerId, transaction.FirstOffset))), describe());
             }
-
-            return offset >= endOffset;
-        }, describe);
-        return [.. bytes];
+        }
     }
 
     private static async Task<(FetchResponse.PartitionData Data, byte[] Bytes)> FetchAsync(
@@ -425,7 +435,9 @@ public sealed partial class DamageRepairTests
     {
         private readonly int[] _sequences = new int[3];
         private readonly bool[] _isOpen = new bool[3];
-        private long _timestamp = ManualTime.DefaultNowMs;
+
+        /// <summary>Recent, or a restarted broker would expire the producers, and hold their next batches back for seconds.</summary>
+        private long _timestamp = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds();
 
         public async Task WriteAsync(int batches)
         {

@@ -104,7 +104,7 @@ public sealed class DeleteRecordsTests
         {
             var move = new ReplicaActor.MoveLogStart(1, new(TaskCreationOptions.RunContinuationsAsynchronously));
             replica.Actor.Tell(move, Akka.Actor.ActorRefs.NoSender);
-            return await move.Reply.Task.WaitAsync(TimeSpan.FromMinutes(1));
+            return await move.Reply.Task.InTime();
         }
 
         var refused = await MoveStartAsync();

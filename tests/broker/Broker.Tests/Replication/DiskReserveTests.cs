@@ -68,6 +68,7 @@ public sealed class DiskReserveTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
+    [Trait("Set", "Full")]
     public async Task A_fast_producer_does_not_fill_a_disk_between_two_looks_of_the_clock(int broker)
     {
         await using var cluster = await StartAsync();
@@ -86,6 +87,7 @@ public sealed class DiskReserveTests
 
     /// <summary>Broker 1 leads the last partition too, so that it goes on hearing of broker 3.</summary>
     [Fact]
+    [Trait("Set", "Full")]
     public async Task Nobody_waits_for_a_follower_without_room_whose_broker_copies_other_partitions()
     {
         await using var cluster = await StartAsync(partitions: 4);

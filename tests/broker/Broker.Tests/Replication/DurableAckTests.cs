@@ -188,7 +188,7 @@ public sealed class DurableAckTests
             }
         };
 
-        public Task Began => _began.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        public Task Began => _began.Task.InTime();
 
         public int Count => Volatile.Read(ref _count);
 

@@ -14,6 +14,7 @@ public sealed class FollowerDiskSpaceTests
 
     /// <summary>Followers of tiered topics delete nothing else.</summary>
     [Fact]
+    [Trait("Set", "Full")]
     public async Task It_deletes_what_its_leader_has_deleted_though_it_copies_nothing()
     {
         await using var cluster = await WithoutRoomAsync();

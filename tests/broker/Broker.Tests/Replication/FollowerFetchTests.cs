@@ -17,7 +17,6 @@ namespace Milena.Broker.Tests.Replication;
 public sealed class FollowerFetchTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     [Fact]
     public async Task Nobody_but_a_registered_incarnation_of_a_replica_sees_what_is_not_committed()
@@ -69,11 +68,11 @@ public sealed class FollowerFetchTests
         await node.BarrierAsync(Orders);
         Assert.False(follower.IsCompleted);
         await node.AppendAsync(Orders, Batches.Plain(), acks: 1);
-        Assert.False((await follower.WaitAsync(Patience)).Responses[0].Partitions[0].Records.IsEmpty);
+        Assert.False((await follower.InTime()).Responses[0].Partitions[0].Records.IsEmpty);
         Assert.False(consumer.IsCompleted);
         await FetchPartitionAsync(node, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 3, leaderEpoch: 1, lastEpoch: 1);
         await FetchPartitionAsync(node, 3, node.Metadata.Current.Brokers[3].Epoch, fetchOffset: 3, leaderEpoch: 1, lastEpoch: 1);
-        Assert.False((await consumer.WaitAsync(Patience)).Responses[0].Partitions[0].Records.IsEmpty);
+        Assert.False((await consumer.InTime()).Responses[0].Partitions[0].Records.IsEmpty);
     }
 
     [Fact]
@@ -150,7 +149,7 @@ public sealed class FollowerFetchTests
         Assert.Equal(2, await cluster.Nodes[1].BarrierAsync(Orders));
         cluster.Controller.Fence(2);
         cluster.Controller.Fence(3);
-        Assert.Equal(ErrorCode.NotEnoughReplicasAfterAppend, (await taken.WaitAsync(Patience)).Error);
+        Assert.Equal(ErrorCode.NotEnoughReplicasAfterAppend, (await taken.InTime()).Error);
         Assert.Equal(ErrorCode.NotEnoughReplicas, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain())).Error);
         Assert.Equal(1, cluster.Nodes[1].Find(Orders)!.HighWatermark);
         Assert.Equal(ErrorCode.None, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
@@ -175,19 +174,19 @@ public sealed class FollowerFetchTests
             NullLoggerFactory.Instance);
         listener.Open();
         var endPoint = new BrokerEndPoint("PLAINTEXT", "127.0.0.1", listener.EndPoint.Port, 0);
-        await using var connection = await new TcpLeaderConnector(2).ConnectAsync(1, endPoint, Patience, default);
+        await using var connection = await new TcpLeaderConnector(2).ConnectAsync(1, endPoint, Wait.Timeout, default);
         Assert.Equal(18, connection.VersionOf(ApiKey.Fetch));
         Assert.Throws<InvalidDataException>(() => connection.VersionOf(ApiKey.ListOffsets));
         for (var i = 0; i < 2; i++)
         {
             var request = Request(node, 18, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 0, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 0);
-            var response = await connection.AskAsync<FetchResponse>(ApiKey.Fetch, request, Patience, default);
+            var response = await connection.AskAsync<FetchResponse>(ApiKey.Fetch, request, Wait.Timeout, default);
             Assert.Equal(2, Count(response.Responses[0].Partitions[0].Records.Memory.Span));
         }
 
         await listener.DisposeAsync();
-        await Assert.ThrowsAnyAsync<IOException>(() => connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), Patience, default));
-        await Assert.ThrowsAnyAsync<IOException>(() => new TcpLeaderConnector(2).ConnectAsync(1, endPoint, Patience, default));
+        await Assert.ThrowsAnyAsync<IOException>(() => connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), Wait.Timeout, default));
+        await Assert.ThrowsAnyAsync<IOException>(() => new TcpLeaderConnector(2).ConnectAsync(1, endPoint, Wait.Timeout, default));
     }
 
     private static async Task<(ErrorCode Error, int Records)> FetchAsync(

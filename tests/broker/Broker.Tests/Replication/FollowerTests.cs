@@ -43,6 +43,7 @@ public sealed class FollowerTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task Records_leave_the_memory_of_followers_but_not_that_of_their_leader()
     {
         await using var cluster = TestCluster.Start(settings: ("log.segment.bytes", "100000000"));
@@ -96,13 +97,11 @@ public sealed class FollowerTests
         var reply = AppendCompletion.Rent(batch);
         var outcome = reply.Task.AsTask();
         replica.Actor.Tell(new ReplicaActor.Append(Batches.Plain(), -1, reply), ActorRefs.NoSender);
-        await batch.Done.WaitAsync(Patience);
+        await batch.Done.InTime();
         Assert.False(outcome.IsCompleted);
         cluster.Network.HealAll();
-        await outcome.WaitAsync(Patience);
+        await outcome.InTime();
     }
-
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     private sealed class LetGo : IDisposable
     {
@@ -114,6 +113,7 @@ public sealed class FollowerTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_leader_that_was_cut_off_drops_what_its_successor_does_not_have()
     {
         await using var cluster = TestCluster.Start();
@@ -175,6 +175,7 @@ public sealed class FollowerTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_cut_link_between_leader_and_follower_holds_nobody_up_for_as_long_as_a_slow_follower_might()
     {
         await using var cluster = TestCluster.Start(settings: ("replica.lag.time.max.ms", "600000"));
@@ -189,6 +190,7 @@ public sealed class FollowerTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_leader_that_hears_nothing_of_the_quorum_sends_its_producers_away()
     {
         await using var cluster = TestCluster.Start();
@@ -215,6 +217,7 @@ public sealed class FollowerTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_follower_below_the_start_of_its_leader_starts_over_there()
     {
         await using var cluster = TestCluster.Start();
@@ -377,7 +380,7 @@ public sealed class FollowerTests
     {
         var reply = new TaskCompletionSource<FollowResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         replica.Actor.Tell(new ReplicaActor.AppendFetched(at, batch, 0, 0, reply), Akka.Actor.ActorRefs.NoSender);
-        return await reply.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        return await reply.Task.InTime();
     }
 
     internal static void AssertEqualBytes(TestCluster cluster, long from = 0, int partition = 0)

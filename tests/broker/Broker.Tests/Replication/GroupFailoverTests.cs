@@ -79,7 +79,7 @@ public sealed class GroupFailoverTests
             }
         };
         cluster.Controller.Elect(TestGroups.Offsets, 2);
-        await isRead.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        await isRead.Task.InTime();
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(TestGroups.Offsets, TestNode.PathOf(from == TestNode.PathOf(1) ? 2 : 1)));
         await TestCluster.UntilAsync("the log has moved", () => Path.GetDirectoryName(replica.Log.Folder) != from);
         hasMoved.Set();

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Metadata.Log;
 using Milena.Protocol;
 using Milena.Replication;
@@ -9,8 +10,6 @@ namespace Milena.Broker.Tests.Replication;
 /// <summary>What a leader's node logs while no controller takes its changes of the in-sync replicas.</summary>
 public sealed class IsrProposalTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     [Fact]
     public async Task They_are_told_when_they_begin_to_wait_and_then_once_a_minute()
     {
@@ -19,23 +18,17 @@ public sealed class IsrProposalTests
         var controller = new AwayFor(TimeSpan.FromSeconds(90), time);
         using var proposals = new IsrProposals(1, () => 1, controller, time, logs);
         proposals.Submit(new ReplicaId(Guid.NewGuid(), 0, 1), new IsrProposal(0, 0, []), ActorRefs.Nobody);
-        await controller.Back.WaitAsync(Patience);
+        await controller.Back.InTime();
         Assert.Equal(2, logs.Messages.Count);
         Assert.All(logs.Messages, message => Assert.StartsWith("Changes of the in-sync replicas of 1 partitions wait for the controller", message));
     }
 
     /// <summary>Whoever waits by this clock makes it leap to the end of the wait.</summary>
-    private sealed class LeapingTime : TimeProvider
+    private sealed class LeapingTime : FakeTimeProvider
     {
-        private long _ticks;
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Interlocked.Read(ref _ticks);
-
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
-            Interlocked.Add(ref _ticks, dueTime.Ticks);
+            Advance(dueTime);
             return System.CreateTimer(callback, state, TimeSpan.Zero, period);
         }
     }

@@ -46,6 +46,7 @@ public sealed class ProducerFailoverTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_batch_behind_one_that_too_few_replicas_were_in_sync_for_is_sent_away_too()
     {
         await using var cluster = await NewLeaderAsync();

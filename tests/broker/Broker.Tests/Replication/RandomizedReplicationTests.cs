@@ -161,7 +161,7 @@ public sealed class RandomizedReplicationTests
                 _seen.CheckAcknowledged(Cluster.Nodes[1].Find(partition)!, "At the end every broker");
             }
 
-            await Task.WhenAll(_appends).WaitAsync(TimeSpan.FromMinutes(1));
+            await Task.WhenAll(_appends).InTime();
         }
 
         private void Start()

@@ -163,7 +163,7 @@ public sealed class ReplicaMoveTests
                 ? copy.LogEndOffset
                 : 0;
             Assert.InRange(copied * batch.Length, 0, (bytesPerSecond * Math.Max(1, passed)) + 4096);
-            clock.Advance(TimeSpan.FromMilliseconds(20));
+            clock.Advance(TimeSpan.FromMilliseconds(250));
             return copied == batches;
         });
         await cluster.AppendAsync(Orders, batch);

@@ -9,7 +9,6 @@ namespace Milena.Broker.Tests.Replication;
 public sealed class ReplicaRestartTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     [Fact]
     public async Task An_append_that_throws_is_answered_and_the_replica_goes_on()
@@ -28,7 +27,7 @@ public sealed class ReplicaRestartTests
         var reply = AppendCompletion.Rent();
         var outcome = reply.Task.AsTask();
         cluster.Nodes[1].Find(Orders)!.Actor.Tell(new ReplicaActor.Append(Batches.Plain(), Acks: -1, reply), ActorRefs.NoSender);
-        Assert.Equal(ErrorCode.UnknownServerError, (await outcome.WaitAsync(Patience)).Error);
+        Assert.Equal(ErrorCode.UnknownServerError, (await outcome.InTime()).Error);
         Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
     }
 
@@ -51,7 +50,7 @@ public sealed class ReplicaRestartTests
         await cluster.CrashAsync(2, losesPower: false);
         cluster.Controller.Fence(2);
         leader.Actor.Tell(Kill.Instance, ActorRefs.NoSender);
-        await leader.Ended.WaitAsync(Patience);
+        await leader.Ended.InTime();
         cluster.Network.HealAll();
         await cluster.AppendAsync(Orders, Batches.Plain());
     }
@@ -64,6 +63,6 @@ public sealed class ReplicaRestartTests
         cluster.DiskOf(1).FailIn(TestNode.PathOf(1));
         var reply = new TaskCompletionSource<(ErrorCode Error, long LogStartOffset)>(TaskCreationOptions.RunContinuationsAsynchronously);
         cluster.Nodes[1].Find(Orders)!.Actor.Tell(new ReplicaActor.MoveLogStart(1, reply), ActorRefs.NoSender);
-        Assert.Equal(ErrorCode.KafkaStorageError, (await reply.Task.WaitAsync(Patience)).Error);
+        Assert.Equal(ErrorCode.KafkaStorageError, (await reply.Task.InTime()).Error);
     }
 }

@@ -8,12 +8,12 @@ namespace Milena.Broker.Tests.Replication;
 public sealed class ReplicaStartQueueTests
 {
     private const int Most = 2;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
     private static readonly Guid Topic = Guid.NewGuid();
     private readonly FakeTimeProvider _time = new();
     private readonly ReplicaBeginnings _beginnings;
 
-    public ReplicaStartQueueTests() => _beginnings = new ReplicaBeginnings(Most, Patience, _time);
+    public ReplicaStartQueueTests() => _beginnings = new ReplicaBeginnings(Most, StartTimeout, _time);
 
     [Fact]
     public void The_first_begin_at_once_and_the_others_in_turn_as_those_before_them_have_begun()
@@ -75,7 +75,7 @@ public sealed class ReplicaStartQueueTests
     {
         Add(0, 1, 2);
         Next();
-        _time.Advance(Patience);
+        _time.Advance(StartTimeout);
         Assert.Empty(Next());
         _time.Advance(TimeSpan.FromMilliseconds(1));
         Assert.Equal([2], Next());

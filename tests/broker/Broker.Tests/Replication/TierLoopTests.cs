@@ -11,7 +11,6 @@ namespace Milena.Broker.Tests.Replication;
 /// <summary>The loops that look after the partitions in the tiered storage.</summary>
 public sealed class TierLoopTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
 
     [Fact]
@@ -19,7 +18,7 @@ public sealed class TierLoopTests
     {
         var folder = Directory.CreateTempSubdirectory("milena-tier-");
         var time = new FakeTimeProvider();
-        using var store = new WatchedTierStore(new FolderTierStore(folder.FullName), () => { }, Patience, time, NullLogger.Instance);
+        using var store = new WatchedTierStore(new FolderTierStore(folder.FullName), () => { }, Wait.Timeout, time, NullLogger.Instance);
         using var end = new CancellationTokenSource();
         var (damaged, whole) = (0, 0);
         var running = new TierLoop<string>(store, 2, name => name, time, NullLogger.Instance).RunAsync(
@@ -31,7 +30,7 @@ public sealed class TierLoopTests
             end.Token);
         for (var (tries, pause) = (1, TimeSpan.FromSeconds(1)); tries < 4; tries++, pause *= 2)
         {
-            await UntilAsync(() => Volatile.Read(ref damaged) == tries);
+            await Wait.UntilAsync(() => Volatile.Read(ref damaged) == tries);
             await SomeRoundsAsync();
             time.Advance(pause - Moment);
             await SomeRoundsAsync();
@@ -40,13 +39,13 @@ public sealed class TierLoopTests
         }
 
         await end.CancelAsync();
-        await running.WaitAsync(Patience);
+        await running.InTime();
         folder.Delete(recursive: true);
 
         Task SomeRoundsAsync()
         {
             var before = Volatile.Read(ref whole);
-            return UntilAsync(() => Volatile.Read(ref whole) > before + 2);
+            return Wait.UntilAsync(() => Volatile.Read(ref whole) > before + 2);
         }
     }
 
@@ -68,10 +67,10 @@ public sealed class TierLoopTests
         using (var upkeep = new TierUpkeep(host.Directory, host.Contact, store, quotas, TimeSpan.FromHours(1), TimeProvider.System, TimeProvider.System, NullLogger.Instance))
         {
             upkeep.Start();
-            await store.Copying.WaitAsync(Patience);
+            await store.Copying.InTime();
 
             cluster.Controller.Elect(other, 1);
-            await UntilAsync(() => host.Find(other)!.Tier is not null);
+            await Wait.UntilAsync(() => host.Find(other)!.Tier is not null);
 
             var deleted = Guid.NewGuid();
             var old = Directory.CreateDirectory(Path.Combine(folder.FullName, TierObject.FolderOf(deleted, 0)));
@@ -81,20 +80,10 @@ public sealed class TierLoopTests
             }
 
             upkeep.Delete(deleted);
-            await UntilAsync(() => !Directory.Exists(old.Parent!.FullName));
+            await Wait.UntilAsync(() => !Directory.Exists(old.Parent!.FullName));
         }
 
         folder.Delete(recursive: true);
-    }
-
-    private static async Task UntilAsync(Func<bool> condition)
-    {
-        var began = TimeProvider.System.GetTimestamp();
-        while (!condition())
-        {
-            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}");
-            await Task.Delay(Moment);
-        }
     }
 
     /// <summary>Takes for ever to write an object.</summary>

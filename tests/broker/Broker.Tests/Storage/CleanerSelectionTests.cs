@@ -1,5 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
 using Milena.Storage;
 using Milena.Support;
@@ -12,7 +13,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     private static readonly LogSettings Compacted = new() { CleanupPolicy = CleanupPolicies.Compact };
 
     private readonly FaultyDisk _disk = new();
-    private readonly ManualTime _time = new();
+    private readonly FakeTimeProvider _time = TestClock.Create();
     private readonly List<string> _failed = [];
     private readonly LogCleaner _cleaner;
     private LogDirectory _directory;
@@ -156,7 +157,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         using var cleaner = new LogCleaner(
             () => [_directory], () => new CleanerSettings { Backoff = TimeSpan.FromMilliseconds(1) }, _time, NullLogger.Instance);
         cleaner.Start();
-        await deleted.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        await deleted.Task.InTime();
     }
 
     [Fact]
@@ -247,6 +248,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_higher_rate_ends_the_wait_that_a_lower_one_began()
     {
         var rate = 1.0;
@@ -254,7 +256,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         throttle.Take(1_000_000);
         rate = 1_000_000;
         _time.AdvanceMs(1000);
-        await Task.Run(() => throttle.Take(1)).WaitAsync(TimeSpan.FromMinutes(1));
+        await Task.Run(() => throttle.Take(1)).InTime();
     }
 
     [Fact]

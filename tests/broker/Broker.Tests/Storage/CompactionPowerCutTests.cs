@@ -1,5 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
 using Milena.Storage;
 using Milena.Support;
@@ -23,7 +24,7 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
     };
 
     private readonly FaultyDisk _disk = new() { ForgetsNames = true };
-    private readonly ManualTime _time = new();
+    private readonly FakeTimeProvider _time = TestClock.Create();
 
     /// <param name="Value">Null for a tombstone.</param>
     /// <param name="CommittedAt">The offset of the record, or of the marker that commits it.</param>
@@ -35,6 +36,7 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Set", "Full")]
     public void What_is_left_after_a_power_cut_is_the_state_at_the_end_of_the_log(int seed)
     {
         var random = new Random(seed);

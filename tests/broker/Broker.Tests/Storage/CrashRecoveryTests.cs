@@ -14,6 +14,7 @@ public sealed class CrashRecoveryTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Set", "Full")]
     public void The_log_is_a_prefix_of_what_was_appended_and_what_was_synced_survives(int seed) => new Run(seed).Go();
 
     [Fact]

@@ -51,7 +51,7 @@ public sealed class DirectoryLockTests : IDiskErrorSink, IDisposable
 
     private bool TryOpen(out LogDirectory? directory, out string problem) =>
         LogDirectory.TryOpen(
-            _directory, Cluster, 1, new LogEnvironment(PhysicalDisk.Instance, new ManualTime(), new Random(1), this), out directory, out problem);
+            _directory, Cluster, 1, new LogEnvironment(PhysicalDisk.Instance, TestClock.Create(), new Random(1), this), out directory, out problem);
 
     private Process StartJava()
     {

@@ -1,12 +1,11 @@
 using Milena.Storage;
+using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
 public sealed class DiskThreadsTests
 {
     private const int Most = 3;
-
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     private readonly DiskThreads _threads = new("disk", Most);
 
@@ -19,22 +18,22 @@ public sealed class DiskThreadsTests
         var tasks = Enumerable.Range(0, Most).Select(_ => _threads.RunAsync(() =>
         {
             begun.Signal();
-            end.Wait(Patience);
+            end.Wait(Wait.Timeout);
         })).ToList();
-        Assert.True(begun.Wait(Patience));
+        Assert.True(begun.Wait(Wait.Timeout));
         tasks.Add(_threads.RunAsync(() => later++));
         Assert.Equal(0, Volatile.Read(ref later));
         end.Set();
-        await Task.WhenAll(tasks).WaitAsync(Patience);
+        await Task.WhenAll(tasks).InTime();
         Assert.Equal(1, later);
     }
 
     [Fact]
     public async Task What_fails_fails_for_who_waits_for_it_and_the_thread_goes_on()
     {
-        await Assert.ThrowsAsync<IOException>(() => _threads.RunAsync(() => throw new IOException("broken")).WaitAsync(Patience));
+        await Assert.ThrowsAsync<IOException>(() => _threads.RunAsync(() => throw new IOException("broken")).InTime());
         var isPooled = true;
-        await _threads.RunAsync(() => isPooled = Thread.CurrentThread.IsThreadPoolThread).WaitAsync(Patience);
+        await _threads.RunAsync(() => isPooled = Thread.CurrentThread.IsThreadPoolThread).InTime();
         Assert.False(isPooled);
     }
 }

@@ -17,6 +17,7 @@ public sealed class IdempotenceCrashTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Set", "Full")]
     public void The_last_five_of_each_producers_epoch_are_known_and_none_before(int seed)
     {
         var random = new Random(seed);

@@ -30,12 +30,12 @@ public sealed class IndexRebuildTests
     {
         const int records = 1000;
         var fixture = new LogFixture(new LogSettings { IndexIntervalBytes = 0 });
-        for (var i = 0; i < records; i++) fixture.Append(Batches.Plain(timestampMs: ManualTime.DefaultNowMs + i));
+        for (var i = 0; i < records; i++) fixture.Append(Batches.Plain(timestampMs: TestClock.StartMs + i));
         fixture.Log.Roll();
-        fixture.Append(Batches.Plain(timestampMs: ManualTime.DefaultNowMs + records));
+        fixture.Append(Batches.Plain(timestampMs: TestClock.StartMs + records));
         Interrupt(fixture, LogFiles.TimeIndexSuffix, length => length != DamagedBytes && length >= rebuiltBytes);
         var log = fixture.Open(cleanShutdown: true);
-        Assert.Equal(records - 1, log.FindByTimestamp(ManualTime.DefaultNowMs + records - 1, long.MaxValue).Offset);
+        Assert.Equal(records - 1, log.FindByTimestamp(TestClock.StartMs + records - 1, long.MaxValue).Offset);
     }
 
     /// <param name="isDue">Whether the process is killed when the index of the first segment has that length.</param>

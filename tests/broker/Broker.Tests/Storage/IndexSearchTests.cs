@@ -77,6 +77,7 @@ public sealed class IndexSearchTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Set", "Full")]
     public void An_index_that_is_appended_to_cut_sealed_and_opened_again_has_the_entries_that_it_should(int seed)
     {
         var random = new Random(seed);

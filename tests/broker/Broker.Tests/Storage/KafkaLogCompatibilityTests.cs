@@ -12,7 +12,7 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
 
     public KafkaLogCompatibilityTests()
     {
-        _environment = new LogEnvironment(PhysicalDisk.Instance, new ManualTime(1_796_000_000_000), new Random(1), this);
+        _environment = new LogEnvironment(PhysicalDisk.Instance, TestClock.Create(1_796_000_000_000), new Random(1), this);
         foreach (var file in Directory.EnumerateFiles(Reference, "*", SearchOption.AllDirectories))
         {
             var target = Path.Combine(_directory, Path.GetRelativePath(Reference, file));

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
 using Milena.Storage;
 using Milena.Support;
@@ -16,7 +17,7 @@ public sealed class LogCopyTests : IDiskErrorSink
     private static readonly LogSettings Settings = new() { SegmentBytes = 700, FileDeleteDelayMs = 0 };
 
     private readonly FaultyDisk _disk = new();
-    private readonly ManualTime _time = new();
+    private readonly FakeTimeProvider _time = TestClock.Create();
 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error)
     {
@@ -149,6 +150,7 @@ public sealed class LogCopyTests : IDiskErrorSink
     /// <summary>The machine stops at some step of the disk, in the middle of a move or of the appends, truncations and deletions beside it.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Set", "Full")]
     public void A_crash_leaves_one_whole_log_and_the_move_goes_on(int seed)
     {
         var random = new Random(seed);

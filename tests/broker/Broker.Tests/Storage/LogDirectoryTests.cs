@@ -212,7 +212,7 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         return problem;
     }
 
-    private LogEnvironment Environment() => new(_disk, new ManualTime(), new Random(1), this);
+    private LogEnvironment Environment() => new(_disk, TestClock.Create(), new Random(1), this);
 
     private string Text(string file) => System.Text.Encoding.UTF8.GetString(_disk.Content(Path.Combine(Folder, file)));
 }

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
 using Milena.Storage;
 using Milena.Support;
@@ -18,7 +19,7 @@ internal sealed class LogFixture : IDiskErrorSink
     }
 
     public FaultyDisk Disk { get; } = new();
-    public ManualTime Time { get; } = new();
+    public FakeTimeProvider Time { get; } = TestClock.Create();
     public Random Random { get; }
     public LogEnvironment Environment { get; }
     public LogSettings Settings { get; set; }

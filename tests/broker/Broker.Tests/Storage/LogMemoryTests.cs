@@ -17,6 +17,7 @@ public sealed class LogMemoryTests : IDiskErrorSink, IDisposable
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail(error.ToString());
 
     [Fact]
+    [Trait("Set", "Full")]
     public void A_full_active_segment_takes_as_little_as_an_empty_one_when_it_is_written_and_when_it_is_recovered()
     {
         var batch = Batches.Plain();
@@ -60,6 +61,6 @@ public sealed class LogMemoryTests : IDiskErrorSink, IDisposable
     private Log Open(bool cleanShutdown) => Log.Open(
         Path.Combine(_directory, "orders-0"),
         new LogSettings { IndexIntervalBytes = 0, SegmentIndexBytes = int.MaxValue },
-        new LogEnvironment(PhysicalDisk.Instance, new ManualTime(), new Random(1), this),
+        new LogEnvironment(PhysicalDisk.Instance, TestClock.Create(), new Random(1), this),
         new LogRecovery(cleanShutdown));
 }

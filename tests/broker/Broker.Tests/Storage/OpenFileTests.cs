@@ -20,7 +20,7 @@ public sealed class OpenFileTests
         {
             using var slice = fixture.Log.Read(offset, long.MaxValue, 1000, atLeastOneBatch: true, out _);
             Assert.NotNull(slice);
-            fixture.Log.FindByTimestamp(ManualTime.DefaultNowMs + offset, long.MaxValue);
+            fixture.Log.FindByTimestamp(TestClock.StartMs + offset, long.MaxValue);
         }
         Assert.InRange(fixture.Disk.Handles, 0, Segments);
     }
@@ -62,7 +62,7 @@ public sealed class OpenFileTests
     private static LogFixture FixtureOf(int segments)
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 200, IndexIntervalBytes = 0 });
-        for (var i = 0; fixture.Log.SegmentCount < segments; i++) fixture.Append(Batches.Plain(timestampMs: ManualTime.DefaultNowMs + i));
+        for (var i = 0; fixture.Log.SegmentCount < segments; i++) fixture.Append(Batches.Plain(timestampMs: TestClock.StartMs + i));
         return fixture;
     }
 }
@@ -85,7 +85,7 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
     public void Logs_and_checkpoints_go_on_with_the_descriptors_of_idle_logs_and_without_any_the_disk_is_still_no_broken_one()
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "the number of this limit is Linux's");
-        var environment = new LogEnvironment(PhysicalDisk.Instance, new ManualTime(), new Random(1), this);
+        var environment = new LogEnvironment(PhysicalDisk.Instance, TestClock.Create(), new Random(1), this);
         Assert.True(LogDirectory.TryOpen(_directory, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem), problem);
         var logs = Enumerable.Range(0, 10).Select(i => directory!.OpenLog(new TopicPartition("orders", i), new LogSettings())).ToList();
         foreach (var log in logs) log.Append(Batches.Plain(), leaderEpoch: 0);

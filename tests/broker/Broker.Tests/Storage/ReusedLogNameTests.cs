@@ -186,7 +186,7 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
 
     private LogDirectory Open(string path = "/data")
     {
-        var environment = new LogEnvironment(_disk, new ManualTime(), new Random(1), this);
+        var environment = new LogEnvironment(_disk, TestClock.Create(), new Random(1), this);
         Assert.True(LogDirectory.TryOpen(path, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem), problem);
         return directory!;
     }

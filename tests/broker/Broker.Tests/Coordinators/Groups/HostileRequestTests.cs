@@ -18,6 +18,7 @@ public sealed class HostileRequestTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Set", "Full")]
     public void Any_request_in_any_version_is_taken(int seed)
     {
         var random = new Random(seed);

@@ -216,6 +216,7 @@ public sealed class JoinGroupTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public void Member_ids_that_were_handed_out_are_bounded()
     {
         for (var index = 0; index < 10_000; index++)

@@ -30,6 +30,7 @@ public sealed class LostResponseTests
 
     [Theory]
     [MemberData(nameof(Cases))]
+    [Trait("Set", "Full")]
     public void No_member_is_fenced_and_the_group_settles_after_each_change(string protocol, int seed)
     {
         var random = new Random(seed);

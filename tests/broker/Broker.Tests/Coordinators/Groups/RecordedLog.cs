@@ -23,7 +23,7 @@ internal sealed class RecordedLog : IDiskErrorSink
         }
 
         _log = Log.Open(
-            Folder, new LogSettings(), new LogEnvironment(disk, new ManualTime(), new Random(1), this), new LogRecovery(CleanShutdown: false));
+            Folder, new LogSettings(), new LogEnvironment(disk, TestClock.Create(), new Random(1), this), new LogRecovery(CleanShutdown: false));
     }
 
     /// <summary>Its records, as a coordinator is told them.</summary>

@@ -57,6 +57,7 @@ public sealed class ShareCoordinatorTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public void The_log_is_shortened_to_what_its_states_need()
     {
         Initialize(stateEpoch: 0, startOffset: 0);
@@ -81,6 +82,7 @@ public sealed class ShareCoordinatorTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Set", "Full")]
     public void Merged_batches_say_of_each_offset_what_was_written_last(int seed)
     {
         var random = new Random(seed);

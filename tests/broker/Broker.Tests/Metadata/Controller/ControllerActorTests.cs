@@ -8,12 +8,12 @@ using Milena.Metadata.Image;
 using Milena.Metadata.Log;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Broker.Tests.Metadata.Controller;
 
 public sealed class ControllerActorTests : TestKit
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
     private static readonly MetadataImage OneBroker = Images.WithBrokers((1, null));
 
     private readonly ScriptedLog _log = new(OneBroker.Offset + 1);
@@ -54,7 +54,7 @@ public sealed class ControllerActorTests : TestKit
         var blocks = new List<long>();
         foreach (var reply in ids)
         {
-            blocks.Add(((AllocateProducerIdsResponse)await reply.WaitAsync(Patience)).ProducerIdStart);
+            blocks.Add(((AllocateProducerIdsResponse)await reply.InTime()).ProducerIdStart);
         }
 
         Assert.Equal([0L, 1000L], blocks);
@@ -82,9 +82,9 @@ public sealed class ControllerActorTests : TestKit
         await _log.AppendedAsync();
         _log.Failure = new NotControllerException("The quorum is in epoch 4, not 3.");
         var refused = Ask(Create("b"));
-        await Assert.ThrowsAsync<NotControllerException>(() => refused.WaitAsync(Patience));
-        await Assert.ThrowsAsync<NotControllerException>(() => waiting.WaitAsync(Patience));
-        await ExpectTerminatedAsync(_controller, Patience);
+        await Assert.ThrowsAsync<NotControllerException>(() => refused.InTime());
+        await Assert.ThrowsAsync<NotControllerException>(() => waiting.InTime());
+        await ExpectTerminatedAsync(_controller, Wait.Timeout);
     }
 
     [Fact]
@@ -92,14 +92,14 @@ public sealed class ControllerActorTests : TestKit
     {
         Watch(_controller);
         _log.Failure = new InvalidOperationException("A bug.");
-        await Assert.ThrowsAsync<InvalidOperationException>(() => Ask(Create("a")).WaitAsync(Patience));
-        await ExpectTerminatedAsync(_controller, Patience);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Ask(Create("a")).InTime());
+        await ExpectTerminatedAsync(_controller, Wait.Timeout);
     }
 
     [Fact]
     public async Task A_request_that_nobody_can_decide_fails_alone()
     {
-        await Assert.ThrowsAsync<InvalidOperationException>(() => Ask(new FetchRequest()).WaitAsync(Patience));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Ask(new FetchRequest()).InTime());
         var reply = Ask(Create("a"));
         await IdentifyAsync();
         _controller.Tell(new ControllerActor.Applied(Commit()));
@@ -112,7 +112,7 @@ public sealed class ControllerActorTests : TestKit
         var waiting = Ask(Create("a"));
         await _log.AppendedAsync();
         Sys.Stop(_controller);
-        await Assert.ThrowsAsync<NotControllerException>(() => waiting.WaitAsync(Patience));
+        await Assert.ThrowsAsync<NotControllerException>(() => waiting.InTime());
     }
 
     [Fact]
@@ -121,7 +121,7 @@ public sealed class ControllerActorTests : TestKit
         var lost = Ask(Create("a"));
         await _log.AppendedAsync();
         Sys.Stop(_controller);
-        await Assert.ThrowsAsync<NotControllerException>(() => lost.WaitAsync(Patience));
+        await Assert.ThrowsAsync<NotControllerException>(() => lost.InTime());
         _log.Truncate();
         var next = Controller(OneBroker, epoch: 4);
         _log.Epoch = 4;
@@ -135,9 +135,9 @@ public sealed class ControllerActorTests : TestKit
     public async Task Without_a_controller_the_client_says_so_and_with_one_it_gives_its_answer()
     {
         var client = new ControllerClient();
-        await Assert.ThrowsAsync<NotControllerException>(() => client.AskAsync<CreateTopicsResponse>(Create("a"), Patience));
+        await Assert.ThrowsAsync<NotControllerException>(() => client.AskAsync<CreateTopicsResponse>(Create("a"), Wait.Timeout));
         client.Controller = _controller;
-        var response = client.AskAsync<CreateTopicsResponse>(Create("a"), Patience);
+        var response = client.AskAsync<CreateTopicsResponse>(Create("a"), Wait.Timeout);
         await _log.AppendedAsync();
         _controller.Tell(new ControllerActor.Applied(Commit()));
         Assert.Equal("a", Assert.Single((await response).Topics).Name);
@@ -149,7 +149,7 @@ public sealed class ControllerActorTests : TestKit
     {
         var client = new ControllerClient { Controller = _controller };
         _controller.Tell(PoisonPill.Instance);
-        await Assert.ThrowsAsync<NotControllerException>(() => client.AskAsync<CreateTopicsResponse>(Create("a"), Patience));
+        await Assert.ThrowsAsync<NotControllerException>(() => client.AskAsync<CreateTopicsResponse>(Create("a"), Wait.Timeout));
     }
 
     [Fact]
@@ -164,7 +164,7 @@ public sealed class ControllerActorTests : TestKit
         var change = Assert.IsType<PartitionChangeRecord>(Assert.Single(Assert.Single(_log.Batches)));
         Assert.Equal((2, "2,1"), (change.Leader, string.Join(',', change.Replicas!)));
         controller.Tell(ControllerActor.BalanceReplicas.Instance);
-        await controller.Ask<ActorIdentity>(new Identify(null), Patience);
+        await controller.Ask<ActorIdentity>(new Identify(null), Wait.Timeout);
         Assert.Single(_log.Batches);
         Assert.Contains("Broker 1 cannot be emptied of its last 1 replicas", Assert.Single(told.Lines));
         Assert.EndsWith("(controller epoch 3)", told.Lines.Single());
@@ -185,10 +185,10 @@ public sealed class ControllerActorTests : TestKit
     }
 
     private static async Task<CreateTopicsResponse.CreatableTopicResult> CreatedAsync(Task<IResponseMessage> reply) =>
-        Assert.Single(((CreateTopicsResponse)await reply.WaitAsync(Patience)).Topics);
+        Assert.Single(((CreateTopicsResponse)await reply.InTime()).Topics);
 
     /// <summary>Returns when the controller has handled all that it was sent before.</summary>
-    private Task<ActorIdentity> IdentifyAsync() => _controller.Ask<ActorIdentity>(new Identify(null), Patience);
+    private Task<ActorIdentity> IdentifyAsync() => _controller.Ask<ActorIdentity>(new Identify(null), Wait.Timeout);
 
     /// <summary>The image after the first so many appended batches, as the store would have it.</summary>
     private MetadataImage Commit(int batches = int.MaxValue) =>
@@ -250,7 +250,7 @@ public sealed class ControllerActorTests : TestKit
             return EndOffset - 1;
         }
 
-        public async Task AppendedAsync() => Assert.True(await _appended.WaitAsync(Patience), "Waited for an append.");
+        public async Task AppendedAsync() => Assert.True(await _appended.WaitAsync(Wait.Timeout), "Waited for an append.");
 
         public void Truncate()
         {

@@ -13,7 +13,6 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 /// <summary>A node's questions to the controller on another one: the link that asks, the gateway that answers, and the bytes between them.</summary>
 public sealed class ControllerLinkTests : TestKit
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
     private static readonly AllocateProducerIdsRequest Question = new() { BrokerId = 1, BrokerEpoch = 7 };
 
     private readonly MetadataStore _there = new();
@@ -36,13 +35,13 @@ public sealed class ControllerLinkTests : TestKit
     {
         _controllerThere.Controller = TestActor;
         _link.Tell(new ControllerLink.ControllerAt(There));
-        var answer = _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Patience);
-        var decide = await ExpectMsgAsync<ControllerActor.Decide>(Patience);
+        var answer = _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Wait.Timeout);
+        var decide = await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout);
         Assert.Equal((1, 7L), (((AllocateProducerIdsRequest)decide.Request).BrokerId, ((AllocateProducerIdsRequest)decide.Request).BrokerEpoch));
         _there.Apply([new ProducerIdsRecord { NextProducerId = 1000 }], lastOffset: 5, epoch: 1, isSnapshot: false);
         decide.Reply.SetResult(new AllocateProducerIdsResponse { ProducerIdStart = 0, ProducerIdLen = 1000 });
         // The link has the answer when it answers this, which it was sent later.
-        await _link.Ask<ActorIdentity>(new Identify(1), Patience);
+        await _link.Ask<ActorIdentity>(new Identify(1), Wait.Timeout);
         Assert.False(answer.IsCompleted);
         _here.Apply([new ProducerIdsRecord { NextProducerId = 1000 }], lastOffset: 5, epoch: 1, isSnapshot: false);
         Assert.Equal(1000, (await answer).ProducerIdLen);
@@ -51,9 +50,9 @@ public sealed class ControllerLinkTests : TestKit
     [Fact]
     public async Task Without_a_controller_it_is_said_so_at_once()
     {
-        await Assert.ThrowsAsync<NotControllerException>(() => _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Patience));
+        await Assert.ThrowsAsync<NotControllerException>(() => _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Wait.Timeout));
         _link.Tell(new ControllerLink.ControllerAt(There));
-        await Assert.ThrowsAsync<NotControllerException>(() => _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Patience));
+        await Assert.ThrowsAsync<NotControllerException>(() => _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Wait.Timeout));
     }
 
     [Fact]
@@ -61,8 +60,8 @@ public sealed class ControllerLinkTests : TestKit
     {
         _controllerThere.Controller = TestActor;
         _link.Tell(new ControllerLink.ControllerAt(There));
-        var answer = _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Patience);
-        await ExpectMsgAsync<ControllerActor.Decide>(Patience);
+        var answer = _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Wait.Timeout);
+        await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout);
         _link.Tell(new ControllerLink.ControllerAt(null));
         await Assert.ThrowsAsync<NotControllerException>(() => answer);
     }
@@ -72,19 +71,20 @@ public sealed class ControllerLinkTests : TestKit
     {
         _controllerThere.Controller = TestActor;
         _link.Tell(new ControllerLink.ControllerAt(There));
-        var answer = _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Patience);
-        (await ExpectMsgAsync<ControllerActor.Decide>(Patience)).Reply.SetException(new ArgumentException("a bug"));
+        var answer = _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Wait.Timeout);
+        (await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout)).Reply.SetException(new ArgumentException("a bug"));
         Assert.Contains("a bug", (await Assert.ThrowsAsync<InvalidOperationException>(() => answer)).Message);
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task A_controller_that_ends_with_the_question_unread_is_none()
     {
         var ending = Sys.ActorOf(Akka.TestKit.TestActors.BlackHoleActor.Props);
         _controllerThere.Controller = ending;
         _link.Tell(new ControllerLink.ControllerAt(There));
         ending.Tell(PoisonPill.Instance);
-        await Assert.ThrowsAsync<NotControllerException>(() => _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Patience));
+        await Assert.ThrowsAsync<NotControllerException>(() => _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Wait.Timeout));
     }
 
     [Fact]
@@ -92,11 +92,11 @@ public sealed class ControllerLinkTests : TestKit
     {
         _controllerThere.Controller = TestActor;
         _link.Tell(new ControllerLink.ControllerAt(There));
-        var other = _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Patience);
+        var other = _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Wait.Timeout);
         var broken = new CreateTopicsRequest { Topics = [null!] };
-        await Assert.ThrowsAsync<InvalidOperationException>(() => _askerHere.AskAsync<CreateTopicsResponse>(broken, Patience));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => _askerHere.AskAsync<CreateTopicsResponse>(broken, Wait.Timeout));
         _here.Apply([], lastOffset: 0, epoch: 1, isSnapshot: false);
-        (await ExpectMsgAsync<ControllerActor.Decide>(Patience)).Reply.SetResult(new AllocateProducerIdsResponse { ProducerIdLen = 1000 });
+        (await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout)).Reply.SetResult(new AllocateProducerIdsResponse { ProducerIdLen = 1000 });
         Assert.Equal(1000, (await other).ProducerIdLen);
     }
 
@@ -107,7 +107,7 @@ public sealed class ControllerLinkTests : TestKit
     {
         _controllerThere.Controller = TestActor;
         var gateway = Sys.ActorSelection(new RootActorPath(There) / "user" / ControllerGateway.Name);
-        var answer = await gateway.Ask<ControllerAnswer>(new ControllerQuestion(3, apiKey, version, new byte[] { 1 }), Patience);
+        var answer = await gateway.Ask<ControllerAnswer>(new ControllerQuestion(3, apiKey, version, new byte[] { 1 }), Wait.Timeout);
         Assert.Equal((3, ControllerOutcome.Failed), (answer.Id, answer.Outcome));
         Assert.Contains("cannot read", answer.Reason);
     }

@@ -58,7 +58,7 @@ public sealed class DelegationTokenTests
         }
     }
 
-    private static ControllerContext At(long nowMs) => new(StaticSettings.Defaults, new Random(1), Guid.NewGuid) { Time = new Clock(nowMs) };
+    private static ControllerContext At(long nowMs) => new(StaticSettings.Defaults, new Random(1), Guid.NewGuid) { Time = TestClock.Create(nowMs) };
 
     private static RegisterBrokerRecord WithKey(int id)
     {
@@ -71,10 +71,5 @@ public sealed class DelegationTokenTests
     {
         _image = _image.Apply([.. decision.Records]);
         return (T)decision.Response;
-    }
-
-    private sealed class Clock(long nowMs) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeMilliseconds(nowMs);
     }
 }

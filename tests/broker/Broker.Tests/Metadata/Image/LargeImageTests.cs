@@ -25,6 +25,7 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail(error.ToString());
 
     [Fact]
+    [Trait("Set", "Full")]
     public async Task It_is_held_replayed_snapshotted_and_changed_at_little_cost()
     {
         var before = GC.GetTotalMemory(forceFullCollection: true);
@@ -132,8 +133,6 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
 
     private sealed class Storing : IMetadataLogListener
     {
-        private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
         private readonly MetadataStore _store = new();
         private readonly SemaphoreSlim _heard = new(0);
 
@@ -143,7 +142,7 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         {
             while (Image.Offset < offset)
             {
-                Assert.True(await _heard.WaitAsync(Patience), $"Waited for offset {offset}, at {Image.Offset}.");
+                Assert.True(await _heard.WaitAsync(Wait.Timeout), $"Waited for offset {offset}, at {Image.Offset}.");
             }
         }
 

@@ -27,7 +27,7 @@ public sealed class MetadataLogCommitTests
             }
         };
         var offset = _fixture.Append(Images.Broker(1));
-        Assert.True(await flushing.WaitAsync(TimeSpan.FromMinutes(1)), "Waited for the first flush.");
+        Assert.True(await flushing.WaitAsync(Wait.Timeout), "Waited for the first flush.");
         Assert.Equal((offset + 1, -1L), (_fixture.Log.EndOffset, _fixture.Image.Offset));
         mayFlush.Set();
         await _fixture.UntilAsync(() => _fixture.Image.Offset == offset, "the commit after the flush");

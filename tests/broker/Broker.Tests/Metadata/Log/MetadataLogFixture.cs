@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
@@ -12,12 +13,11 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
 {
     public const string Directory = "/data";
     public const string Folder = "/data/__cluster_metadata-0";
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     private readonly SemaphoreSlim _heard = new(0);
 
     public FaultyDisk Disk { get; } = new();
-    public ManualTime Time { get; } = new();
+    public FakeTimeProvider Time { get; } = TestClock.Create();
     public LogEnvironment Environment { get; private set; } = null!;
     public MetadataLogSettings Settings { get; set; } = new();
     public MetadataStore Store { get; private set; } = new();
@@ -60,11 +60,11 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
 
     public async Task UntilAsync(Func<bool> condition, string what)
     {
-        var deadline = Task.Delay(Patience);
+        var deadline = Task.Delay(Wait.Timeout);
         while (!condition())
         {
             var heard = _heard.WaitAsync();
-            Assert.True(await Task.WhenAny(heard, deadline) == heard, $"Waited {Patience} for {what}.");
+            Assert.True(await Task.WhenAny(heard, deadline) == heard, $"Waited {Wait.Timeout} for {what}.");
         }
     }
 

@@ -3,7 +3,6 @@ using Milena.Metadata.Log;
 using Milena.Metadata.Snapshots;
 using Milena.Protocol;
 using Milena.Storage;
-using Milena.Support;
 
 namespace Milena.Broker.Tests.Metadata.Log;
 

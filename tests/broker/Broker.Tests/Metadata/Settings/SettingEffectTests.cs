@@ -1,4 +1,5 @@
 using Milena.Settings;
+using Milena.Support;
 
 namespace Milena.Broker.Tests.Metadata.Settings;
 
@@ -8,12 +9,11 @@ namespace Milena.Broker.Tests.Metadata.Settings;
 /// </summary>
 public sealed class SettingEffectTests
 {
-    private static readonly string Root = FindRoot();
 
     private static readonly ILookup<string, string> Sources = Read("src/broker", "src/foundation", "src/Node");
     private static readonly ILookup<string, string> Tests = Read("tests/broker", "tests/cluster");
 
-    private static readonly string[][] Effects = [.. File.ReadLines(Path.Combine(Root, "tests/broker/Broker.Tests/Metadata/Settings/SettingEffects.table"))
+    private static readonly string[][] Effects = [.. File.ReadLines(Checkout.InProject("Broker.Tests", "Metadata/Settings/SettingEffects.table"))
         .Where(line => !line.StartsWith('#'))
         .Select(line => line.Split(" | "))];
 
@@ -61,18 +61,7 @@ public sealed class SettingEffectTests
 
     /// <summary>The texts of all source files, by file name.</summary>
     private static ILookup<string, string> Read(params string[] folders) => folders
-        .SelectMany(folder => Directory.EnumerateFiles(Path.Combine(Root, folder), "*.cs", SearchOption.AllDirectories))
+        .SelectMany(folder => Directory.EnumerateFiles(Checkout.PathOf(folder), "*.cs", SearchOption.AllDirectories))
         .Where(file => !file.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal))
         .ToLookup(file => Path.GetFileName(file), File.ReadAllText);
-
-    private static string FindRoot()
-    {
-        var root = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(root.FullName, "Cluster.sln")))
-        {
-            root = root.Parent ?? throw new DirectoryNotFoundException($"No Cluster.sln above {AppContext.BaseDirectory}.");
-        }
-
-        return root.FullName;
-    }
 }

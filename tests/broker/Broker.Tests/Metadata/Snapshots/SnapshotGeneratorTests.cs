@@ -9,7 +9,7 @@ namespace Milena.Broker.Tests.Metadata.Snapshots;
 
 public sealed class SnapshotGeneratorTests
 {
-    private static readonly DateTimeOffset Start = DateTimeOffset.FromUnixTimeMilliseconds(ManualTime.DefaultNowMs);
+    private static readonly DateTimeOffset Start = DateTimeOffset.FromUnixTimeMilliseconds(TestClock.StartMs);
 
     [Fact]
     public void A_snapshot_is_due_by_growth_or_by_age_but_never_without_growth()
@@ -46,7 +46,7 @@ public sealed class SnapshotGeneratorTests
     public async Task Growth_makes_one_snapshot_beside_the_log_and_a_failed_one_is_repeated()
     {
         var log = new GrowingLog();
-        var time = new ManualTime();
+        var time = TestClock.Create();
         var image = Images.WithBrokers((1, null));
         var settings = new MetadataLogSettings { MaxBytesBetweenSnapshots = 100 };
         await using var generator = new SnapshotGenerator(log, () => image, settings, time, NullLogger.Instance);
@@ -58,7 +58,7 @@ public sealed class SnapshotGeneratorTests
         generator.Check();
         Assert.Same(image, await log.NextAsync());
         log.Finish(new IOException("No space left on device."));
-        await generator.WhenIdleAsync().WaitAsync(TimeSpan.FromMinutes(1));
+        await generator.WhenIdleAsync().InTime();
         generator.Check();
         Assert.Equal(1, log.Begun);
 
@@ -66,14 +66,12 @@ public sealed class SnapshotGeneratorTests
         generator.Check();
         Assert.Same(image, await log.NextAsync());
         log.Finish(null);
-        await generator.WhenIdleAsync().WaitAsync(TimeSpan.FromMinutes(1));
+        await generator.WhenIdleAsync().InTime();
         Assert.Equal(2, log.Begun);
     }
 
     private sealed class GrowingLog : IMetadataLog
     {
-        private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
         private readonly SemaphoreSlim _begun = new(0);
         private readonly SemaphoreSlim _mayFinish = new(0);
         private MetadataImage? _image;
@@ -90,7 +88,7 @@ public sealed class SnapshotGeneratorTests
             Begun++;
             _image = image;
             _begun.Release();
-            Assert.True(_mayFinish.Wait(Patience), "Waited for the test to let the snapshot end.");
+            Assert.True(_mayFinish.Wait(Wait.Timeout), "Waited for the test to let the snapshot end.");
             if (_failure is { } failure)
             {
                 throw failure;
@@ -99,7 +97,7 @@ public sealed class SnapshotGeneratorTests
 
         public async Task<MetadataImage> NextAsync()
         {
-            Assert.True(await _begun.WaitAsync(Patience), "Waited for a snapshot to begin.");
+            Assert.True(await _begun.WaitAsync(Wait.Timeout), "Waited for a snapshot to begin.");
             return _image!;
         }
 

@@ -155,6 +155,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public void A_crash_at_any_write_leaves_the_whole_snapshot_or_none()
     {
         var image = Large();

@@ -133,7 +133,7 @@ internal sealed class Observations
         using var builder = new RecordBatchBuilder();
         foreach (var id in ids)
         {
-            builder.Add(Support.ManualTime.DefaultNowMs, null, [.. BitConverter.GetBytes(id), .. new byte[id % 50]]);
+            builder.Add(TestClock.StartMs, null, [.. BitConverter.GetBytes(id), .. new byte[id % 50]]);
         }
 
         return builder.Build();

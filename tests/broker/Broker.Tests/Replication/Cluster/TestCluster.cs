@@ -10,7 +10,6 @@ namespace Milena.Broker.Tests.Replication;
 internal sealed class TestCluster : IAsyncDisposable
 {
     public const string Topic = "orders";
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     private readonly int _seed;
     private readonly Dictionary<int, FaultyDisk> _disks = [];
@@ -204,20 +203,7 @@ internal sealed class TestCluster : IAsyncDisposable
     public static Task UntilAsync(string what, Func<bool> holds, Func<string>? describe = null) =>
         UntilAsync(what, () => Task.FromResult(holds()), describe);
 
-    public static async Task UntilAsync(string what, Func<Task<bool>> holds, Func<string>? describe = null)
-    {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(2));
-        using var limit = new CancellationTokenSource(Patience);
-        while (!await holds())
-        {
-            if (limit.IsCancellationRequested)
-            {
-                throw new TimeoutException($"Within {Patience} it did not come about that {what}. {describe?.Invoke()}");
-            }
-
-            await timer.WaitForNextTickAsync(CancellationToken.None);
-        }
-    }
+    public static Task UntilAsync(string what, Func<Task<bool>> holds, Func<string>? describe = null) => Wait.UntilAsync(holds, describe, what);
 
     /// <summary>Every byte of a replica's log, from an offset on.</summary>
     public static byte[] Bytes(Replica replica, long from = 0)

@@ -21,8 +21,6 @@ namespace Milena.Broker.Tests.Replication;
 /// <summary>One broker's replicas on a disk in memory: everything between its metadata and its logs is the real thing.</summary>
 internal sealed class TestNode : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private static readonly Config Akka = ConfigurationFactory.ParseString("""
         akka.loglevel = WARNING
         akka.loggers = []
@@ -85,6 +83,7 @@ internal sealed class TestNode : IAsyncDisposable
                 new FetchHandler(
                     Context, new FetchSessions(100, LookAtAll, time == TimeProvider.System ? Gather : TimeSpan.Zero, time, new Random(seed))),
                 new ListOffsetsHandler(Context),
+                new OffsetForLeaderEpochHandler(Context),
                 new ReadReplicaHandler(Context),
                 new ProduceHandler(Context),
                 new DeleteRecordsHandler(Context)
@@ -103,6 +102,10 @@ internal sealed class TestNode : IAsyncDisposable
     public BrokerContext Context { get; }
 
     public RequestDispatcher Dispatcher { get; }
+
+    /// <summary>The settings of a broker's actor system, with another journal.</summary>
+    public static Config AkkaWith(Type journal) =>
+        ConfigurationFactory.ParseString($"akka.persistence.journal.milena-replica.class = \"{journal.AssemblyQualifiedName}\"").WithFallback(Akka);
 
     /// <summary>The first log directory is 1.</summary>
     public static string PathOf(int directory) => Path.GetFullPath(directory == 1 ? "/data" : $"/data{directory}");
@@ -151,7 +154,7 @@ internal sealed class TestNode : IAsyncDisposable
         var outcome = completion.Task.AsTask();
         replica.Actor.Tell(new ReplicaActor.Append(batch, acks, completion, timeoutMs), ActorRefs.NoSender);
         // What is told to an actor that has ended is answered by nobody, as on a connection that is lost.
-        await Task.WhenAny(outcome, replica.Ended).WaitAsync(Patience);
+        await Task.WhenAny(outcome, replica.Ended).InTime();
         return outcome.IsCompleted ? await outcome : AppendOutcome.Failed(ErrorCode.UnknownServerError);
     }
 
@@ -160,13 +163,13 @@ internal sealed class TestNode : IAsyncDisposable
     {
         var reply = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
         Find(partition)!.Actor.Tell(new ReplicaActor.Barrier(reply), ActorRefs.NoSender);
-        return await reply.Task.WaitAsync(Patience);
+        return await reply.Task.InTime();
     }
 
     public Task<IResponseMessage> AskAsync(ApiKey key, IRequestMessage request, short? version = null) => AskAsync(RequestOf(key, version), request);
 
     public async Task<IResponseMessage> AskAsync(RequestContext context, IRequestMessage request) =>
-        (await Dispatcher.DispatchAsync(context, request).AsTask().WaitAsync(Patience))!;
+        (await Dispatcher.DispatchAsync(context, request).AsTask().InTime())!;
 
     public static RequestContext RequestOf(ApiKey key, short? version = null) =>
         new(
@@ -177,11 +180,14 @@ internal sealed class TestNode : IAsyncDisposable
             null)
         { Authorizer = AllowEverything.Instance };
 
+    /// <summary>Ends the actors, and leaves the logs open.</summary>
+    public Task StopActorsAsync() => _system.Terminate().InTime();
+
     /// <summary>The process closes its logs and ends.</summary>
     public async Task StopAsync()
     {
         Host.StopTalking();
-        await _system.Terminate().WaitAsync(Patience);
+        await _system.Terminate().InTime();
         Host.Close(Host.BrokerOf(Id)!.Epoch);
     }
 
@@ -189,7 +195,7 @@ internal sealed class TestNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Host.StopTalking();
-        await _system.Terminate().WaitAsync(Patience);
+        await _system.Terminate().InTime();
         Host.Dispose();
         _directories.Dispose();
     }
@@ -221,6 +227,10 @@ internal sealed class TestNode : IAsyncDisposable
     }
 
     /// <summary>In place of the shard region: one actor for each replica.</summary>
+    /// <remarks>
+    /// A real region needs a socket, an Akka cluster and an elected shard coordinator for each of the many starts in these tests, and only roles pass
+    /// through it. The multi-node specs run the real one.
+    /// </remarks>
     private sealed class Region : ReceiveActor
     {
         public Region(ReplicaHost host) => Receive<ReplicaSharding.Envelope>(envelope =>

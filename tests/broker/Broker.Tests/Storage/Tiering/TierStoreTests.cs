@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Connectors.Tests.S3;
 using Milena.ObjectStorage;
 using Milena.Storage;
+using Milena.Support;
 using Milena.Tier;
 
 namespace Milena.Broker.Tests.Storage.Tiering;
@@ -14,8 +15,6 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     private const string Folder = "folder";
     private const string Bucket = "bucket";
     private const int Large = ObjectStorage.Bucket.PartBytes + 1000;
-
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-tier-").FullName;
 
@@ -116,10 +115,8 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
         Assert.Equal(isAway, watched.IsAway);
         Assert.Contains("cannot be used", Assert.Single(log.All), StringComparison.Ordinal);
         mendIt();
-        var began = TimeProvider.System.GetTimestamp();
-        while (watched.Trouble is { } trouble)
+        await Wait.UntilAsync(async () =>
         {
-            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}: a store that works, and not: {trouble}");
             try
             {
                 await watched.ReadAsync("a/0", 0, new byte[1], default);
@@ -129,8 +126,9 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
             {
                 // A busy machine can take longer than the second that the store has here.
             }
-        }
 
+            return watched.Trouble is null;
+        }, () => $"{watched.Trouble}");
         Assert.Contains("can be used again", log.All.Last(), StringComparison.Ordinal);
     }
 

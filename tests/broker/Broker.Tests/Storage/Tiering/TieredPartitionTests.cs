@@ -10,7 +10,6 @@ namespace Milena.Broker.Tests.Storage.Tiering;
 [Trait("Set", "Full")]
 public sealed class TieredPartitionTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private static readonly Guid Topic = Guid.NewGuid();
 
     private static readonly LogSettings Settings = new()
@@ -296,7 +295,7 @@ public sealed class TieredPartitionTests
             var found = tier.Read(offset, localStart, 1, atLeastOneBatch: true)
                 ?? throw new InvalidOperationException($"{offset} is not in the store.");
             if (found.IsBehind || !found.Records.IsEmpty) return found;
-            Assert.True(TimeProvider.System.GetElapsedTime(began) < Patience, $"Not within {Patience}: the records at {offset}");
+            Assert.True(TimeProvider.System.GetElapsedTime(began) < Wait.Timeout, $"Not within {Wait.Timeout}: the records at {offset}");
             await Task.Yield();
         }
     }

@@ -46,6 +46,7 @@ public sealed class ConsumerHeartbeatTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public void A_hundred_consumers_keep_what_stays_theirs_when_another_comes()
     {
         _harness.Cluster = TestCluster.With(("a", 1_000));
@@ -111,6 +112,7 @@ public sealed class ConsumerHeartbeatTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public void An_instance_id_that_is_in_use_is_not_given_to_another_consumer()
     {
         Consumer("m1", "one").Heartbeat();

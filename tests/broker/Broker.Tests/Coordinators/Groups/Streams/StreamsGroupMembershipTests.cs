@@ -177,6 +177,7 @@ public sealed class StreamsGroupMembershipTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Set", "Full")]
     public void No_task_has_two_owners_whatever_is_lost_and_the_group_ends_balanced(int seed)
     {
         var random = new Random(seed);

@@ -95,6 +95,7 @@ public sealed class BalancePlanTests
     }
 
     [Fact]
+    [Trait("Set", "Full")]
     public void Every_plan_reaches_what_it_is_for_and_touches_nothing_else()
     {
         for (var seed = 0; seed < Seeds; seed++)

@@ -1,0 +1,19 @@
+using Microsoft.Extensions.Time.Testing;
+
+namespace Milena.Broker.Tests;
+
+/// <summary>The fake clock in milliseconds since 1970, as record timestamps count time.</summary>
+internal static class TestClock
+{
+    /// <summary>The default timestamp of <see cref="Support.Batches"/>.</summary>
+    public const long StartMs = 1_700_000_000_000;
+
+    public static FakeTimeProvider Create(long nowMs = StartMs) => new(DateTimeOffset.FromUnixTimeMilliseconds(nowMs));
+
+    extension(FakeTimeProvider time)
+    {
+        public long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+        public void AdvanceMs(long milliseconds) => time.Advance(TimeSpan.FromMilliseconds(milliseconds));
+    }
+}
