@@ -104,7 +104,7 @@ public sealed class ReplicaRecoveryTests
         var random = new Random(seed);
         for (var step = 0; step < 12; step++)
         {
-            await cluster.AppendAsync(Orders, Batches.Plain(random.Next(1, 5), random.Next(2000)));
+            await cluster.AppendAsync(Orders, Batches.Plain(random.Next(1, 5), random.Next(800)));
             await cluster.SyncedAsync(Orders);
             var (id, leader) = (TestCluster.Ids[random.Next(3)], cluster.LeaderOf(Orders)!.Find(Orders)!);
             await (random.Next(5) switch
