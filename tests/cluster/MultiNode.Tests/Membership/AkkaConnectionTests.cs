@@ -7,7 +7,10 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Membership;
 
 /// <summary>Akka's connections between two nodes, on a machine that has too much to do.</summary>
+/// <remarks>Runs alone: its 80 actor systems and its busy threads would starve the nodes of other tests.</remarks>
 [Trait("Set", "Full")]
+[Collection(nameof(AkkaConnectionTests))]
+[CollectionDefinition(nameof(AkkaConnectionTests), DisableParallelization = true)]
 public sealed class AkkaConnectionTests
 {
     private const int Pairs = 40;
