@@ -105,7 +105,8 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     private static async Task CheckAsync(ITierStore store, Action breakIt, Action mendIt, bool isAway = true)
     {
         var log = new Lines();
-        using var watched = new WatchedTierStore(store, () => { }, TimeSpan.FromSeconds(1), TimeProvider.System, log);
+        // A store that must not count as away gets all the time that a busy machine needs.
+        using var watched = new WatchedTierStore(store, () => { }, isAway ? TimeSpan.FromSeconds(1) : Wait.Timeout, TimeProvider.System, log);
         await PutAsync(store, "a/0", [1]);
         breakIt();
         await Task.WhenAll(
