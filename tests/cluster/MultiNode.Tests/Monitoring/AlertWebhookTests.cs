@@ -1,0 +1,118 @@
+using System.Text.Json.Nodes;
+using System.Threading.Channels;
+using Milena.Client;
+using Milena.Model;
+using Milena.Node.Configuration;
+using Milena.Node.Services;
+using Milena.Operations.Diagnostics;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Monitoring;
+
+/// <summary>A receiver hears over HTTP what is wrong with a cluster.</summary>
+public sealed class AlertWebhookTests
+{
+    [Fact]
+    public async Task A_receiver_hears_once_that_a_group_lags_and_once_that_it_has_caught_up()
+    {
+        var heard = Channel.CreateUnbounded<JsonNode>();
+        var requests = 0;
+        await using var receiver = await MockHttpServer.StartAsync(async context =>
+        {
+            // The first alert is refused, and then sent again.
+            if (Interlocked.Increment(ref requests) == 1)
+            {
+                context.Response.StatusCode = 503;
+                return;
+            }
+
+            heard.Writer.TryWrite((await JsonNode.ParseAsync(context.Request.Body))!);
+        });
+        var address = receiver.Address;
+
+        await using (var cluster = new InProcessCluster(1))
+        {
+            var node = await cluster.StartAsync(1, join: "", more:
+            [
+                "--set", $"milena.alerts.webhook.url={address}", "--set", "milena.alerts.interval-ms=100", "--set", "milena.alerts.hold-ms=0",
+                "--set", "milena.alerts.lag=1",
+                "--set", "milena.disk.reserve.bytes=0", "--set", "offsets.topic.num.partitions=1",
+            ]);
+            await using var client = node.CreateClient();
+            await client.Admin.CreateTopicAsync("orders");
+            await client.SendAsync<string, string>("orders", null, "one");
+            await client.SendAsync<string, string>("orders", null, "two");
+            var partition = new TopicPartition("orders", 0);
+            (await client.Admin.AlterGroupOffsetsAsync("<shop>", new Dictionary<TopicPartition, long> { [partition] = 0 })).ThrowIfFailed();
+            var began = await NextAsync(heard.Reader);
+            Assert.StartsWith("warning: The group &lt;shop&gt; has no members, and more than 1 unread records. Start its", (string?)began["text"]);
+            Assert.EndsWith("milena group delete '<shop>'", (string?)began["remedy"]);
+            Assert.Equal(
+                ("firing", "LateGroups <shop>", node.ClusterId), ((string?)began["status"], (string?)began["id"], (string?)began["cluster"]));
+
+            (await client.Admin.AlterGroupOffsetsAsync("<shop>", new Dictionary<TopicPartition, long> { [partition] = 2 })).ThrowIfFailed();
+            var passed = await NextAsync(heard.Reader);
+            Assert.Equal(
+                ("resolved", "LateGroups <shop>", (string?)began["since"]),
+                ((string?)passed["status"], (string?)passed["id"], (string?)passed["since"]));
+        }
+
+        heard.Writer.Complete();
+        Assert.DoesNotContain(heard.Reader.ReadAllAsync().ToBlockingEnumerable(), IsOfGroup);
+    }
+
+    [Fact]
+    public async Task A_receiver_has_taken_an_alert_when_it_says_so_and_whatever_else_it_says()
+    {
+        long? length = null;
+        await using var receiver = await MockHttpServer.StartAsync(async context =>
+        {
+            length = context.Request.ContentLength;
+            // The response has no end.
+            await context.Response.Body.WriteAsync("ok"u8.ToArray());
+            await context.Response.Body.FlushAsync();
+            await Task.Delay(Timeout.Infinite, context.RequestAborted);
+        });
+        using var webhook = new AlertWebhook(receiver.Address, "cluster", nodeId: 1, Wait.Timeout);
+        await webhook.SendAsync(
+            new Alert("one", new Finding(Danger.Warning, "It is late.", "Wait."), DateTimeOffset.UnixEpoch), CancellationToken.None);
+        Assert.True(length > 0);
+    }
+
+    [Fact]
+    public async Task The_text_of_an_alert_is_one_line_whatever_names_it_has()
+    {
+        JsonNode? alert = null;
+        await using var receiver = await MockHttpServer.StartAsync(async context => alert = await JsonNode.ParseAsync(context.Request.Body));
+        using var webhook = new AlertWebhook(receiver.Address, "cluster", nodeId: 1, Wait.Timeout);
+        var finding = new Finding(Danger.Warning, "The group a\r\nserious: b\u2028 is late.", "Wait.");
+        await webhook.SendAsync(new Alert("one", finding, DateTimeOffset.UnixEpoch), CancellationToken.None);
+        Assert.Equal(@"warning: The group a\r\nserious: b\u2028 is late. Wait.", (string?)alert!["text"]);
+    }
+
+    [Fact]
+    public void The_address_of_a_receiver_stays_secret_when_it_cannot_be_used()
+    {
+        var error = Assert.Throws<StartupException>(
+            () => NodeConfiguration.Load(CommandLine.Parse(["start", "--set", "milena.alerts.webhook.url=hooks.example.com/secret"]), []));
+        Assert.StartsWith("milena.alerts.webhook.url must be a URL", error.Message);
+        Assert.DoesNotContain("secret", error.Message);
+    }
+
+    /// <summary>The next alert about the group: the disk of the machine may be nearly full too.</summary>
+    private static async Task<JsonNode> NextAsync(ChannelReader<JsonNode> heard)
+    {
+        using var timeout = new CancellationTokenSource(Wait.Timeout);
+        while (true)
+        {
+            var alert = await heard.ReadAsync(timeout.Token);
+            if (IsOfGroup(alert))
+            {
+                return alert;
+            }
+        }
+    }
+
+    private static bool IsOfGroup(JsonNode alert) => ((string?)alert["id"])!.StartsWith("LateGroups", StringComparison.Ordinal);
+}
