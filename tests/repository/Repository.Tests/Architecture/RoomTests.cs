@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Milena.Support;
 
-namespace Milena.Architecture.Tests;
+namespace Milena.Repository.Tests.Architecture;
 
 /// <summary>Holds the rooms of <c>src/</c> to the table of <c>src/README.md</c>.</summary>
 public sealed partial class RoomTests

@@ -1,4 +1,4 @@
-namespace Milena.Architecture.Tests;
+namespace Milena.Repository.Tests.Architecture;
 
 /// <summary>No layer of <c>src</c> knows one above it.</summary>
 public sealed class LayerTests

@@ -3,7 +3,7 @@ using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using Milena.Support;
 
-namespace Milena.Architecture.Tests;
+namespace Milena.Repository.Tests.Architecture;
 
 /// <summary>The compiler demands a comment on each public member that users of a package see, but accepts one without a summary.</summary>
 public sealed class DocumentationTests

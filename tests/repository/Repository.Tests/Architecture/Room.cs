@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Milena.Support;
 
-namespace Milena.Architecture.Tests;
+namespace Milena.Repository.Tests.Architecture;
 
 /// <summary>A row of the table in <c>src/README.md</c>, with what lies on disk under its name.</summary>
 /// <param name="MayDependOn">The rooms of its last column; all those above it where it says so.</param>

@@ -1,4 +1,4 @@
-namespace Milena.Architecture.Tests;
+namespace Milena.Repository.Tests.Architecture;
 
 /// <summary>An exception ends a task that no caller awaits without a word, so every background loop runs under <c>SupervisedLoop</c>.</summary>
 public sealed class BackgroundLoopTests

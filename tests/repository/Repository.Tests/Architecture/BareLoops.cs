@@ -2,7 +2,7 @@ using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
-namespace Milena.Architecture.Tests;
+namespace Milena.Repository.Tests.Architecture;
 
 /// <summary>Finds loops that run in the background without <c>SupervisedLoop</c>.</summary>
 /// <remarks>
