@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
+using Milena.Support;
 
 namespace Milena.Broker.Tests;
 
@@ -6,7 +7,7 @@ namespace Milena.Broker.Tests;
 internal static class TestClock
 {
     /// <summary>The default timestamp of <see cref="Support.Batches"/>.</summary>
-    public const long StartMs = 1_700_000_000_000;
+    public const long StartMs = Batches.DefaultTimestampMs;
 
     public static FakeTimeProvider Create(long nowMs = StartMs) => new(DateTimeOffset.FromUnixTimeMilliseconds(nowMs));
 

@@ -1,4 +1,4 @@
-using Milena.Differential.Tests;
+using Milena.Compatibility.Tests.Differential;
 using Milena.Support;
 
 namespace Milena.Client.Tests;

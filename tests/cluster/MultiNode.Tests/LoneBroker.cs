@@ -1,11 +1,12 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Broker;
 using Milena.Coordinators.Runtime;
+using Milena.Host;
+using Milena.Host.Configuration;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Node;
-using Milena.Node.Configuration;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Security;
@@ -21,7 +22,7 @@ internal sealed class LoneBroker : IDisposable
     /// <param name="topics">With one partition each.</param>
     public LoneBroker(IAuthorizer authorizer, IEnumerable<IMessage> records, params string[] topics)
     {
-        var configuration = NodeConfiguration.Load(CommandLine.Parse(["start"]), []);
+        var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start"]), []);
         var configs = new ConfigResolver(configuration.Kafka, 1);
         var metadata = new MetadataStore();
         metadata.Apply(

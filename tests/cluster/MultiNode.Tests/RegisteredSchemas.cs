@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json;
+using Milena.Data.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -14,7 +15,7 @@ internal static class RegisteredSchemas
     {
         JsonElement answer = default;
         await Wait.UntilAsync(
-            () => TryPost(http, new Uri(cluster[1].RegistryAddress!, path), schema, out answer), () => "the registry takes a schema");
+            () => TryPost(http, new Uri(cluster[1].AddressOf(RegistryModule.Port)!, path), schema, out answer), () => "the registry takes a schema");
         return answer.GetProperty("id").GetInt32();
     }
 

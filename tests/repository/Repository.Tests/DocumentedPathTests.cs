@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Milena.Conformance.Tests;
+using Milena.Compatibility.Tests.Conformance;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;

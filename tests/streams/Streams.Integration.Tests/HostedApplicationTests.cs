@@ -279,7 +279,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         Func<StreamsOptions, StreamsOptions>? configure = null, Action? step = null, Dictionary<string, string?>? settings = null,
         Action<IServiceCollection>? add = null, Action<StreamsBuilder>? describe = null)
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         add?.Invoke(builder.Services);
         builder.Services.AddMilenaClient(milena.Broker.BootstrapServers);
         builder.Services.AddMilenaStreams(

@@ -36,7 +36,6 @@ public static class ClusterRequests
                 result = cluster.AskOnce<CreateTopicsResponse>(askedAt, ApiKey.CreateTopics, 7, request).Topics[0];
                 return result.ErrorCode is not (ErrorCode.NotController or ErrorCode.RequestTimedOut);
             },
-            InProcessCluster.Patience,
             () => $"a controller decides on the topic {topic.Name}");
         if (result.ErrorCode == ErrorCode.TopicAlreadyExists && attempts > 1)
         {
@@ -54,7 +53,7 @@ public static class ClusterRequests
 
     /// <summary>Waits until the leaders of a topic take requests.</summary>
     public static void AwaitLeaders(this InProcessCluster cluster, int askedAt, string topic) => Wait.Until(
-        () => cluster.DescribeAll(askedAt, topic).All(partition => cluster.IsServed(topic, partition)), InProcessCluster.Patience,
+        () => cluster.DescribeAll(askedAt, topic).All(partition => cluster.IsServed(topic, partition)),
         () => $"the leaders of {topic} take requests");
 
     /// <summary>The replicas, the ISR and the leader of the topic's partition.</summary>
@@ -70,7 +69,6 @@ public static class ClusterRequests
         List<MetadataResponse.MetadataResponsePartition> partitions = [];
         Wait.Until(
             () => (partitions = cluster.Ask<MetadataResponse>(askedAt, ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = topic }] }).Topics[0].Partitions).Count > 0,
-            InProcessCluster.Patience,
             () => $"node {askedAt} knows the topic {topic}");
         return [.. partitions.OrderBy(one => one.PartitionIndex)];
     }
@@ -147,7 +145,6 @@ public static class ClusterRequests
                 Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new() { PartitionIndex = 0 }] }],
             }).Topics.SelectMany(topic => topic.Partitions[0].CurrentVoters)
                 .ToDictionary(voter => voter.ReplicaId, voter => voter.ReplicaDirectoryId)).Count > 0,
-            InProcessCluster.Patience,
             () => "the metadata quorum has a leader");
         return voters;
     }

@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Host;
+using Milena.Host.Configuration;
+using Milena.Host.Modules;
 using Milena.Model;
-using Milena.Node;
-using Milena.Node.Configuration;
 using Milena.Protocol;
 using Milena.Storage;
 
@@ -26,9 +27,6 @@ namespace Milena.Support.Nodes;
 /// </remarks>
 public sealed class InProcessCluster : IAsyncDisposable
 {
-    /// <summary>How long a step may take on a machine that is busy with other tests.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     private const int MaxStarts = 3;
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-in-process-");
@@ -41,6 +39,9 @@ public sealed class InProcessCluster : IAsyncDisposable
     /// </param>
     public InProcessCluster(params int[] founders) => Join = string.Join(',', founders.Select(id => $"127.0.0.1:{ClusterPortOf(id)}"));
 
+    /// <summary>What the nodes have above their brokers. Each port is off until an argument gives it an address.</summary>
+    public IReadOnlyList<NodeModule> Modules { get; init; } = [];
+
     /// <summary>The value of <c>--join</c> that all nodes get.</summary>
     public string Join { get; }
 
@@ -52,10 +53,13 @@ public sealed class InProcessCluster : IAsyncDisposable
 
     /// <summary>Starts a cluster of so many nodes, with ids from 1 on. All of them take clients, and know each other, when it is returned.</summary>
     /// <param name="arguments">Further arguments of <c>milena start</c> for each node, such as <c>--set</c> and <c>min.insync.replicas=2</c>.</param>
-    public static async Task<InProcessCluster> StartedAsync(int nodes = 1, params string[] arguments)
+    public static Task<InProcessCluster> StartedAsync(int nodes = 1, params string[] arguments) => StartedAsync([], nodes, arguments);
+
+    /// <inheritdoc cref="StartedAsync(int, string[])"/>
+    public static async Task<InProcessCluster> StartedAsync(IReadOnlyList<NodeModule> modules, int nodes = 1, params string[] arguments)
     {
         int[] ids = [.. Enumerable.Range(1, nodes)];
-        var cluster = new InProcessCluster(ids);
+        var cluster = new InProcessCluster(ids) { Modules = modules };
         try
         {
             var started = await Task.WhenAll(ids.Select(id => cluster.StartAsync(id, more: arguments)));
@@ -64,7 +68,7 @@ public sealed class InProcessCluster : IAsyncDisposable
                 throw new InvalidOperationException($"Node {ended.NodeId} has ended: {end.Reason}");
             }
 
-            await cluster.UntilAsync(() => ids.All(id => cluster.BrokersSeenBy(id).SequenceEqual(ids)), $"all of the {nodes} nodes know each other");
+            await Wait.UntilAsync(() => ids.All(id => cluster.BrokersSeenBy(id).SequenceEqual(ids)));
             return cluster;
         }
         catch
@@ -119,8 +123,7 @@ public sealed class InProcessCluster : IAsyncDisposable
         int id, ILoggerFactory logs, string? folder = null, int? clusterPort = null, string? join = null, params string[] more)
     {
         var configuration = Configure(id, folder, clusterPort, join, more);
-        using var patience = new CancellationTokenSource(Patience);
-        var node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, patience.Token);
+        var node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, Wait.Token());
         _nodes[id] = node;
         return node;
     }
@@ -129,7 +132,7 @@ public sealed class InProcessCluster : IAsyncDisposable
     /// <exception cref="InvalidOperationException">It has found a controller.</exception>
     public async Task StartInVainAsync(int id, params string[] more)
     {
-        using var stopping = new CancellationTokenSource(Patience);
+        using var stopping = new CancellationTokenSource(Wait.Timeout);
         var asked = false;
         using var logs = new KeptLogs
         {
@@ -150,7 +153,7 @@ public sealed class InProcessCluster : IAsyncDisposable
         {
             if (!asked)
             {
-                throw new TimeoutException($"Not within {Patience}: node {id} asks for a controller");
+                throw new TimeoutException($"Not within {Wait.Timeout}: node {id} asks for a controller");
             }
 
             return;
@@ -185,7 +188,7 @@ public sealed class InProcessCluster : IAsyncDisposable
         where TResponse : class, IResponseMessage
     {
         TResponse? answer = null;
-        Wait.Until(() => !LacksController(answer = AskOnce<TResponse>(id, key, version, request)), Patience, () => $"a controller decides on {key}");
+        Wait.Until(() => !LacksController(answer = AskOnce<TResponse>(id, key, version, request)), () => $"a controller decides on {key}");
         return answer!;
     }
 
@@ -198,24 +201,6 @@ public sealed class InProcessCluster : IAsyncDisposable
         using var client = new WireClient("127.0.0.1", node.Bound[0].Port);
         return (TResponse?)client.Ask(key, version, request)
             ?? throw new IOException($"Node {id} has closed the connection instead of answering {key}.");
-    }
-
-    /// <summary>Waits for what the nodes do by themselves.</summary>
-    /// <param name="what">What is awaited, for the message.</param>
-    /// <exception cref="TimeoutException">It has not come about within <see cref="Patience"/>.</exception>
-    public async Task UntilAsync(Func<bool> condition, string what)
-    {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-        var began = TimeProvider.System.GetTimestamp();
-        while (!condition())
-        {
-            if (TimeProvider.System.GetElapsedTime(began) > Patience)
-            {
-                throw new TimeoutException($"Not within {Patience}: {what}");
-            }
-
-            await timer.WaitForNextTickAsync();
-        }
     }
 
     /// <summary>Stops all nodes, and deletes their data.</summary>
@@ -237,11 +222,12 @@ public sealed class InProcessCluster : IAsyncDisposable
     }).Contains(ErrorCode.NotController);
 
     private NodeConfiguration Configure(int id, string? folder, int? clusterPort, string? join, string[] more) => NodeConfiguration.Load(
-        CommandLine.Parse(
+        CommandLine.Parse(Modules,
         [
             "start", "--node-id", $"{id}", "--data", Path.Combine(_folder.FullName, folder ?? $"{id}"), "--listen", "127.0.0.1:0",
-            "--cluster-listen", $"127.0.0.1:{clusterPort ?? ClusterPortOf(id)}", "--join", join ?? Join, "--registry-listen", "none", "--rest-listen",
-            "none", "--connect-listen", "none", "--sql-listen", "none", "--console-listen", "none", .. more,
+            "--cluster-listen", $"127.0.0.1:{clusterPort ?? ClusterPortOf(id)}", "--join", join ?? Join,
+            .. Modules.SelectMany(module => module.Ports).Where(port => port.IsHttp).SelectMany(port => new[] { port.Option, ServiceAddress.None }),
+            .. more,
         ]),
         []);
 }

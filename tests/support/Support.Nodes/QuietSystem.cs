@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using Milena.Node;
+using Milena.Host;
 
 namespace Milena.Support.Nodes;
 

@@ -55,8 +55,8 @@ public sealed class TopicUnderLoad : IAsyncDisposable
         for (var partition = 0; partition < _partitions; partition++)
         {
             // A leader that has just taken over may not have heard of all that is committed. What it acknowledges now, it tells with all before it.
-            await _cluster.UntilAsync(() => TryProduce(askedAt, partition, _uncounted), $"{_topic}-{partition} takes a last record");
-            await _cluster.UntilAsync(() => TryRead(askedAt, partition, found), $"{_topic}-{partition} is read to its end");
+            await Wait.UntilAsync(() => TryProduce(askedAt, partition, _uncounted), () => $"{_topic}-{partition} takes a last record");
+            await Wait.UntilAsync(() => TryRead(askedAt, partition, found), () => $"{_topic}-{partition} is read to its end");
         }
 
         return _acknowledged.Count(id => !found.Contains(id));

@@ -6,8 +6,6 @@ namespace Milena.Support;
 /// <summary>A real <c>milena</c> process on free ports, with a data directory of its own. Found by MILENA, else in Node's output.</summary>
 public sealed class NodeProcess : IDisposable
 {
-    private static readonly TimeSpan DefaultPatience = TimeSpan.FromMinutes(3);
-
     private readonly bool _ownsData;
     private readonly StringBuilder _output = new();
     private Process? _process;
@@ -40,8 +38,8 @@ public sealed class NodeProcess : IDisposable
     /// <summary>Where it is started; where the tests run unless told otherwise.</summary>
     public string WorkingDirectory { get; init; } = "";
 
-    /// <summary>How long its start and its end may take; three minutes unless told otherwise.</summary>
-    public TimeSpan Patience { get; init; } = DefaultPatience;
+    /// <summary>How long its start and its end may take; the tests' timeout unless told otherwise.</summary>
+    public TimeSpan Timeout { get; init; } = Wait.Timeout;
 
     /// <summary>Takes each line that it prints of what happens, as it prints it.</summary>
     public Action<string>? OnLine { get; init; }
@@ -61,8 +59,21 @@ public sealed class NodeProcess : IDisposable
     /// <summary>
     /// Waits until it has printed this since its last start: its words come through a pipe, which may be after it says on another that it is ready.
     /// </summary>
-    public void AwaitOutput(string text) =>
-        Wait.Until(() => Output.Contains(text, StringComparison.Ordinal), Patience, () => $"milena prints '{text}'; it printed: {Output}");
+    public void AwaitOutput(string text)
+    {
+        lock (_output)
+        {
+            var began = Stopwatch.StartNew();
+            while (!Output.Contains(text, StringComparison.Ordinal))
+            {
+                var left = Timeout - began.Elapsed;
+                if (left <= TimeSpan.Zero || !Monitor.Wait(_output, left))
+                {
+                    throw new TimeoutException($"Not within {Timeout}: milena prints '{text}'; it printed: {Output}");
+                }
+            }
+        }
+    }
 
     public static string Program => Environment.GetEnvironmentVariable("MILENA") ?? Path.GetFullPath(Path.Combine(
         AppContext.BaseDirectory, "../../../../../../src/Node/bin", Configuration, "net10.0", OperatingSystem.IsWindows() ? "milena.exe" : "milena"));
@@ -106,14 +117,14 @@ public sealed class NodeProcess : IDisposable
     {
         using var process = Process.Start(
             WithoutHttp(new ProcessStartInfo(Program, arguments) { RedirectStandardError = true, RedirectStandardOutput = true }))!;
-        var error = process.StandardError.ReadToEnd();
-        if (!process.WaitForExit(DefaultPatience))
+        var error = process.StandardError.ReadToEndAsync();
+        if (!process.WaitForExit(Wait.Timeout))
         {
             process.Kill();
-            throw new TimeoutException($"milena {string.Join(' ', arguments)} goes on running.");
+            throw new TimeoutException($"milena {string.Join(' ', arguments)} goes on running: {error.Result}");
         }
 
-        return (process.ExitCode, error);
+        return (process.ExitCode, error.Result);
     }
 
     /// <summary>Freezes it (SIGSTOP) or lets it go on (SIGCONT).</summary>
@@ -158,7 +169,7 @@ public sealed class NodeProcess : IDisposable
     public int WaitForExit()
     {
         // Without a time limit the wait includes what is still to come of its output.
-        if (!_process!.WaitForExit(Patience))
+        if (!_process!.WaitForExit(Timeout))
         {
             throw new TimeoutException("milena goes on running.");
         }
@@ -203,10 +214,10 @@ public sealed class NodeProcess : IDisposable
         process.ErrorDataReceived += (_, line) => Take(line.Data);
         process.BeginErrorReadLine();
         var first = process.StandardOutput.ReadLineAsync();
-        if (!first.Wait(Patience))
+        if (!first.Wait(Timeout))
         {
             process.Kill();
-            throw new TimeoutException($"milena was not ready within {Patience}: {Output}");
+            throw new TimeoutException($"milena was not ready within {Timeout}: {Output}");
         }
 
         return (process, first.Result);
@@ -223,6 +234,7 @@ public sealed class NodeProcess : IDisposable
         lock (_output)
         {
             _output.Append(line).Append('\n');
+            Monitor.PulseAll(_output);
         }
 
         OnLine?.Invoke(line);

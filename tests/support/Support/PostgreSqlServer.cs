@@ -5,8 +5,6 @@ namespace Milena.Support;
 /// <summary>A PostgreSQL server of a test's own, on a free port of 127.0.0.1. The user <c>postgres</c> needs no password.</summary>
 public sealed class PostgreSqlServer : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     private readonly string _data = Directory.CreateTempSubdirectory("milena-postgresql-").FullName;
 
     public PostgreSqlServer()
@@ -37,7 +35,7 @@ public sealed class PostgreSqlServer : IDisposable
         var log = Path.GetTempFileName();
         using var process = Process.Start(
             new ProcessStartInfo("/bin/sh", ["-c", $"cd /tmp && exec \"$@\" > {log} 2>&1", program, program, .. arguments]))!;
-        if (!process.WaitForExit(Patience) || process.ExitCode != 0)
+        if (!process.WaitForExit(Wait.Timeout) || process.ExitCode != 0)
         {
             throw new InvalidOperationException($"{program} {(process.HasExited ? "has failed" : "does not end")}: {File.ReadAllText(log)}");
         }

@@ -64,49 +64,18 @@ public static class Wait
 
     /// <inheritdoc cref="UntilAsync(Func{Task{bool}}, Func{string}?, string?)"/>
     public static void Until(
-        Func<bool> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
-        Until(condition, Timeout, () => $"{expected}\n{describe?.Invoke()}");
-
-    /// <param name="what">What is awaited, for the message.</param>
-    /// <exception cref="TimeoutException">It did not come about.</exception>
-    public static void Until(Func<bool> condition, TimeSpan patience, Func<string> what)
-    {
-        if (!TryUntil(condition, patience))
-        {
-            throw new TimeoutException($"Not within {patience}: {what()}");
-        }
-    }
-
-    /// <summary>As the blocking wait, for what is asked of others over the network.</summary>
-    public static async Task UntilAsync(Func<Task<bool>> condition, TimeSpan patience, Func<string> what)
-    {
-        var began = Stopwatch.StartNew();
-        while (!await condition())
-        {
-            if (began.Elapsed > patience)
-            {
-                throw new TimeoutException($"Not within {patience}: {what()}");
-            }
-
-            await Task.Delay(Pause(began.Elapsed));
-        }
-    }
-
-    /// <returns>False when it did not come about within <paramref name="patience"/>.</returns>
-    public static bool TryUntil(Func<bool> condition, TimeSpan patience)
+        Func<bool> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null)
     {
         var began = Stopwatch.StartNew();
         while (!condition())
         {
-            if (began.Elapsed > patience)
+            if (began.Elapsed > Timeout)
             {
-                return false;
+                throw TimedOut($"{expected}\n{describe?.Invoke()}");
             }
 
             Thread.Sleep(Pause(began.Elapsed));
         }
-
-        return true;
     }
 
     /// <summary>A long wait asks less often, and leaves the CPU to what it waits for.</summary>

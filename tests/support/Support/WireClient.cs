@@ -8,20 +8,18 @@ namespace Milena.Support;
 /// <summary>Speaks the protocol a request at a time, in any version. One connection.</summary>
 public sealed class WireClient : IDisposable
 {
-    private static readonly TimeSpan DefaultPatience = TimeSpan.FromMinutes(2);
-
     private readonly TcpClient _client;
     private readonly NetworkStream _stream;
     private int _correlation;
 
-    /// <param name="patience">
+    /// <param name="timeout">
     /// How long to wait for a connection or an answer before an <see cref="IOException"/>; two minutes unless told otherwise.
     /// </param>
-    public WireClient(string host, int port, TimeSpan? patience = null)
+    public WireClient(string host, int port, TimeSpan? timeout = null)
     {
-        _client = Connect(host, port, patience ?? DefaultPatience);
+        _client = Connect(host, port, timeout ?? Wait.Timeout);
         _stream = _client.GetStream();
-        _stream.ReadTimeout = (int)(patience ?? DefaultPatience).TotalMilliseconds;
+        _stream.ReadTimeout = (int)(timeout ?? Wait.Timeout).TotalMilliseconds;
     }
 
     /// <returns>Null when the broker closed the connection instead of answering.</returns>
@@ -48,19 +46,19 @@ public sealed class WireClient : IDisposable
         return frame.ToArray();
     }
 
-    private static TcpClient Connect(string host, int port, TimeSpan patience)
+    private static TcpClient Connect(string host, int port, TimeSpan timeout)
     {
         var client = new TcpClient { NoDelay = true };
         try
         {
-            using var limit = new CancellationTokenSource(patience);
+            using var limit = new CancellationTokenSource(timeout);
             client.ConnectAsync(host, port, limit.Token).AsTask().GetAwaiter().GetResult();
             return client;
         }
         catch (OperationCanceledException e)
         {
             client.Dispose();
-            throw new IOException($"{host}:{port} does not answer within {patience}.", e);
+            throw new IOException($"{host}:{port} does not answer within {timeout}.", e);
         }
         catch (SocketException)
         {

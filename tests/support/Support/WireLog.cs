@@ -8,15 +8,13 @@ namespace Milena.Support;
 /// <param name="servers">All brokers, with commas in between. Some may be down.</param>
 public sealed class WireLog(string servers, string topic)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     /// <summary>Returns the first answer that producers do not retry.</summary>
     public ProduceResponse.PartitionProduceResponse Produce(byte[] batch)
     {
         var request = new ProduceRequest
         {
             Acks = -1,
-            TimeoutMs = (int)Patience.TotalMilliseconds,
+            TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
             TopicData = [new() { Name = topic, PartitionData = [new() { Index = 0, Records = new Records(batch) }] }],
         };
         return AskLeader(
@@ -76,7 +74,7 @@ public sealed class WireLog(string servers, string topic)
         where T : class
     {
         var (answer, last) = (default(T), "no broker answers");
-        Wait.Until(() => servers.Split(',').Any(Answers), Patience, () => $"a leader of {topic}; {last}");
+        Wait.Until(() => servers.Split(',').Any(Answers), () => $"a leader of {topic}; {last}");
         return answer!;
 
         bool Answers(string server)

@@ -10,14 +10,12 @@ namespace Milena.Support;
 /// </remarks>
 public static class WireTopics
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-
     /// <summary>Creates a topic of one replica, and returns when all its partitions are served.</summary>
     public static void CreateTopic(this WireClient client, string topic, int partitions = 1)
     {
         var request = new CreateTopicsRequest
         {
-            TimeoutMs = (int)Patience.TotalMilliseconds,
+            TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
             Topics = [new() { Name = topic, NumPartitions = partitions, ReplicationFactor = 1 }],
         };
         if (client.Ask(ApiKey.CreateTopics, 7, request) is not CreateTopicsResponse { Topics: [{ ErrorCode: ErrorCode.None }] })
@@ -54,7 +52,6 @@ public static class WireTopics
                 errors = [.. ((ListOffsetsResponse)client.Ask(ApiKey.ListOffsets, 7, request)!).Topics[0].Partitions.Select(partition => partition.ErrorCode)];
                 return errors.TrueForAll(error => error == ErrorCode.None);
             },
-            Patience,
             () => $"all partitions of {topic} are led; the last answer: {string.Join(", ", errors)}");
     }
 }

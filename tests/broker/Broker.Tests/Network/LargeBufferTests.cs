@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Milena.Protocol;
@@ -21,8 +22,10 @@ public sealed class LargeBufferTests
         await client.ReadCorrelationIdAsync();
         Wait.Until(() => server.Budget.Held == 0, () => "the request is done with");
 
-        // Less timeout than usual: .NET's shared pool too lets go of an array, after half a minute or more.
-        Wait.Until(() => IsCollected(buffer), TimeSpan.FromSeconds(10), () => "the garbage collector takes the buffer");
+        // .NET's shared pool too releases an array, after half a minute or more. So a later collection would show nothing.
+        var waited = Stopwatch.StartNew();
+        Wait.Until(() => IsCollected(buffer) || waited.Elapsed > TimeSpan.FromSeconds(25));
+        Assert.False(buffer.IsAlive);
     }
 
     private static bool IsCollected(WeakReference buffer)

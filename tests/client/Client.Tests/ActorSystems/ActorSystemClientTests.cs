@@ -13,7 +13,7 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
     [Fact]
     public async Task Actors_use_the_client_that_their_system_was_given()
     {
-        var builder = Host.CreateApplicationBuilder();
+        var builder = new HostApplicationBuilder();
         builder.Services.AddAkka("given", akka => akka
             .WithActors((system, registry) => registry.Register<Greeter>(system.ActorOf(Props.Create(() => new Greeter()))))
             .WithMilenaClient(Address));
@@ -29,7 +29,7 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
     [Fact]
     public async Task A_client_among_the_services_is_that_of_the_actor_system()
     {
-        var builder = Host.CreateApplicationBuilder();
+        var builder = new HostApplicationBuilder();
         builder.Services.AddSingleton(Client);
         builder.Services.AddAkka("found", _ => { });
         using var host = builder.Build();

@@ -20,7 +20,7 @@ public abstract class HostTest(NodeFixture node) : IClassFixture<NodeFixture>, I
 
     protected async Task<IHost> StartAsync(Action<IServiceCollection> configure)
     {
-        var builder = Host.CreateApplicationBuilder();
+        var builder = new HostApplicationBuilder();
         configure(builder.Services);
         var host = builder.Build();
         await host.StartAsync(Deadline);

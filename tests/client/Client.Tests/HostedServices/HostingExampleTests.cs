@@ -18,7 +18,7 @@ public sealed class HostingExampleTests(NodeFixture node) : HostTest(node)
     [Fact]
     public async Task An_application_has_a_client_a_consumer_and_a_health_check()
     {
-        var builder = Host.CreateApplicationBuilder();
+        var builder = new HostApplicationBuilder();
         builder.Configuration.AddInMemoryCollection([KeyValuePair.Create("Milena:Addresses", (string?)Address), KeyValuePair.Create("Milena:Producer:Compression", (string?)"Zstd")]);
 
         builder.Services.AddMilenaClient(builder.Configuration.GetSection("Milena"));
@@ -35,7 +35,7 @@ public sealed class HostingExampleTests(NodeFixture node) : HostTest(node)
     [Fact]
     public async Task A_record_that_fails_is_set_aside()
     {
-        var builder = Host.CreateApplicationBuilder();
+        var builder = new HostApplicationBuilder();
         var (services, address) = (builder.Services, Address);
         services.AddScoped<Shop>();
 

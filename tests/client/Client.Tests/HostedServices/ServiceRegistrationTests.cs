@@ -15,7 +15,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     [Fact]
     public async Task A_client_finds_its_connection_string_and_names_a_missing_one()
     {
-        var builder = Host.CreateApplicationBuilder([$"ConnectionStrings:events={Address}", "Milena:ClientId=billing"]);
+        var builder = new HostApplicationBuilder([$"ConnectionStrings:events={Address}", "Milena:ClientId=billing"]);
         builder.AddMilenaClient("events");
         builder.AddMilenaClient("reports", key: "reports");
         using var host = builder.Build();
@@ -81,7 +81,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     [Fact]
     public async Task Configuration_that_is_added_after_the_client_counts()
     {
-        var builder = Host.CreateApplicationBuilder();
+        var builder = new HostApplicationBuilder();
         builder.Services.AddMilenaClient(builder.Configuration.GetSection("Milena"));
         builder.Configuration.AddInMemoryCollection([KeyValuePair.Create("Milena:Addresses", (string?)Address)]);
         using var host = builder.Build();

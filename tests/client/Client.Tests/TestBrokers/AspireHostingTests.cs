@@ -1,6 +1,8 @@
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Milena.Aspire.Hosting;
+using Milena.Host.Configuration;
+using Milena.Node;
 
 namespace Milena.Client.Tests.TestBrokers;
 
@@ -35,7 +37,7 @@ public sealed class AspireHostingTests
             "--listen 127.0.0.1:6000 --console-listen 127.0.0.1:6001 --registry-listen 127.0.0.1:6002 --metrics-listen 127.0.0.1:6003",
             string.Join(' ', words), StringComparison.Ordinal);
         // Throws for an option that the program does not know.
-        Node.Configuration.NodeConfiguration.Load(Node.Configuration.CommandLine.Parse(words), []);
+        NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, words), []);
 
         static async Task<string> TextOfAsync(object value) => value as string ?? (await ((IValueProvider)value).GetValueAsync())!;
     }

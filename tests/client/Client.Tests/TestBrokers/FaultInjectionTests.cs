@@ -59,7 +59,7 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
     [Trait("Set", "Full")]
     public Task A_hosted_consumer_comes_through_all_faults() => MilenaFaultTest.RunAsync(Options(async (client, killed) =>
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton(client).AddMilenaConsumer<int, int>(
             "orders", "billing", (record, _, _) => Task.Run(() => Handle(record), killed),
             new HostedConsumerOptions { Consumer = Quick with { AutoCommitInterval = TimeSpan.FromMilliseconds(100) } });

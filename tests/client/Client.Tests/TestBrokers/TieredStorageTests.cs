@@ -2,8 +2,9 @@ using System.Collections.Concurrent;
 using Confluent.Kafka;
 using Milena.Connectors.Tests.Http;
 using Milena.Connectors.Tests.S3;
+using Milena.Host.Configuration;
 using Milena.Model;
-using Milena.Node.Configuration;
+using Milena.Node;
 using Milena.Protocol;
 using Milena.Support;
 using Milena.Testing;
@@ -183,7 +184,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     public void A_container_of_Azure_needs_its_account()
     {
         var error = Assert.Throws<StartupException>(
-            () => NodeConfiguration.Load(CommandLine.Parse(["start", "--set", "milena.tier.url=az://container/one"]), []));
+            () => NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--set", "milena.tier.url=az://container/one"]), []));
         Assert.Contains("milena.tier.azblob.account.name", error.Message, StringComparison.Ordinal);
     }
 
@@ -194,7 +195,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     public void Credentials_in_an_address_are_refused_and_not_repeated(string url)
     {
         var error = Assert.Throws<StartupException>(
-            () => NodeConfiguration.Load(CommandLine.Parse(["start", "--set", $"milena.tier.url={url}"]), []));
+            () => NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--set", $"milena.tier.url={url}"]), []));
         Assert.Contains("milena.tier.aws.secret.access.key", error.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("key:sec", error.Message, StringComparison.Ordinal);
     }

@@ -56,7 +56,7 @@ public sealed class RealCluster : IDisposable
         {
             Host = network?.HostOf(id) ?? "127.0.0.1",
             Launcher = [.. network?.LauncherOf(id) ?? [], .. clocks?[id - 1].Launcher ?? []],
-            Patience = Patience,
+            Timeout = Patience,
             OnLine = line => onLine?.Invoke(id, line),
             Executable = from ?? NodeProcess.Program,
         })];

@@ -4,8 +4,11 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Time.Testing;
 using Milena.Client;
+using Milena.Connect.Modules;
+using Milena.Data.Modules;
+using Milena.Host;
+using Milena.Host.Services;
 using Milena.Node;
-using Milena.Node.Services;
 using Milena.Security;
 using Milena.Security.Auditing;
 using Milena.Support;
@@ -25,7 +28,7 @@ public sealed class AuditTests : IDisposable
     [Fact]
     public async Task The_topic_has_changes_refusals_and_failed_logins_and_nothing_about_itself()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
             "--rest-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0",
@@ -44,11 +47,13 @@ public sealed class AuditTests : IDisposable
             new QuotaEntity("bob", QuotaEntity.Default), new Dictionary<string, double?> { ["producer_byte_rate"] = 1_000_000 });
         await client.SendAsync("orders", "key", "2 apples");
         using var http = new HttpClient { Timeout = Wait.Timeout };
-        Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(http, node.RestAddress!, HttpMethod.Get, "/topics", "alice:a wrong one"));
-        Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(http, node.RestAddress!, HttpMethod.Post, "/topics/orders", "alice:a secret"));
+        Assert.Equal(
+            HttpStatusCode.Unauthorized, await StatusAsync(http, node.AddressOf(RestModule.Port)!, HttpMethod.Get, "/topics", "alice:a wrong one"));
+        Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(
+            http, node.AddressOf(RestModule.Port)!, HttpMethod.Post, "/topics/orders", "alice:a secret"));
         Assert.Equal(
             HttpStatusCode.Forbidden,
-            await StatusAsync(http, node.ConnectAddress!, HttpMethod.Delete, "/connectors/none?token=hidden", "alice:a secret"));
+            await StatusAsync(http, node.AddressOf(ConnectModule.Port)!, HttpMethod.Delete, "/connectors/none?token=hidden", "alice:a secret"));
         await client.Admin.DeleteTopicAsync("orders");
 
         var events = new List<string>();
@@ -99,7 +104,7 @@ public sealed class AuditTests : IDisposable
     [Fact]
     public async Task Events_that_cannot_be_written_wait_for_the_right_and_those_before_a_stop_are_written()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
             "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -164,7 +169,7 @@ public sealed class AuditTests : IDisposable
     [Fact]
     public async Task A_certificate_makes_the_same_user_over_http_as_at_a_listener()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
             "--registry-listen", "127.0.0.1:0",
@@ -198,7 +203,7 @@ public sealed class AuditTests : IDisposable
         handler.SslOptions.ClientCertificates = certificate is null ? [] : [certificate];
         using var http = new HttpClient(handler) { Timeout = Wait.Timeout };
         using var body = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");
-        using var answer = await http.PostAsync(new Uri(node.RegistryAddress!, "/subjects/orders-value/versions"), body);
+        using var answer = await http.PostAsync(new Uri(node.AddressOf(RegistryModule.Port)!, "/subjects/orders-value/versions"), body);
         return answer.StatusCode;
     }
 

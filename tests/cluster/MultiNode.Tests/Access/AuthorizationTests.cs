@@ -1,9 +1,9 @@
 using System.Collections;
 using Milena.Broker;
+using Milena.Host;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Network;
-using Milena.Node;
 using Milena.Protocol;
 using Milena.Security;
 using Milena.Settings;

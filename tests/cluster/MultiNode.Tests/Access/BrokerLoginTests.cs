@@ -1,5 +1,7 @@
 using System.Net;
 using System.Text;
+using Milena.Data.Modules;
+using Milena.Node;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -12,7 +14,7 @@ public sealed class BrokerLoginTests
     [Fact]
     public async Task A_service_reaches_its_topic_on_another_broker()
     {
-        await using var cluster = new InProcessCluster(1, 2);
+        await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         static string[] SettingsOf(int id) =>
         [
             "--registry-listen", "127.0.0.1:0",
@@ -27,7 +29,7 @@ public sealed class BrokerLoginTests
         foreach (var id in new[] { 1, 2 })
         {
             using var schema = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");
-            using var answer = await http.PostAsync(new Uri(cluster[id].RegistryAddress!, $"/subjects/of-node-{id}/versions"), schema);
+            using var answer = await http.PostAsync(new Uri(cluster[id].AddressOf(RegistryModule.Port)!, $"/subjects/of-node-{id}/versions"), schema);
             Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
         }
     }

@@ -3,7 +3,10 @@ using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text;
 using Milena.Client;
+using Milena.Data.Modules;
+using Milena.Host;
 using Milena.Node;
+using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -28,7 +31,7 @@ public sealed class ClientIdentityTests : IDisposable
     public async Task Without_rules_too_a_client_acts_as_nobody_else(string actAs)
     {
         const string login = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"among brokers\" user_broker=\"among brokers\" user_alice=\"secret\";";
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         await cluster.StartAsync(1, join: "", more:
         [
             "--set", "milena.audit.topic=audit",
@@ -47,7 +50,7 @@ public sealed class ClientIdentityTests : IDisposable
     [Fact]
     public async Task The_audit_of_a_cluster_that_grows_is_on_three_nodes()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         string[] settings = ["--set", "milena.audit.topic=audit"];
         await using var client = (await cluster.StartAsync(1, more: settings)).CreateClient();
         await client.Admin.CreateTopicAsync("orders", partitions: 1, replicationFactor: 1);
@@ -61,23 +64,23 @@ public sealed class ClientIdentityTests : IDisposable
     [Fact]
     public async Task A_consumer_over_http_is_found_from_another_address_of_its_user()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more: ["--rest-listen", "127.0.0.1:0", "--set", "milena.http.authentication=basic"]);
         await using var client = node.CreateClient();
         await client.Admin.SetScramPasswordAsync("alice", "secret");
         using var here = ClientFrom("127.0.0.1");
         using var there = ClientFrom("127.0.0.2");
         using var settings = new StringContent("""{"name":"one","format":"json"}""", Encoding.UTF8, "application/vnd.kafka.v2+json");
-        using var created = await here.PostAsync(new Uri(node.RestAddress!, "/consumers/billing"), settings);
+        using var created = await here.PostAsync(new Uri(node.AddressOf(RestModule.Port)!, "/consumers/billing"), settings);
         Assert.Equal(HttpStatusCode.OK, created.StatusCode);
-        using var found = await there.GetAsync(new Uri(node.RestAddress!, "/consumers/billing/instances/one/subscription"));
+        using var found = await there.GetAsync(new Uri(node.AddressOf(RestModule.Port)!, "/consumers/billing/instances/one/subscription"));
         Assert.Equal(HttpStatusCode.OK, found.StatusCode);
     }
 
     [Fact]
     public async Task Services_of_a_node_find_each_other_after_its_certificate_was_renewed()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
             "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
@@ -101,7 +104,7 @@ public sealed class ClientIdentityTests : IDisposable
             handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => (served = shown?.Subject) is not null;
             handler.SslOptions.ClientCertificates = [certificate];
             using var http = new HttpClient(handler) { Timeout = Wait.Timeout };
-            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(node.SqlAddress!, "/ksql"))
+            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(node.AddressOf(SqlModule.Port)!, "/ksql"))
             {
                 Content = new StringContent($$"""{"ksql":"{{statement}}"}""", Encoding.UTF8, "application/json")
             };

@@ -1,6 +1,7 @@
 using Milena.Client;
+using Milena.Host;
+using Milena.Host.Configuration;
 using Milena.Node;
-using Milena.Node.Configuration;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -19,7 +20,7 @@ public sealed class ClusterTlsTests : IDisposable
     [Fact]
     public async Task They_found_a_cluster_replicate_and_keep_strangers_out()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3);
+        await using var cluster = new InProcessCluster(1, 2, 3) { Modules = NodeModules.All };
         await Task.WhenAll(new[] { 1, 2, 3 }.Select(id => cluster.StartAsync(id, more: SettingsWith(_certificates))));
         await using var client = MilenaClient.Connect(cluster.BootstrapServers, new ClientOptions
         {
@@ -52,6 +53,7 @@ public sealed class ClusterTlsTests : IDisposable
         };
         var configuration = NodeConfiguration.Load(
             CommandLine.Parse(
+            NodeModules.All,
             [
                 "start", "--node-id", "4", "--data", Path.Combine(strangers.Folder, "data"), "--listen", "127.0.0.1:0", "--cluster-listen",
                 $"127.0.0.1:{FreePorts.InARow(2)}", "--join", cluster.Join,
@@ -72,7 +74,7 @@ public sealed class ClusterTlsTests : IDisposable
     [InlineData("every client at 0.0.0.0:0 (metrics) can drain this node", "--metrics-listen", "0.0.0.0:0")]
     public async Task An_address_without_a_login_can_be_refused(string what, string option, string address)
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var refusal = await Assert.ThrowsAsync<StartupException>(
             () => cluster.StartAsync(1, join: "", more: ["--set", "milena.allow-open-listeners=false", option, address]));
         Assert.Contains(what, refusal.Message, StringComparison.Ordinal);
@@ -81,14 +83,15 @@ public sealed class ClusterTlsTests : IDisposable
     [Fact]
     public async Task A_mechanism_that_is_missing_ends_the_start_and_commas_between_super_users_are_told()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var refusal = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(
             1, join: "", more: ["--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "--set", "sasl.enabled.mechanisms=GSSAPI"]));
         Assert.Contains("sasl.enabled.mechanisms has GSSAPI, which does not exist here", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("'User:a,User:b'", Assert.Single(Load("User:a,User:b;User:c").Unknown), StringComparison.Ordinal);
-        Assert.Empty(Load("User:CN=a,O=b;User:c").Unknown);
+        Assert.Contains("'User:a,User:b'", Assert.Single(Load("User:a,User:b;User:c").Warnings), StringComparison.Ordinal);
+        Assert.Empty(Load("User:CN=a,O=b;User:c").Warnings);
 
-        static NodeConfiguration Load(string users) => NodeConfiguration.Load(CommandLine.Parse(["start", "--set", $"super.users={users}"]), []);
+        static NodeConfiguration Load(string users) =>
+            NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--set", $"super.users={users}"]), []);
     }
 
     private static string[] SettingsWith(TestCertificates certificates) =>

@@ -1,6 +1,6 @@
 using Milena.Client;
+using Milena.Host;
 using Milena.Model;
-using Milena.Node;
 using Milena.Protocol;
 using Milena.Support;
 using Milena.Support.Nodes;

@@ -3,7 +3,11 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.RegularExpressions;
 using Milena.Client;
+using Milena.Data.Modules;
+using Milena.Host;
+using Milena.Host.Modules;
 using Milena.Node;
+using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -242,7 +246,7 @@ public sealed partial class HttpAuthorizationTests
     [Fact]
     public async Task Every_route_needs_a_login_and_the_right_in_its_row()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
             "--registry-listen", "127.0.0.1:0", "--rest-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
@@ -254,7 +258,8 @@ public sealed partial class HttpAuthorizationTests
         ]);
         var rows = Table.ReplaceLineEndings("\n").Split('\n').Select(line => line.Split(" | ")).ToList();
         // The registry has all of its paths once more for each context.
-        var routes = node.Routes.Where(one => one.Service != "console")
+        var routes = node.Context.All<IServiceEndpoint>().Where(endpoint => !endpoint.Port.IsForBrowsers)
+            .SelectMany(endpoint => endpoint.Routes, (endpoint, route) => (Service: endpoint.Port.Key, Route: route))
             .Select(one => $"{one.Service} {one.Route.Replace("/contexts/{context}", "", StringComparison.Ordinal)}").ToHashSet();
         AssertNone("Routes without a row", routes.Except(rows.Select(row => row[0])));
         AssertNone("Rows without a route", rows.Select(row => row[0]).Except(routes));
@@ -360,7 +365,7 @@ public sealed partial class HttpAuthorizationTests
     }
 
     private static Uri AddressOf(MilenaNode node, string service) =>
-        service switch { "registry" => node.RegistryAddress, "rest" => node.RestAddress, "connect" => node.ConnectAddress, _ => node.SqlAddress }
+        node.Context.EndpointOf(service)?.Address
         ?? throw new InvalidOperationException($"{service} does not run.");
 
     [GeneratedRegex("{([a-z_]+)[^}]*}")]

@@ -3,7 +3,11 @@ using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Milena.Client;
+using Milena.Data.Modules;
+using Milena.Host;
 using Milena.Node;
+using Milena.Operations.Modules.Consoles;
+using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -17,7 +21,7 @@ public sealed class HttpLoginExpiryTests
     [Fact]
     public async Task The_streams_and_sockets_of_a_deleted_user_end_and_those_of_others_go_on()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
             "--rest-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0", "--console-listen", "127.0.0.1:0",
@@ -31,13 +35,13 @@ public sealed class HttpLoginExpiryTests
         using var bob = new User(node, "bob");
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         const string Create = """{"ksql":"CREATE STREAM orders (item STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);"}""";
-        using var created = await alice.AskAsync(node.SqlAddress!, "/ksql", Create);
+        using var created = await alice.AskAsync(node.AddressOf(SqlModule.Port)!, "/ksql", Create);
 
         var records = $"/v3/clusters/{node.ClusterId}/topics/orders/records";
-        using var staying = await alice.AskAsync(node.SqlAddress!, "/query", Changes);
-        using var changes = await bob.AskAsync(node.SqlAddress!, "/query", Changes);
-        using var events = await bob.AskAsync(node.RestAddress!, records, body: null, accept: "text/event-stream");
-        using var rows = await bob.ConnectAsync(node.SqlAddress!, $"/ws/query?request={Uri.EscapeDataString(Changes)}");
+        using var staying = await alice.AskAsync(node.AddressOf(SqlModule.Port)!, "/query", Changes);
+        using var changes = await bob.AskAsync(node.AddressOf(SqlModule.Port)!, "/query", Changes);
+        using var events = await bob.AskAsync(node.AddressOf(RestModule.Port)!, records, body: null, accept: "text/event-stream");
+        using var rows = await bob.ConnectAsync(node.AddressOf(SqlModule.Port)!, $"/ws/query?request={Uri.EscapeDataString(Changes)}");
         using var tab = await bob.OpenConsoleAsync();
         Task[] open = [changes.ReadToEndAsync(timeout.Token), events.ReadToEndAsync(timeout.Token), ReadAsync(rows), ReadAsync(tab)];
 
@@ -94,8 +98,9 @@ public sealed class HttpLoginExpiryTests
         /// <summary>The socket by which a tab of the console does all that it does.</summary>
         public async Task<ClientWebSocket> OpenConsoleAsync()
         {
-            using var offer = await AskAsync(node.ConsoleAddress!, "/_blazor/negotiate?negotiateVersion=1", "");
-            var socket = await ConnectAsync(node.ConsoleAddress!, $"/_blazor?id={JsonNode.Parse(await offer.ReadToEndAsync())!["connectionToken"]}");
+            using var offer = await AskAsync(node.AddressOf(ConsoleModule.Port)!, "/_blazor/negotiate?negotiateVersion=1", "");
+            var socket = await ConnectAsync(
+                node.AddressOf(ConsoleModule.Port)!, $"/_blazor?id={JsonNode.Parse(await offer.ReadToEndAsync())!["connectionToken"]}");
             var handshake = Encoding.UTF8.GetBytes("{\"protocol\":\"blazorpack\",\"version\":1}\u001e");
             await socket.SendAsync(handshake, WebSocketMessageType.Text, endOfMessage: true, CancellationToken.None);
             return socket;

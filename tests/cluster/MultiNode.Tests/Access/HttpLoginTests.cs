@@ -4,8 +4,13 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Milena.Client;
+using Milena.Connect.Modules;
+using Milena.Data.Modules;
+using Milena.Host;
+using Milena.Host.Configuration;
 using Milena.Node;
-using Milena.Node.Configuration;
+using Milena.Operations.Modules.Consoles;
+using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -41,7 +46,7 @@ public sealed class HttpLoginTests
     [Fact]
     public async Task Each_request_needs_a_login_and_the_right_for_it()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more: Settings);
         await using var client = node.CreateClient();
         await client.Admin.CreateTopicAsync("orders");
@@ -125,7 +130,7 @@ public sealed class HttpLoginTests
             "--set",
             "milena.http.authentication=basic",
         ];
-        await using var cluster = new InProcessCluster(1, 2);
+        await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster.StartAsync(id, more: settings)));
         await Wait.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Brokers.Count == 2), () => "both nodes know each other");
         await using var client = cluster[1].CreateClient();
@@ -161,7 +166,7 @@ public sealed class HttpLoginTests
     [Fact]
     public async Task A_node_that_cannot_act_for_its_users_at_other_brokers_does_not_start()
     {
-        await using var cluster = new InProcessCluster(1, 2);
+        await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         var refusal = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, more: Settings));
         Assert.Contains("would have the rights of this node at the other brokers", refusal.Message, StringComparison.Ordinal);
     }
@@ -184,11 +189,11 @@ public sealed class HttpLoginTests
     {
         var address = row[0] switch
         {
-            "registry" => node.RegistryAddress,
-            "rest" => node.RestAddress,
-            "connect" => node.ConnectAddress,
-            "sql" => node.SqlAddress,
-            _ => node.ConsoleAddress
+            "registry" => node.AddressOf(RegistryModule.Port),
+            "rest" => node.AddressOf(RestModule.Port),
+            "connect" => node.AddressOf(ConnectModule.Port),
+            "sql" => node.AddressOf(SqlModule.Port),
+            _ => node.AddressOf(ConsoleModule.Port)
         };
         var request = new HttpRequestMessage(new HttpMethod(row[1]), new Uri(address!, row[2]));
         request.Headers.Authorization = login is null

@@ -4,8 +4,10 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Time.Testing;
 using Milena.Client;
-using Milena.Node.Configuration;
-using Milena.Node.Ldap;
+using Milena.Data.Modules;
+using Milena.Host.Configuration;
+using Milena.Host.Ldap;
+using Milena.Node;
 using Milena.Operations.Access;
 using Milena.Support;
 using Milena.Support.Nodes;
@@ -111,7 +113,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     {
         Skip.IfNot(OpenLdap.IsInstalled, Missing);
         using var own = new OpenLdap();
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
             .. own.Arguments,
@@ -169,14 +171,14 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
 
         Task<AccessAnswer> WhyAsync(string user) => AccessInquiry.AskAsync(admin.Admin, new AccessQuestion(user, Produces: false, "orders"));
 
-        HttpStatusCode Status(string login) => StatusOf(http, new Uri(node.RestAddress!, "/topics/orders/partitions"), login);
+        HttpStatusCode Status(string login) => StatusOf(http, new Uri(node.AddressOf(RestModule.Port)!, "/topics/orders/partitions"), login);
     }
 
     [SkippableFact]
     public async Task An_account_of_the_directory_does_not_take_the_place_of_a_user_that_another_listener_has()
     {
         Skip.IfNot(OpenLdap.IsInstalled, Missing);
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
             .. ldap.Arguments,
@@ -190,7 +192,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
                 "super.users=User:ANONYMOUS;User:admin"),
         ]);
         using var http = new HttpClient { Timeout = Wait.Timeout };
-        var topics = new Uri(node.RestAddress!, "/topics");
+        var topics = new Uri(node.AddressOf(RestModule.Port)!, "/topics");
 
         await Wait.UntilAsync(() => StatusOf(http, topics, "alice:alice-päss") == HttpStatusCode.OK, () => "the proxy serves alice");
         Assert.Equal(HttpStatusCode.Unauthorized, StatusOf(http, topics, "admin:admin-päss"));
@@ -220,7 +222,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     private LdapDirectory DirectoryWith(params string[] settings)
     {
         Skip.IfNot(OpenLdap.IsInstalled, Missing);
-        var configuration = NodeConfiguration.Load(CommandLine.Parse(["start", .. ldap.Arguments, .. Set(settings)]), []);
+        var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", .. ldap.Arguments, .. Set(settings)]), []);
         return new LdapDirectory(LdapSettings.Read(configuration.Kafka, _time)!, _time, _logs);
     }
 }

@@ -4,7 +4,9 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Milena.Client;
+using Milena.Host;
 using Milena.Node;
+using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 using Npgsql;
@@ -22,7 +24,7 @@ public sealed class PostgresLoginTests : IDisposable
     [Fact]
     public async Task Users_log_in_by_SCRAM_over_TLS_and_may_do_what_their_rules_allow()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await StartAsync(
             cluster,
             "milena.http.authentication=basic",
@@ -96,7 +98,7 @@ public sealed class PostgresLoginTests : IDisposable
         var claims = JsonSerializer.SerializeToUtf8Bytes(new { sub = "carol", exp = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds() });
         var signed = $"{Base64Url.EncodeToString("""{"alg":"ES256"}"""u8)}.{Base64Url.EncodeToString(claims)}";
         var token = $"{signed}.{Base64Url.EncodeToString(key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}";
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await StartAsync(
             cluster,
             "milena.http.authentication=basic,bearer",
@@ -151,7 +153,8 @@ public sealed class PostgresLoginTests : IDisposable
     private async Task<NpgsqlConnection> OpenAsync(MilenaNode node, string login)
     {
         var connection = new NpgsqlConnection(
-            $"Host=127.0.0.1;Port={node.PostgresAddress!.Port};Pooling=false;Timeout=180;Command Timeout=180;GSS Encryption Mode=Disable;"
+            $"Host=127.0.0.1;Port={node.AddressOf(PostgresModule.Port)!.Port};Pooling=false;"
+                + "Timeout=180;Command Timeout=180;GSS Encryption Mode=Disable;"
                 + $"SSL Mode=VerifyFull;Root Certificate={_certificates.Authority};{login}");
         await connection.OpenAsync();
         return connection;

@@ -3,6 +3,8 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Milena.Client;
+using Milena.Node;
+using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -14,7 +16,7 @@ public sealed class SqlAuthorizationTests
     [Fact]
     public async Task A_user_reads_and_sees_by_sql_only_what_its_rights_on_topics_allow()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
             "--sql-listen", "127.0.0.1:0",
@@ -72,7 +74,7 @@ public sealed class SqlAuthorizationTests
         Assert.Contains("[2,50]", await AllowedAsync("bob", "query", "SELECT * FROM large EMIT CHANGES LIMIT 1;"), StringComparison.Ordinal);
 
         // A reader that goes on loses its rows with its right.
-        using var reading = new HttpRequestMessage(HttpMethod.Post, new Uri(node.SqlAddress!, "query-stream"));
+        using var reading = new HttpRequestMessage(HttpMethod.Post, new Uri(node.AddressOf(SqlModule.Port)!, "query-stream"));
         reading.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes("bob:secret")));
         reading.Content = new StringContent("""{"sql":"SELECT * FROM large EMIT CHANGES;"}""", Encoding.UTF8, "application/json");
         using var rows = await http.SendAsync(reading, HttpCompletionOption.ResponseHeadersRead);
@@ -88,7 +90,7 @@ public sealed class SqlAuthorizationTests
 
         async Task<(int Status, string Text)> AskAsync(string user, string path, string sql)
         {
-            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(node.SqlAddress!, path));
+            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(node.AddressOf(SqlModule.Port)!, path));
             request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:secret")));
             request.Content = new StringContent(
                 JsonSerializer.Serialize(

@@ -5,6 +5,8 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Milena.Client;
+using Milena.Data.Modules;
+using Milena.Node;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -42,7 +44,7 @@ public sealed class TokenGroupTests : IDisposable
             "--set", "confluent.oauth.groups.claim.name=groups",
             "--set", "milena.http.authentication=bearer",
         ];
-        await using var cluster = new InProcessCluster(1, 2);
+        await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         await Task.WhenAll(cluster.StartAsync(1, more: settings), cluster.StartAsync(2, more: settings));
         await Wait.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Brokers.Count == 2), () => "both nodes know each other");
         await using var admin = cluster[1].CreateClient();
@@ -73,7 +75,8 @@ public sealed class TokenGroupTests : IDisposable
 
         HttpStatusCode Write(int partition, params string[] groups)
         {
-            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(cluster[1].RestAddress!, $"/topics/orders/partitions/{partition}"));
+            using var request = new HttpRequestMessage(
+                HttpMethod.Post, new Uri(cluster[1].AddressOf(RestModule.Port)!, $"/topics/orders/partitions/{partition}"));
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", TokenOf(groups));
             request.Content = new StringContent("""{"records":[{"value":"MQ=="}]}""", Encoding.UTF8, "application/vnd.kafka.binary.v2+json");
             using var answer = http.Send(request);

@@ -1,5 +1,6 @@
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Coordination;
@@ -22,7 +23,7 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
         Assert.Equal(("Ongoing", topic), (described.TransactionState, Assert.Single(described.Topics).Topic));
         var committed = End(producer, commit: true);
         Assert.Equal((ErrorCode.None, producer.Id, producer.Epoch + 1), (committed.ErrorCode, committed.ProducerId, committed.ProducerEpoch));
-        await nodes.Cluster.UntilAsync(() => Describe(producer).TransactionState == "CompleteCommit", "the partition has heard of the commit");
+        await Wait.UntilAsync(() => Describe(producer).TransactionState == "CompleteCommit", () => "the partition has heard of the commit");
         // The answer was lost, and the client asks again; a record of its last transaction comes late.
         Assert.Equal((ErrorCode.None, committed.ProducerEpoch), (End(producer, commit: true).ErrorCode, End(producer, commit: true).ProducerEpoch));
         Assert.Equal(ErrorCode.InvalidProducerEpoch, Produce(producer, topic, version: 12, sequence: 1));
@@ -80,7 +81,7 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
         var id = $"payer-{Guid.NewGuid():N}";
         var coordinator = -1;
         InitProducerIdResponse? initiated = null;
-        await nodes.Cluster.UntilAsync(
+        await Wait.UntilAsync(
             () =>
             {
                 coordinator = nodes.Cluster.Ask<FindCoordinatorResponse>(
@@ -89,7 +90,7 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
                     coordinator, ApiKey.InitProducerId, 5, new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 60_000 });
                 return initiated?.ErrorCode == ErrorCode.None;
             },
-            "the coordinator gives out a producer id");
+            () => "the coordinator gives out a producer id");
         return new(coordinator, id, initiated!.ProducerId, initiated.ProducerEpoch);
     }
 

@@ -75,7 +75,7 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
         producer.AbortTransaction(Wait.Timeout);
         Write(producer, topic, "c");
         producer.CommitTransaction(Wait.Timeout);
-        await nodes.Cluster.UntilAsync(() => nodes.Read(topic) == "a0 a1 a2 c0 c1 c2", "all partitions have heard of the last commit");
+        await Wait.UntilAsync(() => nodes.Read(topic) == "a0 a1 a2 c0 c1 c2", () => "all partitions have heard of the last commit");
         Assert.Equal("a0 a1 a2 b0 b1 b2 c0 c1 c2", nodes.Read(topic, IsolationLevel.ReadUncommitted));
     }
 
@@ -93,7 +93,7 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
         Assert.True(failure.Error.IsFatal, failure.Message);
         Write(producer, topic, "a");
         producer.CommitTransaction(Wait.Timeout);
-        await nodes.Cluster.UntilAsync(() => nodes.Read(topic) == "a0 a1 a2", "only the transaction of the later producer is read");
+        await Wait.UntilAsync(() => nodes.Read(topic) == "a0 a1 a2", () => "only the transaction of the later producer is read");
     }
 
     [Fact]
@@ -123,7 +123,7 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
         producer.CommitTransaction(Wait.Timeout);
         // The records, and behind them the marker or not: the position of a consumer says which.
         Assert.All(consumer.Committed(Wait.Timeout), partition => Assert.True(partition.Offset >= 1, $"{partition}"));
-        await nodes.Cluster.UntilAsync(() => nodes.Read(target) == "copied-r0 copied-r1 copied-r2", "the copies are read");
+        await Wait.UntilAsync(() => nodes.Read(target) == "copied-r0 copied-r1 copied-r2", () => "the copies are read");
         consumer.Close();
 
         void Copy(string prefix)

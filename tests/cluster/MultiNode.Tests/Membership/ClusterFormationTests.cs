@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Cluster;
+using Milena.Host;
+using Milena.Host.Configuration;
+using Milena.Host.Membership;
 using Milena.Model;
-using Milena.Node;
-using Milena.Node.Configuration;
-using Milena.Node.Membership;
 using Milena.Support;
 using Milena.Support.Nodes;
 

@@ -1,7 +1,8 @@
 using Microsoft.Extensions.Time.Testing;
+using Milena.Host;
+using Milena.Host.Configuration;
 using Milena.Model;
 using Milena.Node;
-using Milena.Node.Configuration;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Support;
@@ -76,7 +77,8 @@ public sealed class FailureDetectorTests
         Assert.True(contact.IsLost);
     }
 
-    private static NodeConfiguration Configure(string[] arguments) => NodeConfiguration.Load(CommandLine.Parse(["start", .. arguments]), []);
+    private static NodeConfiguration Configure(string[] arguments) =>
+        NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", .. arguments]), []);
 
     private static void Until(Func<bool> condition, string what) => Wait.Until(condition, () => what);
 

@@ -1,9 +1,10 @@
 using Akka.Actor;
+using Milena.Host.Configuration;
+using Milena.Host.Membership;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
-using Milena.Node.Configuration;
-using Milena.Node.Membership;
+using Milena.Node;
 using Milena.Protocol;
 using Milena.Support;
 using Milena.Support.Nodes;
@@ -22,7 +23,7 @@ public sealed class FencingTests
         metadata.Apply([new RegisterBrokerRecord { BrokerId = 2, Fenced = false }], lastOffset: 0, epoch: 1, isSnapshot: false);
         var leading = new QuorumStatus(QuorumRole.Leader, 1, LeaderId: 1, null, HearsLeader: true, true, true, VoterSet.Empty, 0, 0, 0, 0, []);
         node.System.ActorOf(MembershipActor.Props(new MembershipActor.Surroundings(
-            NodeConfiguration.Load(CommandLine.Parse(["start"]), []),
+            NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start"]), []),
             node.ClusterId,
             () => leading,
             metadata,

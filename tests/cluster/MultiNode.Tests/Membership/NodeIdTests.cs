@@ -1,11 +1,12 @@
 using System.Security.Cryptography;
 using System.Text;
+using Milena.Host;
+using Milena.Host.Configuration;
+using Milena.Host.Membership;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Quorum;
 using Milena.Model;
 using Milena.Node;
-using Milena.Node.Configuration;
-using Milena.Node.Membership;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -21,7 +22,7 @@ public sealed class NodeIdTests
     public async Task Founders_take_their_ids_and_chosen_feature_levels_and_nodes_that_join_get_new_ids_for_good()
     {
         // The test's numbers name the folders and ports, not the nodes.
-        await using var cluster = new InProcessCluster(1, 2);
+        await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         string[] founder = [.. Auto, "--release-version", "4.1", "--feature", "share.version=1", "--feature", "transaction.version=1"];
         var founders = await Task.WhenAll(cluster.StartAsync(1, more: founder), cluster.StartAsync(2, more: founder));
         Assert.Equal([1, 2], founders.Select(node => node.NodeId).Order());
@@ -47,7 +48,7 @@ public sealed class NodeIdTests
     [Trait("Set", "Full")]
     public async Task Founders_that_choose_different_feature_levels_are_refused()
     {
-        await using var cluster = new InProcessCluster(1, 2);
+        await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         using var stopping = new CancellationTokenSource(Wait.Timeout);
         Task<MilenaNode>[] starts = [Start(1, "4.1"), Start(2, "4.2")];
         var first = await Task.WhenAny(starts);
@@ -58,6 +59,7 @@ public sealed class NodeIdTests
         Task<MilenaNode> Start(int id, string release) => MilenaNode.StartAsync(
             NodeConfiguration.Load(
                 CommandLine.Parse(
+                NodeModules.All,
                 [
                     .. Auto, "--data", cluster.FolderOf(id), "--listen", "127.0.0.1:0", "--roles", "broker", "--join", cluster.Join,
                     "--cluster-listen", $"127.0.0.1:{cluster.ClusterPortOf(id)}", "--release-version", release,

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.TestKit.Xunit2;
+using Milena.Host.Membership;
 using Milena.Metadata.Quorum;
-using Milena.Node.Membership;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;

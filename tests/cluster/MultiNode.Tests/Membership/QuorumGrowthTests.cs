@@ -1,6 +1,6 @@
+using Milena.Host.Membership;
 using Milena.Metadata.Quorum;
 using Milena.Model;
-using Milena.Node.Membership;
 using Milena.Support;
 using Milena.Support.Nodes;
 

@@ -2,12 +2,13 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Remote;
 using Microsoft.Extensions.Time.Testing;
+using Milena.Host.Configuration;
+using Milena.Host.Membership;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
 using Milena.Model;
-using Milena.Node.Configuration;
-using Milena.Node.Membership;
+using Milena.Node;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Support;
@@ -155,7 +156,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
             metadata.Apply([registration], metadata.Current.Offset + 1, epoch: 1, isSnapshot: false);
         }
 
-        var configuration = NodeConfiguration.Load(CommandLine.Parse(["start", "--node-id", $"{Follower}", "--data", "nowhere"]), []);
+        var configuration = NodeConfiguration.Load(
+            CommandLine.Parse(NodeModules.All, ["start", "--node-id", $"{Follower}", "--data", "nowhere"]), []);
         _follower.ActorOf(MembershipActor.Props(new(
             configuration,
             ClusterId: "",

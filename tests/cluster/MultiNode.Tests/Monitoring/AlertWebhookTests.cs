@@ -1,10 +1,11 @@
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using Milena.Client;
+using Milena.Host.Configuration;
 using Milena.Model;
-using Milena.Node.Configuration;
-using Milena.Node.Services;
+using Milena.Node;
 using Milena.Operations.Diagnostics;
+using Milena.Operations.Modules.Monitoring;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -31,7 +32,7 @@ public sealed class AlertWebhookTests
         });
         var address = receiver.Address;
 
-        await using (var cluster = new InProcessCluster(1))
+        await using (var cluster = new InProcessCluster(1) { Modules = NodeModules.All })
         {
             var node = await cluster.StartAsync(1, join: "", more:
             [
@@ -95,7 +96,9 @@ public sealed class AlertWebhookTests
     public void The_address_of_a_receiver_stays_secret_when_it_cannot_be_used()
     {
         var error = Assert.Throws<StartupException>(
-            () => NodeConfiguration.Load(CommandLine.Parse(["start", "--set", "milena.alerts.webhook.url=hooks.example.com/secret"]), []));
+            () =>
+                NodeConfiguration.Load(
+                    CommandLine.Parse(NodeModules.All, ["start", "--set", "milena.alerts.webhook.url=hooks.example.com/secret"]), []));
         Assert.StartsWith("milena.alerts.webhook.url must be a URL", error.Message);
         Assert.DoesNotContain("secret", error.Message);
     }

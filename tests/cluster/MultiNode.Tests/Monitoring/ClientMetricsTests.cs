@@ -3,10 +3,11 @@ using Confluent.Kafka;
 using Google.Protobuf;
 using Microsoft.Extensions.Time.Testing;
 using Milena.Broker.Telemetry;
+using Milena.Host.Metrics;
 using Milena.Metadata.Configs;
 using Milena.Metrics;
 using Milena.Model;
-using Milena.Node.Metrics;
+using Milena.Node;
 using Milena.Protocol;
 using Milena.Support;
 using Milena.Support.Nodes;
@@ -23,7 +24,8 @@ public sealed class ClientMetricsTests
     [Fact]
     public async Task Clients_that_a_subscription_selects_push_their_metrics_and_without_one_no_client_is_asked()
     {
-        await using var cluster = await InProcessCluster.StartedAsync(1, "--metrics-listen", "127.0.0.1:0", "--set", "telemetry.max.bytes=10000");
+        await using var cluster = await InProcessCluster.StartedAsync(
+            NodeModules.All, 1, "--metrics-listen", "127.0.0.1:0", "--set", "telemetry.max.bytes=10000");
         Assert.False(IsAdvertised());
         Alter("native", ("metrics", "org.apache.kafka.producer."), ("interval.ms", "100"), ("match", "client_id=shop-.*"));
         Alter("wire", ("metrics", "app."), ("interval.ms", "3600000"), ("match", @"client_software_name=unknown,client_source_port=\d+"));

@@ -3,7 +3,9 @@ using System.Net.Http.Json;
 using System.Text;
 using Milena.Client;
 using Milena.Model;
+using Milena.Node;
 using Milena.Protocol;
+using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -19,7 +21,7 @@ public sealed class DashboardMetricsTests
     [Fact]
     public async Task A_node_tells_where_requests_spend_their_time_and_how_many_records_its_queries_handle()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
             "--metrics-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0",
@@ -84,7 +86,7 @@ public sealed class DashboardMetricsTests
 
         async Task SqlAsync(string ksql)
         {
-            using var answer = await http.PostAsJsonAsync(new Uri(node.SqlAddress!, "ksql"), new { ksql });
+            using var answer = await http.PostAsJsonAsync(new Uri(node.AddressOf(SqlModule.Port)!, "ksql"), new { ksql });
             Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync());
         }
     }

@@ -1,12 +1,13 @@
 using System.Net;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Host.Configuration;
+using Milena.Host.Health;
 using Milena.Metadata.Controller.Balancing;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
 using Milena.Model;
-using Milena.Node.Configuration;
-using Milena.Node.Health;
+using Milena.Node;
 using Milena.Protocol;
 using Milena.Settings;
 using Milena.Support;
@@ -111,7 +112,7 @@ public sealed class HealthEndpointTests
     [Fact]
     public async Task A_node_is_drained_and_takes_part_again_and_tells_when_it_must_not_be_stopped()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3);
+        await using var cluster = new InProcessCluster(1, 2, 3) { Modules = NodeModules.All };
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
         await using var endpoints = await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
         endpoints.Node = cluster[1].Health;

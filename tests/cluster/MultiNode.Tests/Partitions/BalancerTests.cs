@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Host.Configuration;
+using Milena.Host.Health;
 using Milena.Model;
-using Milena.Node.Configuration;
-using Milena.Node.Health;
 using Milena.Support;
 using Milena.Support.Nodes;
 

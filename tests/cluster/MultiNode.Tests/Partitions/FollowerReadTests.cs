@@ -1,5 +1,5 @@
+using Milena.Host.Configuration;
 using Milena.Model;
-using Milena.Node.Configuration;
 using Milena.Support;
 using Milena.Support.Nodes;
 

@@ -1,7 +1,9 @@
 using Milena.Client;
+using Milena.Host;
+using Milena.Host.Services;
 using Milena.Model;
 using Milena.Node;
-using Milena.Node.Services;
+using Milena.Operations.Modules.Monitoring;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -27,7 +29,7 @@ public sealed class TierStoreChangeTests : IDisposable
     [Fact]
     public async Task A_node_warns_until_the_old_records_are_in_the_new_store_and_can_be_read_again()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await StartAsync(cluster, _old);
         await using (var client = node.CreateClient())
         {
@@ -82,7 +84,7 @@ public sealed class TierStoreChangeTests : IDisposable
     [Fact]
     public async Task A_node_that_goes_back_to_the_old_store_warns_of_the_new_one_and_starts_without_its_note()
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await StartAsync(cluster, _old);
         await using (var client = node.CreateClient())
         {
@@ -130,7 +132,7 @@ public sealed class TierStoreChangeTests : IDisposable
     }
 
     private static async Task<IEnumerable<string>> ProblemsAsync(MilenaNode node) =>
-        (await node.Health.JudgeAsync(Wait.Timeout, CancellationToken.None)).Alerts
+        (await node.Context.Get<AlertsService>().JudgeAsync(Wait.Timeout, CancellationToken.None)).Alerts
             .Where(alert => alert.Id.StartsWith("LeftRecords", StringComparison.Ordinal))
             .Select(alert => alert.Finding.Problem);
 }

@@ -4,8 +4,10 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json.Nodes;
 using Milena.Client;
+using Milena.Connect.Modules;
 using Milena.Connect.Runtime;
-using Milena.Node.Configuration;
+using Milena.Host.Configuration;
+using Milena.Node;
 using Milena.Operations.Connectors;
 using Milena.Support;
 using Milena.Support.Nodes;
@@ -20,7 +22,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
     private const string Installer = "ada";
     private const string Nightly = "It starts nodes again and again: set PROFILE=nightly.";
 
-    private readonly InProcessCluster _cluster = new(1);
+    private readonly InProcessCluster _cluster = new(1) { Modules = NodeModules.All };
     private readonly DirectoryInfo _feed = Directory.CreateTempSubdirectory("milena-feed-");
     private readonly HttpClient _http = new() { Timeout = 2 * Wait.Timeout };
 
@@ -77,7 +79,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
     [InlineData("milena.connect.hub.feeds=ftp://ada:wonderland@127.0.0.1", "takes folders, and addresses")]
     public void A_node_does_not_start_with_a_wrong_setting(string setting, string expected) => Assert.Contains(
         expected,
-        Assert.Throws<StartupException>(() => NodeConfiguration.Load(CommandLine.Parse(["start", "--set", setting]), [])).Message,
+        Assert.Throws<StartupException>(() => NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--set", setting]), [])).Message,
         StringComparison.Ordinal);
 
     [SkippableFact]
@@ -231,7 +233,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
 
     private async Task<(HttpStatusCode Status, string Body)> AskAsync(int node, string method, string path, string user = Installer)
     {
-        using var request = new HttpRequestMessage(new HttpMethod(method), new Uri(_cluster[node].ConnectAddress!, path));
+        using var request = new HttpRequestMessage(new HttpMethod(method), new Uri(_cluster[node].AddressOf(ConnectModule.Port)!, path));
         request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:secret")));
         using var answer = await _http.SendAsync(request);
         return (answer.StatusCode, await answer.Content.ReadAsStringAsync());

@@ -3,7 +3,11 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Client.Sql;
+using Milena.Connect.Modules;
+using Milena.Data.Modules;
+using Milena.Node;
 using Milena.Operations.Mirrors;
+using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -31,7 +35,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     public async Task Connectors_wait_stopped_and_continue_at_their_last_offsets_when_they_are_handed_over()
     {
         var (from, to, moved) = (Path.Combine(_folder, "from"), Path.Combine(_folder, "to"), Path.Combine(_folder, "moved"));
-        var (old, own) = (_source[1].ConnectAddress!, _own[1].ConnectAddress!);
+        var (old, own) = (_source[1].AddressOf(ConnectModule.Port)!, _own[1].AddressOf(ConnectModule.Port)!);
         await File.WriteAllLinesAsync(from, ["1", "2"]);
         await SendAsync(HttpMethod.Put, old, "connectors/in/config", Connector("FileStreamSource", from, "topic"));
         await SendAsync(HttpMethod.Put, old, "connectors/out/config", Connector("FileStreamSink", to, "topics"));
@@ -86,7 +90,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     public async Task A_source_connector_does_not_get_the_offsets_of_records_that_a_forced_switch_has_left_behind()
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
-        var (from, old, own) = (Path.Combine(_folder, "from"), _source[1].ConnectAddress!, _own[1].ConnectAddress!);
+        var (from, old, own) = (Path.Combine(_folder, "from"), _source[1].AddressOf(ConnectModule.Port)!, _own[1].AddressOf(ConnectModule.Port)!);
         await File.WriteAllLinesAsync(from, ["1", "2"]);
         await SendAsync(HttpMethod.Put, old, "connectors/in/config", Connector("FileStreamSource", from, "topic"));
         await using var source = MilenaClient.Connect(_source.BootstrapServers);
@@ -116,19 +120,20 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     public async Task A_query_with_registered_schemas_moves_once_no_id_is_in_conflict()
     {
         Skip.IfNot(TestProfile.IsNightly, "The tests of the registry and of the SQL server show the same without nodes.");
-        using var old = new SqlClient(new HttpClient { BaseAddress = _source[1].SqlAddress });
-        using var own = new SqlClient(new HttpClient { BaseAddress = _own[1].SqlAddress });
-        await SendAsync(HttpMethod.Post, _own[1].RegistryAddress!, "subjects/mine/versions", new JsonObject { ["schema"] = "\"int\"" });
+        using var old = new SqlClient(new HttpClient { BaseAddress = _source[1].AddressOf(SqlModule.Port) });
+        using var own = new SqlClient(new HttpClient { BaseAddress = _own[1].AddressOf(SqlModule.Port) });
+        await SendAsync(
+            HttpMethod.Post, _own[1].AddressOf(RegistryModule.Port)!, "subjects/mine/versions", new JsonObject { ["schema"] = "\"int\"" });
         await old.ExecuteAsync(
             "CREATE STREAM things (n INT) WITH (KAFKA_TOPIC='things', VALUE_FORMAT='AVRO', PARTITIONS=2);"
                 + "CREATE STREAM big AS SELECT * FROM things WHERE n > 1; INSERT INTO things VALUES (1); INSERT INTO things VALUES (2);");
         await UntilRowsAsync(_source, "[2]");
-        await StartAsync("things,BIG", ("schemas.url", $"{_source[1].RegistryAddress}"), ("sql.service.id", "default_"));
+        await StartAsync("things,BIG", ("schemas.url", $"{_source[1].AddressOf(RegistryModule.Port)}"), ("sql.service.id", "default_"));
         await UntilNotesAsync("statements", "CSAS_BIG_1: The query runs at the source");
         Assert.Contains("in conflict", (await Assert.ThrowsAsync<MirrorRefusedException>(() => SwitchAsync("BIG"))).Message);
 
-        await SendAsync(HttpMethod.Delete, _own[1].RegistryAddress!, "subjects/mine");
-        await SendAsync(HttpMethod.Delete, _own[1].RegistryAddress!, "subjects/mine?permanent=true");
+        await SendAsync(HttpMethod.Delete, _own[1].AddressOf(RegistryModule.Port)!, "subjects/mine");
+        await SendAsync(HttpMethod.Delete, _own[1].AddressOf(RegistryModule.Port)!, "subjects/mine?permanent=true");
         Assert.Contains("PAUSE CSAS_BIG_1;", (await Assert.ThrowsAsync<MirrorRefusedException>(() => SwitchAsync("BIG"))).Message);
 
         await old.ExecuteAsync("PAUSE CSAS_BIG_1;");
@@ -149,16 +154,19 @@ public sealed class MirroredServiceTests : IAsyncLifetime
 
         await _client.Admin.ReturnMirrorTopicsAsync(Mirror, ["things"], finish: false);
         var key = await SendAsync(
-            HttpMethod.Post, _own[1].RegistryAddress!, "subjects/things-key/versions", new JsonObject { ["schema"] = "\"long\"" });
+            HttpMethod.Post, _own[1].AddressOf(RegistryModule.Port)!, "subjects/things-key/versions", new JsonObject { ["schema"] = "\"long\"" });
         await Wait.UntilAsync(
-            async () => (await SendAsync(HttpMethod.Get, _source[1].RegistryAddress!, $"schemas/ids/{key.Body!["id"]}", succeeds: false)).Status
+            async () =>
+                (await SendAsync(HttpMethod.Get, _source[1].AddressOf(RegistryModule.Port)!, $"schemas/ids/{key.Body!["id"]}", succeeds: false))
+                    .Status
                 == HttpStatusCode.OK,
             () => "the new schema has gone back");
     }
 
     public async Task InitializeAsync()
     {
-        (_source, _own) = (await InProcessCluster.StartedAsync(1, Services), await InProcessCluster.StartedAsync(1, Services));
+        (_source, _own) = (
+            await InProcessCluster.StartedAsync(NodeModules.All, 1, Services), await InProcessCluster.StartedAsync(NodeModules.All, 1, Services));
         _client = MilenaClient.Connect(_own.BootstrapServers);
     }
 
@@ -193,7 +201,8 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await Wait.UntilAsync(
             async () =>
             {
-                var (_, body) = await SendAsync(HttpMethod.Post, cluster[1].SqlAddress!, "query", new JsonObject { ["ksql"] = "SELECT * FROM big;" });
+                var (_, body) = await SendAsync(
+                    HttpMethod.Post, cluster[1].AddressOf(SqlModule.Port)!, "query", new JsonObject { ["ksql"] = "SELECT * FROM big;" });
                 found = [.. body!.AsArray().Select(part => part!["row"]?["columns"]?.ToJsonString()).OfType<string>().Order()];
                 return found.SequenceEqual(rows);
             },

@@ -1,7 +1,9 @@
 using System.Buffers.Binary;
 using System.Net.Http.Json;
 using Milena.Client;
+using Milena.Data.Modules;
 using Milena.Model;
+using Milena.Node;
 using Milena.Protocol;
 using Milena.Support;
 using Milena.Support.Nodes;
@@ -17,7 +19,7 @@ public sealed class RemoteSchemaValidationTests
     [Fact]
     public async Task A_leader_looks_schemas_up_in_the_order_of_the_records_and_has_producers_wait_while_it_cannot()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3);
+        await using var cluster = new InProcessCluster(1, 2, 3) { Modules = NodeModules.All };
         // One replica: the schemas are out of reach when their node is.
         string[] alone = ["--set", "offsets.topic.replication.factor=1"];
         await Task.WhenAll(
@@ -77,7 +79,8 @@ public sealed class RemoteSchemaValidationTests
 
     private static bool IsCompatibilityOff(InProcessCluster cluster, HttpClient http)
     {
-        using var answer = http.PutAsJsonAsync(new Uri(cluster[1].RegistryAddress!, "/config"), new { compatibility = "NONE" }).GetAwaiter()
+        using var answer = http.PutAsJsonAsync(new Uri(cluster[1].AddressOf(RegistryModule.Port)!, "/config"), new { compatibility = "NONE" })
+            .GetAwaiter()
             .GetResult();
         return answer.IsSuccessStatusCode;
     }

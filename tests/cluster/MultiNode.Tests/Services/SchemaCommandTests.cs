@@ -1,5 +1,7 @@
 using System.Text;
-using Milena.Node.Commands;
+using Milena.Data.Modules;
+using Milena.Node;
+using Milena.Operations.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -17,9 +19,9 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : I
     {
         private InProcessCluster _cluster = null!;
 
-        public string Url => _cluster[1].RegistryAddress!.ToString();
+        public string Url => _cluster[1].AddressOf(RegistryModule.Port)!.ToString();
 
-        public async Task InitializeAsync() => _cluster = await InProcessCluster.StartedAsync(1, "--registry-listen", "127.0.0.1:0");
+        public async Task InitializeAsync() => _cluster = await InProcessCluster.StartedAsync(NodeModules.All, 1, "--registry-listen", "127.0.0.1:0");
 
         public async Task DisposeAsync() => await _cluster.DisposeAsync();
     }
@@ -161,6 +163,6 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : I
     {
         using var output = new StringWriter { NewLine = "\n" };
         using var errors = new StringWriter { NewLine = "\n" };
-        return (await CommandList.RunAsync(arguments, new Terminal(output, errors)), output.ToString(), errors.ToString());
+        return (await new CommandList(NodeModules.All, "").RunAsync(arguments, new Terminal(output, errors)), output.ToString(), errors.ToString());
     }
 }

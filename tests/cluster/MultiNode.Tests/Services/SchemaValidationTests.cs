@@ -2,7 +2,9 @@ using System.Buffers.Binary;
 using System.Net.Http.Json;
 using System.Text.Json;
 using Milena.Client;
+using Milena.Data.Modules;
 using Milena.Model;
+using Milena.Node;
 using Milena.Protocol;
 using Milena.SchemaRegistry;
 using Milena.Support;
@@ -25,7 +27,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
 
         public async Task InitializeAsync()
         {
-            Cluster = await InProcessCluster.StartedAsync(1, "--registry-listen", "127.0.0.1:0");
+            Cluster = await InProcessCluster.StartedAsync(NodeModules.All, 1, "--registry-listen", "127.0.0.1:0");
             Client = Cluster[1].CreateClient();
         }
 
@@ -76,13 +78,13 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
             Assert.Equal(version - 1, (await SendAsync(topic, null, Framed(id))).Offset);
         }
 
-        using var http = new HttpClient { BaseAddress = node.Cluster[1].RegistryAddress };
+        using var http = new HttpClient { BaseAddress = node.Cluster[1].AddressOf(RegistryModule.Port) };
         var newest = (await http.GetFromJsonAsync<JsonElement>(new Uri($"/subjects/{topic}-value/versions/latest", UriKind.Relative)))
             .GetProperty("id").GetInt32();
         (await http.DeleteAsync(new Uri($"/subjects/{topic}-value", UriKind.Relative))).Dispose();
         // The registry that answers has read the deletion, and the one that looks at records does so a moment later.
         string? refusal = null;
-        await node.Cluster.UntilAsync(() => (refusal = FindRefusal(topic, Framed(newest))) is not null, "the schema is not known any more");
+        await Wait.UntilAsync(() => (refusal = FindRefusal(topic, Framed(newest))) is not null, () => "the schema is not known any more");
         Assert.Contains("not registered", refusal);
     }
 

@@ -1,5 +1,7 @@
 using System.Net.Http.Json;
 using Milena.Client;
+using Milena.Node;
+using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -26,7 +28,7 @@ public sealed class SqlRestartTests
     [Fact]
     public async Task Each_node_takes_the_place_of_its_old_member_and_records_count_once()
     {
-        await using var cluster = new InProcessCluster(Nodes);
+        await using var cluster = new InProcessCluster(Nodes) { Modules = NodeModules.All };
         using var http = new HttpClient { Timeout = Wait.Timeout };
         await Task.WhenAll(Nodes.Select(id => cluster.StartAsync(id, more: Settings)));
         using var created = await PostAsync("/ksql", """
@@ -43,7 +45,8 @@ public sealed class SqlRestartTests
         Assert.Equal(["node1", "node2", "node3"], after.Select(member => member.InstanceId).Order(StringComparer.Ordinal));
         await CountAsync(2);
 
-        Task<HttpResponseMessage> PostAsync(string path, string ksql) => http.PostAsJsonAsync(new Uri(cluster[1].SqlAddress!, path), new { ksql });
+        Task<HttpResponseMessage> PostAsync(string path, string ksql) =>
+            http.PostAsJsonAsync(new Uri(cluster[1].AddressOf(SqlModule.Port)!, path), new { ksql });
 
         async Task<IReadOnlyList<MemberDescription>> MembersOnceAllHaveJoinedAsync(HashSet<string> old)
         {

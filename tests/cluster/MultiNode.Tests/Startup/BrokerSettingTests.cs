@@ -1,7 +1,8 @@
 using Milena.Coordinators.Groups;
+using Milena.Host.Configuration;
 using Milena.Metadata.Image;
 using Milena.Model;
-using Milena.Node.Configuration;
+using Milena.Node;
 using Milena.Protocol;
 using Milena.Support;
 using Milena.Support.Nodes;
@@ -86,5 +87,6 @@ public sealed class BrokerSettingTests
         Assert.Equal((used, corrections), (configuration.Kafka.GetString("group.consumer.assignors"), configuration.Corrections.Count));
     }
 
-    private static NodeConfiguration Configure(params string[] arguments) => NodeConfiguration.Load(CommandLine.Parse(["start", .. arguments]), []);
+    private static NodeConfiguration Configure(params string[] arguments) =>
+        NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", .. arguments]), []);
 }

@@ -1,4 +1,5 @@
-using Milena.Node.Configuration;
+using Milena.Host.Configuration;
+using Milena.Node;
 
 namespace Milena.MultiNode.Tests.Startup;
 
@@ -42,7 +43,7 @@ public sealed class ConfigProviderTests : IDisposable
         Assert.Equal(
             """Module required password="hunter2" other="${vault:a:b}";""", configuration.Kafka.Find("listener.name.clients.plain.sasl.jaas.config"));
         Assert.Equal((7, 7), (configuration.Kafka.GetInt("num.partitions"), configuration.NodeId));
-        Assert.Empty(configuration.Unknown);
+        Assert.Empty(configuration.Warnings);
     }
 
     [Theory]
@@ -71,7 +72,8 @@ public sealed class ConfigProviderTests : IDisposable
     {
         var file = Write("server.properties", (Providers + lines).Replace("FOLDER", _folder.Replace('\\', '/'), StringComparison.Ordinal));
         return NodeConfiguration.Load(
-            CommandLine.Parse(["start", "--config", file]), [new("MY_SECRET", "hunter2"), new("NOT_MY_SECRET", "hunter2"), new("MY_NUMBER", "7")]);
+            CommandLine.Parse(NodeModules.All, ["start", "--config", file]),
+            [new("MY_SECRET", "hunter2"), new("NOT_MY_SECRET", "hunter2"), new("MY_NUMBER", "7")]);
     }
 
     private string Write(string name, string text)

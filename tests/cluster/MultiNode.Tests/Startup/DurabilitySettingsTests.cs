@@ -1,6 +1,8 @@
 using Milena.Client;
+using Milena.Host.Configuration;
 using Milena.Model;
-using Milena.Node.Configuration;
+using Milena.Node;
+using Milena.Operations.Modules.Monitoring;
 using Milena.Storage;
 using Milena.Support;
 using Milena.Support.Nodes;
@@ -13,6 +15,7 @@ public sealed class DurabilitySettingsTests
     public async Task Durable_acks_cover_the_topics_of_users_and_those_of_the_platform()
     {
         await using var cluster = await InProcessCluster.StartedAsync(
+            NodeModules.All,
             1, "--set", "milena.durable-acks=true", "--set", "offsets.topic.num.partitions=1");
         await using var client = cluster[1].CreateClient();
         await client.SendAsync<string, string>("orders", null, "one");
@@ -30,7 +33,7 @@ public sealed class DurabilitySettingsTests
     [InlineData("milena.repair.accept-loss=orders", "milena.durable-acks=false", "partitions such as orders-0")]
     public async Task Settings_that_cannot_hold_are_refused(string first, string second, string message)
     {
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, join: "", more: ["--set", first, "--set", second]));
         Assert.Contains(message, error.Message, StringComparison.Ordinal);
     }
@@ -38,7 +41,7 @@ public sealed class DurabilitySettingsTests
     [Fact]
     public async Task The_background_check_of_a_single_node_raises_an_alert_with_the_partition_the_offsets_and_the_remedy()
     {
-        await using var cluster = await InProcessCluster.StartedAsync(1, "--set", "milena.scrub.interval-ms=10");
+        await using var cluster = await InProcessCluster.StartedAsync(NodeModules.All, 1, "--set", "milena.scrub.interval-ms=10");
         await using var client = cluster[1].CreateClient();
         foreach (var value in (string[])["first", "second", "third"])
         {
@@ -55,7 +58,7 @@ public sealed class DurabilitySettingsTests
         await Wait.UntilAsync(
             async () =>
             {
-                var status = await cluster[1].Health.JudgeAsync(Wait.Timeout, CancellationToken.None);
+                var status = await cluster[1].Context.Get<AlertsService>().JudgeAsync(Wait.Timeout, CancellationToken.None);
                 alerts = string.Join('\n', status.Alerts.Select(alert => alert.Finding));
                 return alerts.Contains("orders-0", StringComparison.Ordinal);
             },

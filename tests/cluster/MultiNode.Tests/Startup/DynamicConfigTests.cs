@@ -2,9 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Host;
+using Milena.Host.Configuration;
 using Milena.Model;
 using Milena.Node;
-using Milena.Node.Configuration;
 using Milena.Protocol;
 using Milena.Support;
 
@@ -37,6 +38,7 @@ public sealed class DynamicConfigTests : IAsyncLifetime
         using var logs = new StandardErrorLogs(LogLevel.Error, TimeProvider.System, also: kept);
         var configuration = NodeConfiguration.Load(
             CommandLine.Parse(
+            NodeModules.All,
             [
                 "start", "--data", _folder.FullName, "--roles", "broker", "--cluster-listen", $"127.0.0.1:{FreePorts.InARow(2)}",
                 "--set", $"listeners={Own},OLD://127.0.0.1:{oldPort}", "--set", $"{Map}=PLAINTEXT:PLAINTEXT,OLD:PLAINTEXT",

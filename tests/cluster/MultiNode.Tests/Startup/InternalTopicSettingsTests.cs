@@ -1,6 +1,7 @@
 using Milena.Client;
+using Milena.Host.Configuration;
 using Milena.Model;
-using Milena.Node.Configuration;
+using Milena.Node;
 using Milena.Protocol;
 using Milena.Support;
 using Milena.Support.Nodes;
@@ -43,7 +44,7 @@ public sealed class InternalTopicSettingsTests
     [Fact]
     public void More_partitions_than_a_topic_can_be_made_with_are_as_many_as_it_can()
     {
-        var configuration = NodeConfiguration.Load(CommandLine.Parse(["start", "--set", "offsets.topic.num.partitions=10001"]), []);
+        var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--set", "offsets.topic.num.partitions=10001"]), []);
         Assert.Equal(10_000, configuration.Kafka.GetInt("offsets.topic.num.partitions"));
     }
 

@@ -1,7 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
+using Milena.Connect.Modules;
+using Milena.Data.Modules;
+using Milena.Host;
+using Milena.Host.Configuration;
 using Milena.Node;
-using Milena.Node.Configuration;
+using Milena.Operations.Modules.Consoles;
+using Milena.RestProxy;
+using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -14,11 +20,11 @@ public sealed class NodeRolesTests
     public void A_node_serves_everything_at_the_usual_ports()
     {
         var configuration = Load();
-        Assert.Equal(("127.0.0.1:8081", true), Tell(configuration.RegistryListen));
-        Assert.Equal(("127.0.0.1:8082", true), Tell(configuration.RestListen));
-        Assert.Equal(("127.0.0.1:8083", true), Tell(configuration.ConnectListen));
-        Assert.Equal(("127.0.0.1:8088", true), Tell(configuration.SqlListen));
-        Assert.Equal(("127.0.0.1:9021", true), Tell(configuration.ConsoleListen));
+        Assert.Equal(("127.0.0.1:8081", true), Tell(configuration.AddressOf(RegistryModule.Port)));
+        Assert.Equal(("127.0.0.1:8082", true), Tell(configuration.AddressOf(RestModule.Port)));
+        Assert.Equal(("127.0.0.1:8083", true), Tell(configuration.AddressOf(ConnectModule.Port)));
+        Assert.Equal(("127.0.0.1:8088", true), Tell(configuration.AddressOf(SqlModule.Port)));
+        Assert.Equal(("127.0.0.1:9021", true), Tell(configuration.AddressOf(ConsoleModule.Port)));
     }
 
     [Theory]
@@ -32,7 +38,7 @@ public sealed class NodeRolesTests
     [InlineData(null, "--postgres-listen", "none")]
     [InlineData("0.0.0.0:6543", "--postgres-listen", "0.0.0.0:6543")]
     public void The_default_port_for_PostgreSQLs_clients_reaches_no_further_than_SQL_and_its_logins(string? address, params string[] options) =>
-        Assert.Equal(address, Load(options).PostgresListen?.Address.ToString());
+        Assert.Equal(address, Load(options).AddressOf(PostgresModule.Port)?.Address.ToString());
 
     [Fact]
     public void A_port_for_PostgreSQLs_clients_needs_SQL() => Assert.Contains(
@@ -42,13 +48,13 @@ public sealed class NodeRolesTests
     public void The_REST_proxy_takes_its_settings_by_Confluents_names()
     {
         var rest = NodeConfiguration.Load(
-            CommandLine.Parse(["start", "--set", "kafka.rest.rate.limit.enable=true"]),
-            [new("KAFKA_REST_ADVERTISED_LISTENERS", "https://node-1.example:8082")]).Rest;
+            CommandLine.Parse(NodeModules.All, ["start", "--set", "kafka.rest.rate.limit.enable=true"]),
+            [new("KAFKA_REST_ADVERTISED_LISTENERS", "https://node-1.example:8082")]).SettingsOf<RestOptions>();
         var unlimited = Load("--set", "kafka.rest.rate.limit.permits.per.sec=7");
 
         Assert.Equal((50, new Uri("https://node-1.example:8082")), (rest.RequestsPerSecond, rest.AdvertisedUrl));
-        Assert.Null(unlimited.Rest.RequestsPerSecond);
-        Assert.Contains("has no effect without kafka.rest.rate.limit.enable", Assert.Single(unlimited.Unknown), StringComparison.Ordinal);
+        Assert.Null(unlimited.SettingsOf<RestOptions>().RequestsPerSecond);
+        Assert.Contains("has no effect without kafka.rest.rate.limit.enable", Assert.Single(unlimited.Warnings), StringComparison.Ordinal);
         Assert.Throws<StartupException>(() => Load("--set", "kafka.rest.advertised.listeners=node-1:8082"));
     }
 
@@ -63,16 +69,14 @@ public sealed class NodeRolesTests
         string roles, bool hasRegistry, bool hasRest, bool hasConnect, bool hasSql, bool hasConsole)
     {
         var configuration = Load("--roles", roles, "--registry-listen", "127.0.0.1:1");
-        Assert.Equal(
-            (hasRegistry, hasRest, hasConnect, hasSql, hasConsole),
-            (configuration.RegistryListen is not null, configuration.RestListen is not null, configuration.ConnectListen is not null, configuration.SqlListen is not null,
-                configuration.ConsoleListen is not null));
+        string[] ports = ["registry", "rest", "connect", "sql", "console"];
+        Assert.Equal([hasRegistry, hasRest, hasConnect, hasSql, hasConsole], ports.Select(configuration.Addresses.ContainsKey));
     }
 
     [Theory]
     [InlineData("broker,web", "Unknown role 'web' in milena.roles. The roles of a node are broker, registry, rest, connect, sql, console.")]
     [InlineData("registry", "lacks 'broker'")]
-    [InlineData("", "lacks 'broker'")]
+    [InlineData("", "milena.roles is empty")]
     public void Roles_that_no_node_can_have_are_refused(string roles, string reason) =>
         Assert.Contains(reason, Assert.Throws<StartupException>(() => Load("--roles", roles)).Message);
 
@@ -84,16 +88,8 @@ public sealed class NodeRolesTests
         var configuration = Load(
             "--registry-listen", off, "--rest-listen", off, "--connect-listen", off, "--sql-listen", off, "--console-listen", off,
             "--metrics-listen", off);
-        Assert.All<object?>(
-            [
-                configuration.RegistryListen,
-                configuration.RestListen,
-                configuration.ConnectListen,
-                configuration.SqlListen,
-                configuration.ConsoleListen,
-                configuration.MetricsListen
-            ],
-            Assert.Null);
+        Assert.Empty(configuration.Addresses);
+        Assert.Null(configuration.MetricsListen);
     }
 
     [Fact]
@@ -109,8 +105,10 @@ public sealed class NodeRolesTests
         try
         {
             File.WriteAllText(file, "milena { node-id = 5, registry.listen = \"127.0.0.1:5\", rest.listen = \"127.0.0.1:6\" }");
-            var configuration = NodeConfiguration.Load(CommandLine.Parse(["start", "--config", file, "--node-id", "8"]), variables);
-            Assert.Equal((8, null, ("127.0.0.1:6", false)), (configuration.NodeId, configuration.RegistryListen, Tell(configuration.RestListen)));
+            var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--config", file, "--node-id", "8"]), variables);
+            Assert.Equal(8, configuration.NodeId);
+            Assert.Null(configuration.AddressOf(RegistryModule.Port));
+            Assert.Equal(("127.0.0.1:6", false), Tell(configuration.AddressOf(RestModule.Port)));
         }
         finally
         {
@@ -123,7 +121,7 @@ public sealed class NodeRolesTests
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
-        await using var cluster = new InProcessCluster(1);
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         foreach (var option in new[] { "--registry-listen", "--rest-listen", "--connect-listen", "--sql-listen", "--console-listen" })
         {
             var error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, more: [option, taken.LocalEndpoint.ToString()!]));
@@ -145,10 +143,10 @@ public sealed class NodeRolesTests
             var configuration = Load(
                 "--data", folder.FullName, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0", "--connect-listen", "none", "--sql-listen",
                 "none", "--console-listen", "none") with
-            { RegistryListen = usual, RestListen = usual with { Address = new("127.0.0.1", 0) } };
+            { Addresses = new Dictionary<string, ServiceAddress> { ["registry"] = usual, ["rest"] = usual with { Address = new("127.0.0.1", 0) } } };
             await using var node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, CancellationToken.None);
-            Assert.Null(node.RegistryAddress);
-            Assert.NotNull(node.RestAddress);
+            Assert.Null(node.AddressOf(RegistryModule.Port));
+            Assert.NotNull(node.AddressOf(RestModule.Port));
             Assert.Contains(
                 logs.Messages,
                 message =>
@@ -161,7 +159,8 @@ public sealed class NodeRolesTests
         }
     }
 
-    private static NodeConfiguration Load(params string[] arguments) => NodeConfiguration.Load(CommandLine.Parse(["start", .. arguments]), []);
+    private static NodeConfiguration Load(params string[] arguments) =>
+        NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", .. arguments]), []);
 
     private static (string?, bool?) Tell(ServiceAddress? address) => (address?.Address.ToString(), address?.IsDefault);
 }

@@ -1,5 +1,6 @@
 using System.Text;
-using Milena.Node.Configuration;
+using Milena.Host.Configuration;
+using Milena.Node;
 
 namespace Milena.MultiNode.Tests.Startup;
 
@@ -80,7 +81,7 @@ public sealed class ServerPropertiesTests : IDisposable
         const string text = "broker.rack=Zürich";
         Assert.Equal("Zürich", Load(Encoding.UTF8.GetBytes(text)).Kafka.Find("broker.rack"));
         Assert.Equal("Zürich", Load(Encoding.Latin1.GetBytes(text)).Kafka.Find("broker.rack"));
-        Assert.Contains("(line 1), and is read as ISO-8859-1", Load(Encoding.Latin1.GetBytes(text)).FileNotice);
+        Assert.Contains("(line 1), and is read as ISO-8859-1", Assert.Single(Load(Encoding.Latin1.GetBytes(text)).EncodingNotices));
     }
 
     [Fact]
@@ -91,7 +92,7 @@ public sealed class ServerPropertiesTests : IDisposable
     {
         var configuration = Load("zookeeper.connect=localhost:2181\nnum.partitons=7\nnum.partitions=3"u8);
         Assert.Collection(
-            configuration.Unknown,
+            configuration.Warnings,
             sentence => Assert.Contains("'zookeeper.connect'", sentence),
             sentence => Assert.Contains("'num.partitons'. The nearest known one is 'num.partitions'", sentence));
         Assert.Equal(3, configuration.Kafka.GetInt("num.partitions"));
@@ -133,12 +134,13 @@ public sealed class ServerPropertiesTests : IDisposable
     [Fact]
     public void Nor_do_the_variables_of_three_nodes() =>
         Assert.Contains("--join", Assert.Throws<StartupException>(() => NodeConfiguration.Load(
-            CommandLine.Parse(["start"]), [new("KAFKA_CONTROLLER_QUORUM_VOTERS", "1@one:9093,2@two:9093,3@three:9093")])).Message);
+            CommandLine.Parse(NodeModules.All, ["start"]), [new("KAFKA_CONTROLLER_QUORUM_VOTERS", "1@one:9093,2@two:9093,3@three:9093")])).Message);
 
     [Fact]
     public void Listeners_that_another_setting_replaces_are_named() =>
         Assert.Contains("SASL_SSL://localhost:9092", Assert.Single(NodeConfiguration.Load(
-            CommandLine.Parse(["start", "--listen", "127.0.0.1:9092", "--set", "listeners=SASL_SSL://localhost:9092"]), []).Unknown));
+            CommandLine.Parse(NodeModules.All, ["start", "--listen", "127.0.0.1:9092", "--set", "listeners=SASL_SSL://localhost:9092"]),
+            []).Warnings));
 
     [Fact]
     public void HOCON_in_a_file_of_that_name_is_still_HOCON() =>
@@ -157,13 +159,13 @@ public sealed class ServerPropertiesTests : IDisposable
         var address = new HostPort("localhost", 19092);
         Assert.Equal([new Listener("PLAINTEXT", address, address, 0)], configuration.Listeners);
         Assert.Equal(1 << 30, configuration.Kafka.GetInt("log.segment.bytes"));
-        Assert.Empty(configuration.Unknown);
+        Assert.Empty(configuration.Warnings);
     }
 
     private NodeConfiguration Load(ReadOnlySpan<byte> text)
     {
         var file = Path.Combine(_folder.FullName, "server.properties");
         File.WriteAllBytes(file, text);
-        return NodeConfiguration.Load(CommandLine.Parse(["start", "--config", file]), []);
+        return NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--config", file]), []);
     }
 }

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
-using Milena.Node.Configuration;
-using Milena.Node.Services;
+using Milena.Host.Configuration;
+using Milena.Host.Services;
 using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Startup;

@@ -1,9 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Time.Testing;
+using Milena.Host;
+using Milena.Host.Configuration;
+using Milena.Host.Membership;
 using Milena.Node;
-using Milena.Node.Configuration;
-using Milena.Node.Membership;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -16,7 +17,7 @@ public sealed class StartupErrorTests
     [Fact]
     public async Task Nodes_that_are_told_to_meet_different_others_found_nothing()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3);
+        await using var cluster = new InProcessCluster(1, 2, 3) { Modules = NodeModules.All };
         string[] two = [$"127.0.0.1:{cluster.ClusterPortOf(1)}", $"127.0.0.1:{cluster.ClusterPortOf(2)}"];
         var misled = Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, join: string.Join(',', two)));
         var other = Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(2));
@@ -29,10 +30,10 @@ public sealed class StartupErrorTests
     [Fact]
     public async Task A_node_of_another_cluster_ends_and_the_others_go_on()
     {
-        await using var another = new InProcessCluster(3);
+        await using var another = new InProcessCluster(3) { Modules = NodeModules.All };
         var strange = (await another.StartAsync(3)).ClusterId;
         await another.StopAsync(3);
-        await using var cluster = new InProcessCluster(1, 2);
+        await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
         var (exitCode, error) = await Task.Run(() => NodeProcess.RunToFailure(
             "start", "--node-id", "3", "--data", another.FolderOf(3), "--listen", "127.0.0.1:0", "--cluster-listen",
@@ -46,7 +47,7 @@ public sealed class StartupErrorTests
     [Fact]
     public async Task A_node_whose_advertised_name_has_no_address_does_not_start()
     {
-        await using var cluster = new InProcessCluster(1, 2);
+        await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         var first = cluster.StartAsync(1);
         var refused = await Assert.ThrowsAsync<StartupException>(
             () => cluster.StartAsync(2, more: ["--set", "advertised.listeners=PLAINTEXT://nobody.invalid:9092"]));

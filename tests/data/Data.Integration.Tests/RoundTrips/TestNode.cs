@@ -2,10 +2,12 @@ using System.Text;
 using Milena.Client;
 using Milena.Data.Integration.Tests.RoundTrips.Judges;
 using Milena.Data.Integration.Tests.RoundTrips.Ways;
-using Milena.Node;
+using Milena.Data.Modules;
+using Milena.Host;
 using Milena.Operations.Records;
 using Milena.Schemas;
 using Milena.Schemas.Serdes;
+using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -36,13 +38,13 @@ public sealed class TestNode : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _cluster = await InProcessCluster.StartedAsync(1, "--registry-listen", AnyPort, "--rest-listen", AnyPort, "--sql-listen", AnyPort);
-        await _cluster.UntilAsync(
-            () => Running is { RegistryAddress: not null, RestAddress: not null, SqlAddress: not null }, "the node serves HTTP");
-        (Client, Registry) = (Running.CreateClient(), new SchemaRegistryClient($"{Running.RegistryAddress}"));
+        _cluster = await InProcessCluster.StartedAsync(
+            [new SchemasModule(), new RegistryModule(), new RestModule(), new SqlModule()],
+            1, "--registry-listen", AnyPort, "--rest-listen", AnyPort, "--sql-listen", AnyPort);
+        (Client, Registry) = (Running.CreateClient(), new SchemaRegistryClient($"{Running.AddressOf(RegistryModule.Port)}"));
         // Each way registers a schema of its own under the topic's subject.
         using var none = new StringContent("""{"compatibility":"NONE"}""", Encoding.UTF8, "application/json");
-        (await Http.PutAsync(new Uri(Running.RegistryAddress!, "config"), none)).EnsureSuccessStatusCode();
+        (await Http.PutAsync(new Uri(Running.AddressOf(RegistryModule.Port)!, "config"), none)).EnsureSuccessStatusCode();
         Ways =
         [
             new SqlRows(this), new SqlLiterals(this), new SqlPrint(this), new CommandLine(this),

@@ -146,7 +146,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         await Client.SendAsync<int, Address>("hosted", 1, null, _registry.Avro<Address>());
         var read = new List<Address?>();
         var done = new TaskCompletionSource();
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddMilenaClient(milena.Broker.BootstrapServers);
         builder.Services.AddMilenaConsumer<int, Address>(
             "hosted",
@@ -171,7 +171,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task A_registry_among_the_services_gives_schemas_to_calls_that_name_no_serde(string format)
     {
         var read = new TaskCompletionSource<(Duration?, Address?)>();
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Services.Configure<MilenaRegistryOptions>(options => options.Urls = _server.Url)
             .AddMilenaClient(milena.Broker.BootstrapServers).AddMilenaSchemaRegistry(builder.Configuration.GetSection("Registry"))
             .AddMilenaConsumer<Duration, Address>(format, format, (record, _, _) => Task.FromResult(read.TrySetResult((record.Key, record.Value))));
@@ -190,7 +190,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     [InlineData("Client:Retrys", "1", "Retrys")]
     public async Task A_wrong_section_of_the_registry_is_refused_when_the_host_starts(string name, string value, string named)
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddInMemoryCollection([new($"Registry:{name}", value)]);
         builder.Services.AddMilenaSchemaRegistry(builder.Configuration.GetSection("Registry"));
         using var host = builder.Build();

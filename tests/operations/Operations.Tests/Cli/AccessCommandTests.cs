@@ -1,5 +1,5 @@
-using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;

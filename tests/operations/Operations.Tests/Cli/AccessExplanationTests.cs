@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Operations.Access;
 using Milena.Support;
 using Milena.Testing;

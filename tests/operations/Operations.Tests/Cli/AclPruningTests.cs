@@ -1,4 +1,4 @@
-using Milena.Cli;
+using Milena.Commands;
 
 namespace Milena.Operations.Tests.Cli;
 

@@ -1,8 +1,8 @@
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json.Nodes;
-using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Model;
 using Milena.Support;
 using Milena.Testing;

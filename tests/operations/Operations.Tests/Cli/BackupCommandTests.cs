@@ -2,6 +2,7 @@ using System.Net.Http.Json;
 using System.Text;
 using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Model;
 using Milena.Support;
 using Milena.Testing;

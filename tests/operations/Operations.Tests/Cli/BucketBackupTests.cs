@@ -1,6 +1,6 @@
 using System.Text;
-using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Connectors.Tests.Http;
 using Milena.Connectors.Tests.S3;
 using Milena.ObjectStorage;

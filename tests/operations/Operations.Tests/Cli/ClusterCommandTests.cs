@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
-using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Support;
 using Milena.Testing;
 

@@ -1,5 +1,6 @@
 using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Support;
 using Milena.Testing;
 

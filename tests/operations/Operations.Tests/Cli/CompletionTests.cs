@@ -1,4 +1,6 @@
-using Milena.Cli;
+using Milena.Commands;
+using Milena.Node;
+using Milena.Operations.Modules;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
@@ -42,7 +44,7 @@ public sealed class CompletionTests(MilenaFixture milena) : CommandTest(milena),
     public async Task The_manual_has_the_help_of_the_node_and_of_both_kinds_of_commands()
     {
         using var output = new StringWriter();
-        Assert.Equal(0, await Node.Commands.CommandList.RunAsync(["manual"], new Terminal(output, output)));
+        Assert.Equal(0, await new CommandList(NodeModules.All, "").RunAsync(["manual"], new Terminal(output, output)));
         var sections = output.ToString().Split("\n.SS milena ").ToDictionary(section => section.Split('\n')[0]);
         Assert.Contains(".TP\n\\fB\\&\\-\\-registry\\-listen HOST:PORT\\fR\n\\&where the", sections["start"], StringComparison.Ordinal);
         Assert.Contains(@"\-\-partitions N\fR", sections["topic create"], StringComparison.Ordinal);

@@ -1,6 +1,6 @@
 using System.IO.Compression;
-using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 
 namespace Milena.Operations.Tests.Cli;
 

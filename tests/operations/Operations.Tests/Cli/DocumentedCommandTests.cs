@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using Milena.Cli;
-using Milena.Node.Commands;
+using Milena.Commands;
+using Milena.Node;
+using Milena.Operations.Modules;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Cli;
@@ -109,7 +111,8 @@ public sealed partial class DocumentedCommandTests
     private static async Task<string?> HelpAsync(IEnumerable<string> words)
     {
         using var output = new StringWriter();
-        return await CommandList.RunAsync([.. words, "--help"], new Terminal(output, TextWriter.Null)) == 0 ? output.ToString() : null;
+        var exitCode = await new CommandList(NodeModules.All, "").RunAsync([.. words, "--help"], new Terminal(output, TextWriter.Null));
+        return exitCode == 0 ? output.ToString() : null;
     }
 
     // Not a folder of that name, nor the value of another program's option. A word with punctuation behind it is the last.

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Model;
 using Milena.Support;
 using Milena.Testing;

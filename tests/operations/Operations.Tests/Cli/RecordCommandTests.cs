@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
-using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Support;
 using Milena.Testing;
 

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Support;
 using Milena.Testing;
 

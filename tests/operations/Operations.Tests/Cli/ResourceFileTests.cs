@@ -1,7 +1,7 @@
 using System.Text;
-using Milena.Cli;
 using Milena.Cli.Resources;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Operations.Resources;
 using Milena.Support;
 

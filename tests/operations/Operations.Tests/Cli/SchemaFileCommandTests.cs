@@ -1,5 +1,5 @@
-using Milena.Cli;
 using Milena.Cli.SchemaFiles;
+using Milena.Commands;
 using Milena.Schemas;
 
 namespace Milena.Operations.Tests.Cli;

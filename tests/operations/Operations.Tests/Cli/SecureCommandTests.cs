@@ -1,6 +1,7 @@
-using Milena.Cli;
-using Milena.Node.Commands.Secure;
-using Milena.Node.Configuration;
+using Milena.Commands;
+using Milena.Host.Commands.Secure;
+using Milena.Host.Configuration;
+using Milena.Node;
 
 namespace Milena.Operations.Tests.Cli;
 
@@ -14,12 +15,13 @@ public sealed class SecureCommandTests : IDisposable
     [Fact]
     public async Task Nodes_are_named_by_addresses_of_IPv6_too_and_keep_their_own_user()
     {
-        await RunAsync(new SecureInitCommand(TimeProvider.System), "--nodes", "[::1]");
+        await RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System), "--nodes", "[::1]");
         Assert.Contains(
             "listeners=CLIENTS://[::1]:9092\n", (await ReadAsync("node-1.properties")).ReplaceLineEndings("\n"), StringComparison.Ordinal);
         Assert.Contains(
             "'node'",
-            (await Assert.ThrowsAsync<StartupException>(() => RunAsync(new SecureInitCommand(TimeProvider.System), "--admin", "node"))).Message,
+            (await Assert.ThrowsAsync<StartupException>(
+                () => RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System), "--admin", "node"))).Message,
             StringComparison.Ordinal);
     }
 
@@ -28,7 +30,7 @@ public sealed class SecureCommandTests : IDisposable
     [InlineData("client.properties", "PEM")]
     public async Task A_file_that_is_not_the_certificate_of_a_node_keeps_all_from_being_renewed(string other, string reason)
     {
-        await RunAsync(new SecureInitCommand(TimeProvider.System));
+        await RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System));
         var (first, second) = (await ReadAsync("node-1.pem"), await ReadAsync("node-2.pem"));
         File.Copy(Path.Combine(_folder, other), Path.Combine(_folder, "node-2.pem"), overwrite: true);
         var refusal = await Assert.ThrowsAsync<StartupException>(() => RunAsync(new SecureRenewCommand(TimeProvider.System)));
@@ -43,11 +45,11 @@ public sealed class SecureCommandTests : IDisposable
     [Fact]
     public async Task The_authority_of_another_cluster_renews_nothing()
     {
-        await RunAsync(new SecureInitCommand(TimeProvider.System));
+        await RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System));
         var before = await ReadAsync("node-1.pem");
         var other = Path.Combine(_folder, "other");
         using var output = new StringWriter();
-        await new SecureInitCommand(TimeProvider.System).RunAsync([other], new Terminal(output, output));
+        await new SecureInitCommand(NodeModules.All, TimeProvider.System).RunAsync([other], new Terminal(output, output));
         foreach (var file in new[] { "ca.pem", "ca.key" })
         {
             File.Copy(Path.Combine(other, file), Path.Combine(_folder, file), overwrite: true);

@@ -3,7 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
-using Milena.Cli;
+using Milena.Commands;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Cli;

@@ -1,5 +1,5 @@
 using System.Net.Http.Json;
-using Milena.Cli;
+using Milena.Commands;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;

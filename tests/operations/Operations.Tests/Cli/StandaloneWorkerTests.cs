@@ -2,6 +2,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Cli;
 using Milena.Cli.Plugins;
+using Milena.Commands;
 using Milena.Connectors.Files;
 using Milena.Support;
 using Milena.Testing;

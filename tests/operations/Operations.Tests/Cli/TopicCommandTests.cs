@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;

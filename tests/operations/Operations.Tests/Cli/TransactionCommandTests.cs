@@ -1,5 +1,5 @@
-using Milena.Cli;
 using Milena.Client;
+using Milena.Commands;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Milena.Cli;
+using Milena.Commands;
 
 namespace Milena.Operations.Tests.Cli;
 

@@ -1,7 +1,7 @@
 using System.Text;
-using Milena.Cli;
 using Milena.Cli.SchemaFiles;
 using Milena.Client;
+using Milena.Commands;
 
 namespace Milena.Operations.Tests.Cli;
 

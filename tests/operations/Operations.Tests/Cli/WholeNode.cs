@@ -1,4 +1,5 @@
 using Milena.Cli;
+using Milena.Commands;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Cli;

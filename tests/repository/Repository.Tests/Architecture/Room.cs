@@ -1,4 +1,5 @@
-using System.Reflection;
+using System.Reflection.Metadata;
+using System.Reflection.PortableExecutable;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Milena.Support;
@@ -32,16 +33,23 @@ public sealed record Room(string Name, IReadOnlyList<string> MayDependOn, bool M
     public IReadOnlySet<string> Reachable => MayDependOn.SelectMany(name => Named(name).Reachable.Append(name)).ToHashSet();
 
     /// <summary>The rooms whose types its compiled code uses.</summary>
-    public IEnumerable<string> CompiledReferences => All.Select(room => room.Name)
-        .Where(name => Assembly().GetReferencedAssemblies().Any(reference => reference.Name == $"Milena.{name}"));
+    public IEnumerable<string> CompiledReferences
+    {
+        get
+        {
+            var file = $"{(Name == "Node" ? "milena" : Namespace)}.dll";
+            using var assembly = new PEReader(File.OpenRead(Path.Combine(Folder, "bin", Checkout.Configuration, "net10.0", file)));
+            var metadata = assembly.GetMetadataReader();
+            var used = metadata.AssemblyReferences.Select(reference => metadata.GetString(metadata.GetAssemblyReference(reference).Name)).ToHashSet();
+            return [.. All.Where(room => used.Contains(room.Namespace)).Select(room => room.Name)];
+        }
+    }
 
     public static Room Named(string name) => All.Single(room => room.Name == name);
 
     /// <summary>The projects that a project refers to, by name.</summary>
     public static IEnumerable<string> ReferencesOf(string project) => XDocument.Load(project).Descendants("ProjectReference")
         .Select(reference => Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value.Replace('\\', '/')));
-
-    public Assembly Assembly() => System.Reflection.Assembly.Load(Name == "Node" ? "milena" : Namespace);
 
     public override string ToString() => Name;
 

@@ -1,8 +1,8 @@
-using Milena.Cli;
 using Milena.Cli.Sql;
 using Milena.Cli.Sql.Migrations;
 using Milena.Client.Sql;
-using Milena.Node.Commands;
+using Milena.Commands;
+using Milena.Host.Commands;
 using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ClientApi;

@@ -9,8 +9,7 @@ namespace Milena.Broker.Tests.Metadata.Settings;
 /// </summary>
 public sealed class SettingEffectTests
 {
-
-    private static readonly ILookup<string, string> Sources = Read("src/broker", "src/foundation", "src/Node");
+    private static readonly ILookup<string, string> Sources = Read("src/broker", "src/foundation");
     private static readonly ILookup<string, string> Tests = Read("tests/broker", "tests/cluster");
 
     private static readonly string[][] Effects = [.. File.ReadLines(Checkout.InProject("Broker.Tests", "Metadata/Settings/SettingEffects.table"))

@@ -11,7 +11,8 @@ public sealed class StoreUrlTests
     public async Task Is_trouble_that_is_told()
     {
         // Answers everything by itself: nothing goes on to the address that it is given.
-        using var server = new Connectors.Tests.S3.FaultyStore("http://127.0.0.1") { Fault = (_, _) => (404, "NoSuchKey") };
+        await using var server = await Connectors.Tests.S3.FaultyStore.StartAsync("http://127.0.0.1");
+        server.Fault = (_, _) => (404, "NoSuchKey");
         var settings = new S3Settings
         {
             Bucket = "bucket",

@@ -56,10 +56,8 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     public async Task Parts_of_an_object_that_cannot_be_sent_are_removed()
     {
         using var bucket = await server.CreateBucketAsync();
-        using var proxy = new Connectors.Tests.S3.FaultyStore(bucket.Url)
-        {
-            Fault = (_, path) => path.Contains("partNumber=2", StringComparison.Ordinal) ? (500, "InternalError") : null
-        };
+        await using var proxy = await Connectors.Tests.S3.FaultyStore.StartAsync(bucket.Url);
+        proxy.Fault = (_, path) => path.Contains("partNumber=2", StringComparison.Ordinal) ? (500, "InternalError") : null;
         using var store = StoreOf(bucket.Name, proxy.Url);
         await Assert.ThrowsAsync<StoreException>(() => PutAsync(store, "a/large", new byte[Large]));
         Assert.Contains(proxy.Requests, request => request.Contains("partNumber=1", StringComparison.Ordinal));
@@ -81,7 +79,7 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     public async Task A_bucket_that_cannot_be_used_is_told_of_once(string trouble)
     {
         using var bucket = await server.CreateBucketAsync();
-        using var proxy = new Connectors.Tests.S3.FaultyStore(bucket.Url);
+        await using var proxy = await Connectors.Tests.S3.FaultyStore.StartAsync(bucket.Url);
         var gate = new TaskCompletionSource();
         await CheckAsync(
             StoreOf(bucket.Name, proxy.Url),

@@ -5,6 +5,7 @@ using Confluent.Kafka;
 using Confluent.SchemaRegistry;
 using Confluent.SchemaRegistry.Serdes;
 using Milena.Data.Integration.Tests.RoundTrips.Ways;
+using Milena.Data.Modules;
 using Kafka = Confluent.Kafka;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
@@ -12,7 +13,7 @@ namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
 /// <summary>Confluent's serializers for .NET: those of plain values, and Avro with its logical types.</summary>
 internal sealed class ConfluentSerializers(TestNode node) : Way(node), IDisposable
 {
-    private readonly CachedSchemaRegistryClient _registry = new(new SchemaRegistryConfig { Url = $"{node.Running.RegistryAddress}" });
+    private readonly CachedSchemaRegistryClient _registry = new(new SchemaRegistryConfig { Url = $"{node.Running.AddressOf(RegistryModule.Port)}" });
 
     // For each cell, because their caches take schemas that differ only in a logical type for the same.
     private readonly ConcurrentDictionary<Cell, (AvroSerializer<GenericRecord> Writer, AvroDeserializer<GenericRecord> Reader)> _avro = [];

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Milena.Cli;
+using Milena.Commands;
+using Milena.Data.Modules;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
 
@@ -62,7 +64,8 @@ internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
     {
         using StringWriter output = new(), errors = new();
         var code = await new CommandTree([]).RunAsync(
-            [.. arguments, "--server", Node.BootstrapServers, "--registry", $"{Node.Running.RegistryAddress}"], new Terminal(output, errors));
+            [.. arguments, "--server", Node.BootstrapServers, "--registry", $"{Node.Running.AddressOf(RegistryModule.Port)}"],
+            new Terminal(output, errors));
         return code == ExitCodes.Success ? output.ToString() : new Refusal(errors.ToString().Trim());
     }
 

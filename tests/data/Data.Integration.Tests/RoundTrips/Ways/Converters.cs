@@ -2,6 +2,7 @@ using System.Collections;
 using System.Collections.Concurrent;
 using Milena.Connect.Api;
 using Milena.Connect.Runtime;
+using Milena.Data.Modules;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
 
@@ -109,7 +110,7 @@ internal class Converters(TestNode node) : Way(node), IDisposable
         },
         new()
         {
-            ["schema.registry.url"] = $"{Node.Running.RegistryAddress}",
+            ["schema.registry.url"] = $"{Node.Running.AddressOf(RegistryModule.Port)}",
             ["schemas.enable"] = "false",
             ["decimal.format"] = "NUMERIC",
             ["optional.for.nullables"] = "true",

@@ -1,3 +1,5 @@
+using Milena.Data.Modules;
+
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
 
 /// <summary>The REST proxy, version 3.</summary>
@@ -13,7 +15,7 @@ internal sealed class Rest(TestNode node) : Way(node)
     {
         var how = await Node.SchemaAsync(cell) is { } schema ? $"\"schema_id\":{schema.Id}" : $"\"type\":\"{TypeOf(cell)}\"";
         var body = rows.Select(row => $$"""{"key":{"type":"STRING","data":"{{row.Key}}"},"value":{ {{how}},"data":{{Trees.Json(row.Row)}} } }""");
-        var answers = await Node.PostAsync(Node.Running.RestAddress!, PathOf(cell), string.Concat(body));
+        var answers = await Node.PostAsync(Node.Running.AddressOf(RestModule.Port)!, PathOf(cell), string.Concat(body));
         return
         [
             .. answers.Split('\n', StringSplitOptions.RemoveEmptyEntries)
@@ -27,7 +29,7 @@ internal sealed class Rest(TestNode node) : Way(node)
         while (values.Count < records.Count)
         {
             var path = $"{PathOf(cell)}?from=0:{values.Count}&limit={records.Count - values.Count}&value_format={TypeOf(cell)}";
-            values.AddRange(((List<object?>)Trees.Parse(await Node.Http.GetStringAsync(new Uri(Node.Running.RestAddress!, path)))!)
+            values.AddRange(((List<object?>)Trees.Parse(await Node.Http.GetStringAsync(new Uri(Node.Running.AddressOf(RestModule.Port)!, path)))!)
                 .Select(record => record.At("value", "message") is string error ? new Refusal(error) : record.At("value", "data")));
         }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using Milena.Sql.Modules;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
 
@@ -42,7 +43,7 @@ internal abstract class SqlWay(TestNode node) : Way(node)
     protected async Task<Refusal?> ExecuteAsync(string sql) =>
         Trees.Parse(await PostAsync("ksql", $$"""{"ksql":{{Trees.Json(sql)}}}""")).At("message") is string message ? new Refusal(message) : null;
 
-    protected Task<string> PostAsync(string path, string body) => Node.PostAsync(Node.Running.SqlAddress!, path, body);
+    protected Task<string> PostAsync(string path, string body) => Node.PostAsync(Node.Running.AddressOf(SqlModule.Port)!, path, body);
 
     private static string TypeOf(Shape shape) => shape.Kind switch
     {

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
-using Milena.Cli;
 using Milena.Cli.Sql.Migrations;
+using Milena.Commands;
 
 namespace Milena.Sql.Integration.Tests.ClientApi.Shell;
 

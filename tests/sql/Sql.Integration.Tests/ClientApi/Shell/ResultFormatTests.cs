@@ -1,7 +1,7 @@
-using Milena.Cli;
 using Milena.Cli.Sql;
 using Milena.Client;
 using Milena.Client.Sql;
+using Milena.Commands;
 
 namespace Milena.Sql.Integration.Tests.ClientApi.Shell;
 

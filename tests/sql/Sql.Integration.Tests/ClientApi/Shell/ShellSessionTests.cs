@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text.Json;
-using Milena.Cli;
 using Milena.Cli.Sql;
 using Milena.Client;
 using Milena.Client.Sql;
+using Milena.Commands;
 using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ClientApi.Shell;

@@ -1,0 +1,123 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Data.Modules;
+using Milena.Host;
+using Milena.Host.Configuration;
+using Milena.Node;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Startup;
+
+/// <summary>The settings, the identity and the logins of a node without the broker role.</summary>
+public sealed class RemoteClusterTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-no-broker-");
+
+    [Theory]
+    [InlineData("--bootstrap-server HOST:PORT", "--bootstrap-server", "")]
+    [InlineData("takes HOST:PORT", "--bootstrap-server", "broker")]
+    [InlineData("would serve nothing", "--registry-listen", "none")]
+    [InlineData("authorizer.class.name needs", "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")]
+    [InlineData("milena.audit.topic needs", "--set", "milena.audit.topic=audit")]
+    [InlineData("milena.alerts.webhook.url needs", "--set", "milena.alerts.webhook.url=http://127.0.0.1:1/")]
+    [InlineData("security.protocol", "--set", "milena.client.security.protocol=TLS")]
+    [InlineData("connect.url must be one URL", "--set", "milena.client.connect.url=worker:8083")]
+    [InlineData("cannot be read", "--client-config", "missing.properties")]
+    public void A_setting_that_cannot_work_is_refused(string reason, params string[] options) =>
+        Assert.Contains(reason, Assert.Throws<StartupException>(() => Load("127.0.0.1:1", options)).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void Client_settings_come_from_the_file_the_environment_and_the_command_line_and_a_misspelled_one_is_named()
+    {
+        var file = Path.Combine(_folder.FullName, "client.properties");
+        File.WriteAllLines(file, ["bootstrap.servers=file:1", "connect.url=http://file", "ksql.url=http://file", "security.protcol=SSL"]);
+        var configuration = NodeConfiguration.Load(
+            CommandLine.Parse(NodeModules.All, ["--roles", "console", "--client-config", file, "--bootstrap-server", "typed:1"]),
+            [new("MILENA_CLIENT_BOOTSTRAP_SERVERS", "variable:1"), new("MILENA_CLIENT_KSQL_URL", "http://variable")]);
+
+        var remote = configuration.Remote!;
+        Assert.Equal(("typed:1", "file", "variable"), (remote.Servers, remote.UrlOf("connect.url")!.Host, remote.UrlOf("ksql.url")!.Host));
+        Assert.Contains("security.protcol", Assert.Single(configuration.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_bootstrap_address_is_refused_without_roles_and_has_no_effect_on_a_broker()
+    {
+        var typed = CommandLine.Parse(NodeModules.All, ["--bootstrap-server", "127.0.0.1:1"]);
+        Assert.Contains("--roles", Assert.Throws<StartupException>(() => NodeConfiguration.Load(typed, [])).Message, StringComparison.Ordinal);
+        Assert.Contains("has no effect", Assert.Single(Load("127.0.0.1:1", "--roles", "broker,registry").Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_node_keeps_its_id_and_shares_its_directory_with_no_other()
+    {
+        await using var cluster = await InProcessCluster.StartedAsync();
+        int id;
+        await using (var node = await StartAsync(cluster))
+        {
+            id = node.NodeId;
+            Assert.Equal(cluster[1].ClusterId, node.ClusterId);
+            await using var same = await StartAsync(cluster);
+            Assert.Contains("--data", Assert.Throws<StartupException>(() => same.NodeId).Message, StringComparison.Ordinal);
+            await using var other = await StartAsync(cluster, "--data", Path.Combine(_folder.FullName, "other"));
+            Assert.NotEqual(id, other.NodeId);
+        }
+
+        await using var again = await StartAsync(cluster);
+        Assert.Equal(id, again.NodeId);
+    }
+
+    [Fact]
+    public async Task Passwords_need_users_in_the_settings_and_then_guard_the_service()
+    {
+        await using var cluster = await InProcessCluster.StartedAsync();
+        string[] basic = ["--set", "milena.http.authentication=basic"];
+        var error = await Assert.ThrowsAsync<StartupException>(() => StartAsync(cluster, basic));
+        Assert.Contains("listener.name.http.plain.sasl.jaas.config", error.Message, StringComparison.Ordinal);
+
+        await using var node = await StartAsync(
+            cluster, [.. basic, "--set", "listener.name.http.plain.sasl.jaas.config=PlainLoginModule required user_ann=\"secret\";"]);
+        using var http = new HttpClient { BaseAddress = node.AddressOf(RegistryModule.Port) };
+        foreach (var (login, status) in new[] { ("ann:wrong", HttpStatusCode.Unauthorized), ("ann:secret", HttpStatusCode.OK) })
+        {
+            http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
+            using var response = await http.GetAsync("subjects");
+            Assert.Equal(status, response.StatusCode);
+        }
+    }
+
+    [Fact]
+    public async Task A_login_that_the_cluster_refuses_ends_the_start()
+    {
+        await using var cluster = await InProcessCluster.StartedAsync(
+            1,
+            "--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+            "--set", "sasl.mechanism.inter.broker.protocol=PLAIN",
+            "--set", "sasl.enabled.mechanisms=PLAIN",
+            "--set", "sasl.jaas.config=PlainLoginModule required username=\"node\" password=\"right\" user_node=\"right\";");
+        static string[] Login(string password) =>
+        [
+            "--set", "milena.client.security.protocol=SASL_PLAINTEXT", "--set", "milena.client.sasl.mechanism=PLAIN",
+            "--set", $"milena.client.sasl.jaas.config=PlainLoginModule required username=\"node\" password=\"{password}\";",
+        ];
+
+        var error = await Assert.ThrowsAsync<StartupException>(() => StartAsync(cluster, Login("wrong")));
+        Assert.Contains("refuses this node's login", error.Message, StringComparison.Ordinal);
+        await using var node = await StartAsync(cluster, Login("right"));
+        Assert.Empty(node.Health.NotReady());
+    }
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    private Task<MilenaNode> StartAsync(InProcessCluster cluster, params string[] options) =>
+        MilenaNode.StartAsync(Load(cluster.BootstrapServers, options), NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
+
+    private NodeConfiguration Load(string brokers, params string[] options) => NodeConfiguration.Load(
+        CommandLine.Parse(
+            NodeModules.All,
+            ["--roles", "registry", "--bootstrap-server", brokers, "--registry-listen", "127.0.0.1:0", "--data", _folder.FullName, .. options]),
+        []);
+}
