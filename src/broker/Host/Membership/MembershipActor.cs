@@ -154,6 +154,11 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
             if (IsMember)
             {
                 WatchBrokers(status);
+                // A node that leads alone may have another cluster's data, and the first responses that would show it may have come too late.
+                if (_node.Metadata.Current.Brokers.Count <= 1)
+                {
+                    AskOthers();
+                }
             }
             else
             {
