@@ -47,7 +47,7 @@ internal sealed class ConnectService(NodeContext node, ConnectSettings settings,
         _client = node.CreateClient(Name, allowTopicCreation: true);
         try
         {
-            _server.Open(_client, schemas.ForRecords(), node.Cluster.System, node.Time);
+            _server.Open(_client, schemas.Cached(), node.Cluster.System, node.Time);
         }
         catch (ConfigException e)
         {

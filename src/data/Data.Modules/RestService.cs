@@ -27,8 +27,8 @@ internal sealed class RestService(NodeContext node, RestOptions options, Schemas
             _client = node.CreateClient(Name, allowTopicCreation: true);
             _server.Open(
                 _client,
-                schemas.ForServices(),
-                user => (node.CreateClient(user, Name, allowTopicCreation: true), schemas.For(node.Http.CallerOf(user))));
+                schemas.Cached(),
+                user => (node.CreateClient(user, Name, allowTopicCreation: true), schemas.Cached(node.Http.CallerOf(user))));
         }
     }
 

@@ -45,14 +45,13 @@ public sealed class SchemasService(NodeContext node) : INodeService
         return Task.CompletedTask;
     }
 
-    /// <summary>The registry with all rights.</summary>
-    public ISchemaRegistry ForServices() => (ISchemaRegistry?)_remote ?? Open();
+    /// <summary>The registry for callers that need the latest version of a subject as it is now.</summary>
+    /// <param name="caller">Whose rights count; null for all rights.</param>
+    public ISchemaRegistry Current(HttpCaller? caller = null) => _remote ?? Local(caller);
 
-    /// <summary>The same for callers that ask for the latest version with each record. They may get one that is a minute old.</summary>
-    public ISchemaRegistry ForRecords() => (ISchemaRegistry?)_remoteCached ?? Open();
-
-    /// <summary>The registry with the rights of a user.</summary>
-    public ISchemaRegistry For(HttpCaller caller) => _remote ?? Open().For(caller);
+    /// <summary>The registry for callers that ask for the latest version with each record. They may get one that is a minute old.</summary>
+    /// <inheritdoc cref="Current"/>
+    public ISchemaRegistry Cached(HttpCaller? caller = null) => _remoteCached ?? Local(caller);
 
     /// <summary>The registry on the cluster's topic, which it begins to read with the first call.</summary>
     /// <exception cref="RegistryException">The node stops.</exception>
@@ -100,4 +99,6 @@ public sealed class SchemasService(NodeContext node) : INodeService
         _remoteCached?.Dispose();
         _remoteHandler?.Dispose();
     }
+
+    private ISchemaRegistry Local(HttpCaller? caller) => caller is null ? Open() : Open().For(caller);
 }

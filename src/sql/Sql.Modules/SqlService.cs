@@ -42,7 +42,7 @@ internal sealed class SqlService(NodeContext node, IReadOnlyDictionary<string, s
         if (Server is not null)
         {
             _client = node.CreateClient(Name);
-            Server.Open(_client, schemas.ForServices(), schemas.For);
+            Server.Open(_client, schemas.Current(), schemas.Current);
         }
     }
 
