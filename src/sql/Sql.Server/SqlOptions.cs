@@ -46,6 +46,9 @@ public sealed record SqlOptions
     /// <summary>The worker of Kafka Connect that statements about connectors go to (<c>ksql.connect.url</c>).</summary>
     public Uri ConnectUrl { get; init; } = new("http://localhost:8083");
 
+    /// <summary>How long such a statement waits for the worker (<c>ksql.connect.request.timeout.ms</c>).</summary>
+    public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(5);
+
     /// <summary>Sends the requests to a Connect worker that requires a login. Disposed with the server; null for plain requests.</summary>
     public HttpMessageHandler? ConnectHandler { get; init; }
 
@@ -109,6 +112,7 @@ public sealed record SqlOptions
             InternalReplicas = (int?)Number("ksql.internal.topic.replicas"),
             MaxReaders = (int?)Number("ksql.max.push.queries") ?? defaults.MaxReaders,
             ConnectUrl = Url("ksql.connect.url") ?? defaults.ConnectUrl,
+            ConnectTimeout = Time("ksql.connect.request.timeout.ms", defaults.ConnectTimeout),
             AdvertisedAddress = Url("ksql.advertised.listener"),
             QueriesFile = settings.GetValueOrDefault("ksql.queries.file") is not { } file ? null
                 : File.Exists(file) ? file : throw new FormatException($"'{file}' is no value for ksql.queries.file: there is no such file."),

@@ -79,7 +79,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         Readers = new ReaderQueries(client, _log, logs);
         _reader = new PullQueryReader(client);
         Schemas = schemas;
-        _connect = new ConnectWorker(options.ConnectUrl, handler: options.ConnectHandler);
+        _connect = new ConnectWorker(options.ConnectUrl, options.ConnectTimeout, options.ConnectHandler);
         Others = new OtherNodes(client, address, options);
         Address = address;
         Lags = new LagReports(
