@@ -68,7 +68,7 @@ public sealed class InProcessCluster : IAsyncDisposable
                 throw new InvalidOperationException($"Node {ended.NodeId} has ended: {end.Reason}");
             }
 
-            await Wait.UntilAsync(() => ids.All(id => cluster.BrokersSeenBy(id).SequenceEqual(ids)));
+            await Task.WhenAll(started.Select(node => node.WhenBrokersAreAsync(ids)));
             return cluster;
         }
         catch

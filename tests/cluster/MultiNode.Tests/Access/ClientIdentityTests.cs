@@ -54,11 +54,10 @@ public sealed class ClientIdentityTests : IDisposable
         string[] settings = ["--set", "milena.audit.topic=audit"];
         await using var client = (await cluster.StartAsync(1, more: settings)).CreateClient();
         await client.Admin.CreateTopicAsync("orders", partitions: 1, replicationFactor: 1);
-        await Wait.UntilAsync(() => cluster[1].Metadata.Current.FindTopic("audit") is not null, () => "the first event makes the topic");
+        await cluster[1].WhenAsync(image => image.FindTopic("audit") is not null);
         await cluster.StartAsync(2, more: settings);
         await cluster.StartAsync(3, more: settings);
-        await Wait.UntilAsync(
-            () => cluster[1].Metadata.Current.FindTopic("audit")!.Partitions[0].Isr.Length == 3, () => "the topic has three replicas");
+        await cluster[1].WhenAsync(image => image.FindTopic("audit")!.Partitions[0].Isr.Length == 3);
     }
 
     [Fact]

@@ -41,7 +41,7 @@ public sealed class DelegationTokenTests
         Assert.Equal(
             ("User:alice", TimeSpan.FromDays(1), TimeSpan.FromDays(7)),
             (token.Owner, token.Expires - token.Issued, token.ExpiresForGood - token.Issued));
-        await Wait.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Access.Tokens.Count == 1), () => "both have the token");
+        await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenAsync(image => image.Access.Tokens.Count == 1)));
 
         var login = SaslOptions.From(
             name => name == "sasl.jaas.config"
@@ -78,7 +78,7 @@ public sealed class DelegationTokenTests
         }
 
         await alice.Admin.ExpireDelegationTokenAsync(token.Hmac);
-        await Wait.UntilAsync(() => cluster[1].Metadata.Current.Access.Tokens.IsEmpty, () => "the ended token and the expired one are gone");
+        await cluster[1].WhenAsync(image => image.Access.Tokens.IsEmpty);
         await Assert.ThrowsAsync<LoginRefusedException>(() => CreateAsync(cluster[1], login, create));
 
         MilenaClient ClientOf(SaslOptions sasl) =>

@@ -132,7 +132,7 @@ public sealed class HttpLoginTests
         ];
         await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster.StartAsync(id, more: settings)));
-        await Wait.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Brokers.Count == 2), () => "both nodes know each other");
+        await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenAsync(image => image.Brokers.Count == 2)));
         await using var client = cluster[1].CreateClient();
         await client.Admin.CreateTopicAsync("orders", partitions: 2, replicationFactor: 1);
         Assert.Equal(2, (await client.Admin.DescribeTopicAsync("orders")).Partitions.Select(partition => partition.Leader).Distinct().Count());

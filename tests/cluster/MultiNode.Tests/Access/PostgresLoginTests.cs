@@ -39,7 +39,7 @@ public sealed class PostgresLoginTests : IDisposable
             new(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read),
             new(AclResourceType.Topic, "wages", "User:alice", AclOperation.Describe),
         ])).ThrowIfFailed();
-        await Wait.UntilAsync(() => node.Metadata.Current.Access is { Users.Count: 2, Rules.Count: 2 }, () => "the node has users and rules");
+        await node.WhenAsync(image => image.Access is { Users.Count: 2, Rules.Count: 2 });
 
         const string Scram = "Require Auth=ScramSHA256";
         Assert.Equal("28P01", await RefusalAsync(node, $"Username=alice;Password=wrong;{Scram}"));
@@ -65,10 +65,10 @@ public sealed class PostgresLoginTests : IDisposable
         }
 
         await client.Admin.DeleteScramPasswordAsync("alice", ScramMechanism.Sha256);
-        await Wait.UntilAsync(() => node.Metadata.Current.Access.Users.Count == 1, () => "the node has deleted the user");
+        await node.WhenAsync(image => image.Access.Users.Count == 1);
         Assert.Equal("28000", await AskAsync(alice, "SELECT 1"));
 
-        await Wait.UntilAsync(() => node.Metadata.Current.FindTopic("audit") is not null, () => "the first event makes the topic");
+        await node.WhenAsync(image => image.FindTopic("audit") is not null);
         Assert.Null(await AskAsync(admin, "CREATE STREAM audit (line STRING) WITH (KAFKA_TOPIC='audit', VALUE_FORMAT='KAFKA')"));
         HashSet<string> missing = ["postgres.Authentication  ", "SQL.postgres User:alice wages", "SQL.postgres User:alice orders"];
         await Wait.UntilAsync(
@@ -110,7 +110,7 @@ public sealed class PostgresLoginTests : IDisposable
             "connections.max.reauth.ms=200");
         await using var client = node.CreateClient();
         await client.Admin.SetScramPasswordAsync("bob", "secret", ScramMechanism.Sha512);
-        await Wait.UntilAsync(() => node.Metadata.Current.Access.Users.Count == 1, () => "the node has the user");
+        await node.WhenAsync(image => image.Access.Users.Count == 1);
         var file = _certificates.IssueFile("dave.pem", "CN=dave");
         var certificate = $"SSL Certificate={file};SSL Key={file}";
 

@@ -46,7 +46,7 @@ public sealed class TokenGroupTests : IDisposable
         ];
         await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         await Task.WhenAll(cluster.StartAsync(1, more: settings), cluster.StartAsync(2, more: settings));
-        await Wait.UntilAsync(() => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Brokers.Count == 2), () => "both nodes know each other");
+        await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenAsync(image => image.Brokers.Count == 2)));
         await using var admin = cluster[1].CreateClient();
         await admin.Admin.CreateTopicAsync("orders", partitions: 2, replicationFactor: 1);
         Assert.Equal(2, (await admin.Admin.DescribeTopicAsync("orders")).Partitions.Select(partition => partition.Leader).Distinct().Count());
@@ -57,8 +57,7 @@ public sealed class TokenGroupTests : IDisposable
             // Without a topic to write to, there would be no producer that could ask the other node.
             new(AclResourceType.Topic, "others", "User:alice", AclOperation.Write),
         ])).ThrowIfFailed();
-        await Wait.UntilAsync(
-            () => new[] { 1, 2 }.All(id => cluster[id].Metadata.Current.Access.Rules.Count == 3), () => "both nodes have the rules");
+        await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenAsync(image => image.Access.Rules.Count == 3)));
 
         using var http = new HttpClient { Timeout = Wait.Timeout };
         foreach (var partition in new[] { 0, 1 })

@@ -21,7 +21,7 @@ public sealed class ClusterFormationTests
         var refused = await Assert.ThrowsAsync<StartupException>(
             () => cluster.StartAsync(2, folder: "second", clusterPort: cluster.ClusterPortOf(9)));
         Assert.Contains("--node-id", refused.Message);
-        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 3]), () => "the others go on");
+        await cluster[1].WhenBrokersAreAsync(1, 2, 3);
     }
 
     [Fact]
@@ -35,7 +35,7 @@ public sealed class ClusterFormationTests
         Assert.True(end.StartAgain, end.Reason);
         await cluster.StopAsync(3);
         await cluster.StartAsync(3);
-        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 3]), () => "node 1 sees three brokers again");
+        await cluster[1].WhenBrokersAreAsync(1, 2, 3);
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class ClusterFormationTests
         await Task.WhenAll(
             cluster.StartAsync(1, join: $"[::1]:{first},[::1]:{second}", more: ["--cluster-listen", $"[::1]:{first}"]),
             cluster.StartAsync(2, join: $"[0:0:0:0:0:0:0:1]:{first},[::1]:{second}", more: ["--cluster-listen", $"[::1]:{second}"]));
-        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2]), () => "node 1 sees both");
+        await cluster[1].WhenBrokersAreAsync(1, 2);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 2, "kept", replicationFactor: 2).ErrorCode);
         await Wait.UntilAsync(() => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 2 }, () => "both copies are in sync");
     }
@@ -108,7 +108,7 @@ public sealed class ClusterFormationTests
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
         // Nobody answers at the address of the third, however often it is asked who it is.
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
-        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2]), () => "node 1 sees two brokers");
+        await cluster[1].WhenBrokersAreAsync(1, 2);
         await Wait.UntilAsync(
             () => cluster.Describe(2, "kept") is { LeaderId: 1 or 2 } led && cluster.Produce(led.LeaderId, "kept") == ErrorCode.None,
             () => "one of the two takes records");

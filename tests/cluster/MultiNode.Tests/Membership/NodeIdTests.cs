@@ -41,7 +41,7 @@ public sealed class NodeIdTests
         var again = await Task.WhenAll(
             cluster.StartAsync(1, more: Auto), cluster.StartAsync(2, more: Auto), cluster.StartAsync(3, folder: "emptied", more: joiner));
         Assert.Equal([founders[0].NodeId, founders[1].NodeId, 1002], again.Select(node => node.NodeId));
-        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 1002]), () => "the new broker has replaced the one at its address");
+        await cluster[1].WhenBrokersAreAsync(1, 2, 1002);
     }
 
     [Fact]

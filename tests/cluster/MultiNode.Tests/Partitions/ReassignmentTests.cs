@@ -37,9 +37,9 @@ public sealed class ReassignmentTests
         await using var cluster = new InProcessCluster(1, 2, 3);
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
         await cluster.StartAsync(4);
-        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 3, 4]), () => "node 1 sees four brokers");
+        await cluster[1].WhenBrokersAreAsync(1, 2, 3, 4);
         await cluster.StopAsync(4);
-        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2, 3]), () => "node 1 sees that it is away");
+        await cluster[1].WhenBrokersAreAsync(1, 2, 3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 2).ErrorCode);
         var before = cluster.Describe(1, Topic).ReplicaNodes;
         Assert.Equal(ErrorCode.None, cluster.Reassign(2, Topic, before[0], 4));

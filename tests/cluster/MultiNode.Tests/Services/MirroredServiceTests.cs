@@ -23,6 +23,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     [
         "--registry-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
         "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1",
+        "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
     ];
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-mirrored-").FullName;

@@ -163,6 +163,6 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : I
     {
         using var output = new StringWriter { NewLine = "\n" };
         using var errors = new StringWriter { NewLine = "\n" };
-        return (await new CommandList(NodeModules.All, "").RunAsync(arguments, new Terminal(output, errors)), output.ToString(), errors.ToString());
+        return (await new CommandList(NodeModules.All, "0.1").RunAsync(arguments, new Terminal(output, errors)), output.ToString(), errors.ToString());
     }
 }

@@ -41,7 +41,7 @@ public sealed class StartupErrorTests
         Assert.Contains(
             $"milena: This node's data belongs to the cluster {strange}, and the nodes in --join to another one, {cluster[1].ClusterId}", error);
         Assert.Equal(2, exitCode);
-        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).SequenceEqual([1, 2]), () => "the others go on");
+        await cluster[1].WhenBrokersAreAsync(1, 2);
     }
 
     [Fact]
