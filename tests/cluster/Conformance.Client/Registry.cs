@@ -67,7 +67,8 @@ internal sealed class Registry(string address, string url) : IDisposable
     }
 
     private static string Text(string format, int version) =>
-        File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Programs", "schemas", $"order-{version}.{(format == "avro" ? "avsc" : format)}"));
+        File.ReadAllText(Path.Combine(
+            AppContext.BaseDirectory, "Conformance", "Programs", "schemas", $"order-{version}.{(format == "avro" ? "avsc" : format)}"));
 
     private Task<byte[]> AvroAsync(int id, int? quantity, SerializationContext context)
     {

@@ -33,8 +33,8 @@ public sealed class PausedInstanceTests
                 await SendRoundAsync();
             }
 
+            // The session has to end in real time: the instance tells by its own clock that it has stood still.
             BenchStreams.Signal(sleeper, "-STOP");
-            broker.Clock.Advance(BenchStreams.SessionTimeout);
             var builder = new StreamsBuilder();
             builder.Stream<string, string>("load").GroupByKey().Count("counts");
             await using (builder.Start(client, "still", new StreamsOptions { CommitInterval = TimeSpan.FromSeconds(1) }))

@@ -107,6 +107,8 @@ public sealed class NodeProcess : IDisposable
         // Not as arguments, which builds from before these settings would refuse.
         start.Environment["MILENA_REGISTRY_LISTEN"] = start.Environment["MILENA_REST_LISTEN"] = start.Environment["MILENA_CONNECT_LISTEN"] = start.Environment["MILENA_SQL_LISTEN"] =
             start.Environment["MILENA_CONSOLE_LISTEN"] = "none";
+        // The first statement waits for the start of SQL and of the worker, which may take a busy machine more than the default 5 s.
+        start.Environment["KSQL_KSQL_SERVER_COMMAND_RESPONSE_TIMEOUT_MS"] = start.Environment["KSQL_KSQL_CONNECT_REQUEST_TIMEOUT_MS"] = "60000";
         // How full the disk of the machine is, or one that a test fills, says nothing of what is tested.
         start.Environment["MILENA_DISK_RESERVE_BYTES"] = "0";
         return start;

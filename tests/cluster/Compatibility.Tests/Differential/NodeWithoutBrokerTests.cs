@@ -81,7 +81,7 @@ public sealed class NodeWithoutBrokerTests : IDisposable
         }
 
         await Wait.UntilAsync(() => File.Exists(file) && File.ReadAllLines(file).Length >= 2 * Keys);
-        await Wait.UntilAsync(() => _http.GetStringAsync(console), page => page.Contains("orders", StringComparison.Ordinal));
+        await Wait.UntilAsync(() => _http.GetStringAsync(console), page => page.Contains("of 1 in the cluster", StringComparison.Ordinal));
         Assert.Equal(HttpStatusCode.NotFound, await StatusAsync($"http://{health}/drain"));
         Assert.Contains("process_", await _http.GetStringAsync($"http://{health}/metrics"), StringComparison.Ordinal);
         Assert.All(_nodes.Where(node => node != _nodes[2]).Reverse(), node => Assert.Equal(0, node.Stop()));

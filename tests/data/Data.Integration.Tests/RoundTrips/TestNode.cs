@@ -40,7 +40,8 @@ public sealed class TestNode : IAsyncLifetime
     {
         _cluster = await InProcessCluster.StartedAsync(
             [new SchemasModule(), new RegistryModule(), new RestModule(), new SqlModule()],
-            1, "--registry-listen", AnyPort, "--rest-listen", AnyPort, "--sql-listen", AnyPort);
+            1, "--registry-listen", AnyPort, "--rest-listen", AnyPort, "--sql-listen", AnyPort,
+            "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}");
         (Client, Registry) = (Running.CreateClient(), new SchemaRegistryClient($"{Running.AddressOf(RegistryModule.Port)}"));
         // Each way registers a schema of its own under the topic's subject.
         using var none = new StringContent("""{"compatibility":"NONE"}""", Encoding.UTF8, "application/json");
