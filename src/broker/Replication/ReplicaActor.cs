@@ -81,8 +81,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         PersistenceId = id.ToString();
         var log = OpenLog(host, id);
         _replica = new Replica(id, log.TopicPartition, log, Self);
-        // Nothing to recover: the journal is stored in the log's own files, which the log has already read.
-        Recover<ReplicaFact>(_ => { });
+        RecoverFacts();
         Command<Append>(OnAppend);
         Command<Barrier>(barrier => barrier.Reply.TrySetResult(_replica.Log.LogEndOffset));
         Command<Assign>(OnAssign);
@@ -200,9 +199,9 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         else if (registration.LeaderEpoch > current.Epoch || !current.IsLeader)
         {
             // Persist the epoch's start offset before its first record, because followers truncate their logs by it.
-            Persist(
+            PersistFact(
                 new ReplicaFact.EpochStarted(registration.LeaderEpoch, _replica.Log.LogEndOffset),
-                _ =>
+                () =>
                 {
                     Lead(registration, assign.MinInSyncReplicas);
                     AbortMirroredTransactions();
@@ -411,6 +410,12 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
             // The disk works: the log was just deleted or moved, or no file descriptor was left. The controller does not replace a replica whose
             // directory works, so stop instead of going offline. If the replica is still needed, a new actor starts with the current log.
             Context.Stop(Self);
+            if (_replica.Leadership == Leadership.None && _host.Metadata.PartitionOf(_replica.Id) is null)
+            {
+                // The topic was deleted before this replica had a role. A new topic with its name waits until the manager has removed the folder.
+                _host.Directory.AnnounceNotBegun(_replica.Id);
+            }
+
             return;
         }
 

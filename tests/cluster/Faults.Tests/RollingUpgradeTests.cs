@@ -10,7 +10,7 @@ namespace Milena.Faults.Tests;
 
 /// <summary>Each release and this build in one cluster under load: the nodes are replaced one at a time.</summary>
 /// <remarks>One campaign after the other: each has the machine to itself.</remarks>
-[Collection(nameof(Campaigns))]
+[Collection(nameof(CampaignTests))]
 public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
 {
     public static TheoryData<string> Releases() => new(ReleaseBuild.Commits.Keys);
@@ -52,14 +52,14 @@ public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
         await using var client = MilenaClient.Connect(cluster.Bootstrap);
         using var ending = new CancellationTokenSource();
         var user = AddUserAsync(client, ending.Token);
-        var script = Command.Run(Checkout.PathOf("deploy", "rolling-upgrade.sh"), release.Program, NodeProcess.Program);
+        var script = Command.Run(Checkout.PathOf("deploy", "scripts", "rolling-upgrade.sh"), release.Program, NodeProcess.Program);
         output.WriteLine(script.Output);
         var replaced = Replacement().Matches(script.Output);
         try
         {
             script.AssertSucceeded();
             Assert.Equal(cluster.Ids.Count, replaced.Count);
-            await user.WaitAsync(UpgradeLoad.Patience);
+            await user.InTime();
             load.WaitForMore();
             load.StopAndCheck();
         }

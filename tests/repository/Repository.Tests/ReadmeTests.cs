@@ -1,10 +1,11 @@
 using Confluent.Kafka;
-using Milena.Conformance.Tests;
+using Milena.Compatibility.Tests.Conformance;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
 /// <summary>Does what README.md tells its reader to do.</summary>
+[Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
 public sealed class ReadmeTests
 {

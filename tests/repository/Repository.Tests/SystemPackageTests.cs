@@ -3,17 +3,16 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
-using Milena.Conformance.Tests;
+using Milena.Compatibility.Tests.Conformance;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The packages that <c>deploy/package.sh</c> builds, in folders of their own and not on this machine's system.</summary>
+/// <summary>The packages that <c>deploy/packaging/package.sh</c> builds, in folders of their own and not on this machine's system.</summary>
+[Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
 public sealed class SystemPackageTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
-
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-system-").FullName;
 
     /// <summary>The node that the script for upgrades has started last.</summary>
@@ -22,7 +21,7 @@ public sealed class SystemPackageTests : IDisposable
     public void Dispose()
     {
         _upgraded?.Kill();
-        _upgraded?.WaitForExit(Patience);
+        _upgraded?.WaitForExit(Wait.Timeout);
         _upgraded?.Dispose();
         Directory.Delete(_folder, recursive: true);
     }
@@ -42,7 +41,7 @@ public sealed class SystemPackageTests : IDisposable
         var (program, installed) = (Path.Combine(root, "usr/bin/milena"), Path.Combine(root, "opt/milena"));
         await AssertHelpsAsync(program, Path.Combine(root, "usr/share"));
 
-        using var node = new NodeProcess { Executable = program, Patience = Patience };
+        using var node = new NodeProcess { Executable = program };
         var configuration = Path.Combine(root, "etc/milena/node.conf");
         var changed = $"milena.metrics-listen = \"127.0.0.1:{FreePorts.One()}\"\n";
         await File.AppendAllTextAsync(configuration, changed);
@@ -53,10 +52,10 @@ public sealed class SystemPackageTests : IDisposable
         var nextPackage = await NextVersionAsync(package, next);
         Assert.Contains("systemctl restart milena", await InstallAsync("--install", nextPackage), StringComparison.Ordinal);
         Assert.EndsWith(changed, await File.ReadAllTextAsync(configuration), StringComparison.Ordinal);
-        await UpgradeAsync($"deploy/rolling-upgrade.sh {program} {program}", runsFrom: installed);
+        await UpgradeAsync($"deploy/scripts/rolling-upgrade.sh {program} {program}", runsFrom: installed);
         // An archive has the files of the package's folder.
         var unpacked = Path.Combine(next, "opt/milena");
-        await UpgradeAsync($"deploy/rolling-upgrade.sh {installed} {unpacked}/lib/milena", runsFrom: unpacked);
+        await UpgradeAsync($"deploy/scripts/rolling-upgrade.sh {installed} {unpacked}/lib/milena", runsFrom: unpacked);
         Assert.Equal(("k", "v"), ConfluentClient.ReadFirst(node.Address, "kept"));
 
         await InstallAsync("--remove", "milena");
@@ -78,7 +77,7 @@ public sealed class SystemPackageTests : IDisposable
         var archive = await PackAsync("tar");
         var first = Directory.CreateDirectory(Path.Combine(_folder, "milena-1")).FullName;
         await RunAsync("tar", "-xzf", archive, "-C", first, "--strip-components", "1");
-        using var node = new NodeProcess { Executable = Path.Combine(first, "milena"), Patience = Patience };
+        using var node = new NodeProcess { Executable = Path.Combine(first, "milena") };
         node.Start("--metrics-listen", $"127.0.0.1:{FreePorts.One()}");
         var block = Page.Guide("upgrade").TheBlock("bash", "tar -xzf").With("/opt/", $"{_folder}/").With("milena-*.tar.gz", archive);
         await UpgradeAsync(block.Text, runsFrom: Path.Combine(_folder, "milena-2"));
@@ -98,7 +97,7 @@ public sealed class SystemPackageTests : IDisposable
         var (program, configuration) = (Path.Combine(root, "usr/bin/milena"), Path.Combine(root, "etc/milena/node.conf"));
         await AssertHelpsAsync(program, Path.Combine(root, "usr/share"), "site-functions");
 
-        using var node = new NodeProcess(Path.Combine(root, "var/lib/milena")) { Executable = program, Patience = Patience };
+        using var node = new NodeProcess(Path.Combine(root, "var/lib/milena")) { Executable = program };
         await File.AppendAllTextAsync(configuration, "# changed\n");
         node.Start("--config", configuration);
         await ConfluentClient.ProduceAsync(node.Address, "kept", "k", "v");
@@ -125,7 +124,8 @@ public sealed class SystemPackageTests : IDisposable
     {
         Skip.IfNot(TestProfile.IsNightly && OperatingSystem.IsLinux(), "publishing takes a minute; PROFILE=nightly has it on Linux");
         Clients.Need("sqlite3", "apt-get install sqlite3");
-        string[] pack = [Checkout.PathOf("deploy", "package.sh"), "file", _folder, "-c", Checkout.Configuration, "-p:BuildProjectReferences=false"];
+        string[] pack =
+            [Checkout.PathOf("deploy/packaging/package.sh"), "file", _folder, "-c", Checkout.Configuration, "-p:BuildProjectReferences=false"];
         var program = (await RunAsync("bash", pack)).Trim();
         Compile(Page.OfPackage("Connect.Api").TheBlock("csharp", "class GreetingSource").Text, "plugins/greetings/Shop.Greetings.dll");
         // As a package for an older framework brings it. The program's own must win over this empty one.
@@ -161,7 +161,7 @@ public sealed class SystemPackageTests : IDisposable
 
         async Task AssertWrittenAsync(string topic, string text)
         {
-            await Wait.UntilAsync(() => Task.FromResult(Directory.Exists($"{node.Data}/{topic}-0")), Patience, () => node.Output);
+            await Wait.UntilAsync(() => Task.FromResult(Directory.Exists($"{node.Data}/{topic}-0")), () => node.Output);
             Assert.Contains(text, ConfluentClient.ReadFirst(node.Address, topic).Value, StringComparison.Ordinal);
         }
     }
@@ -205,7 +205,7 @@ public sealed class SystemPackageTests : IDisposable
 
     /// <remarks>The tests' own build is packed: building again would replace files that other tests are running.</remarks>
     private async Task<string> PackAsync(string kind, params string[] variables) => (await RunAsync(
-        "env", [.. variables, "bash", Checkout.PathOf("deploy", "package.sh"), kind, _folder, "--no-build", "-c", Checkout.Configuration]))
+        "env", [.. variables, "bash", Checkout.PathOf("deploy/packaging/package.sh"), kind, _folder, "--no-build", "-c", Checkout.Configuration]))
         .Trim().Split('\n')[^1];
 
     /// <summary>The same files under a higher version.</summary>
@@ -226,7 +226,7 @@ public sealed class SystemPackageTests : IDisposable
         var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         try
         {
-            await process.WaitForExitAsync().WaitAsync(Patience);
+            await process.WaitForExitAsync().InTime();
         }
         catch (TimeoutException)
         {
@@ -235,7 +235,7 @@ public sealed class SystemPackageTests : IDisposable
         }
 
         // A process that it left behind may hold them open.
-        await Task.WhenAll(output, error).WaitAsync(Patience);
+        await Task.WhenAll(output, error).InTime();
         Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)}: {await output}{await error}");
         return await output;
     }

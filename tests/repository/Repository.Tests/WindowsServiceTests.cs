@@ -3,6 +3,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>The script that installs a node as a service of Windows, as far as it says what it would do.</summary>
+[Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
 public sealed class WindowsServiceTests
 {
@@ -19,5 +20,5 @@ public sealed class WindowsServiceTests
     }
 
     private static Task<BuildScript.Result> RunAsync(string arguments) =>
-        BuildScript.RunAsync(arguments, Checkout.PathOf("deploy/windows-service.ps1"));
+        BuildScript.RunAsync(arguments, Checkout.PathOf("deploy/scripts/windows-service.ps1"));
 }

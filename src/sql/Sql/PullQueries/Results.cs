@@ -18,7 +18,7 @@ internal sealed class Results
     public Results(Query query, Relation input, Func<Expression, Expression> resolve, FunctionCatalog functions)
     {
         (_scope, _isDistinct, _resolve, _functions) = (input.Scope, query.IsDistinct, resolve, functions);
-        Items = Projection.Of([.. query.Items.Select(Resolve)], input.Scope, input.Selectable, functions);
+        Items = functions.Dialect.Project([.. query.Items.Select(Resolve)], input.Scope, input.Selectable, functions);
         foreach (var alias in query.Items.Select(item => item.Alias).OfType<string>())
         {
             _named[alias] = Items.Find(item => item.Name == alias)!.Value;
@@ -27,7 +27,7 @@ internal sealed class Results
         Groups = [.. query.GroupBy.Select(GroupOf)];
         _groupTexts = [.. Groups.Select(_scope.TextOf)];
         Having = query.Having is null ? null : resolve(WithNames(query.Having, isGrouped: true));
-        if (functions.Postgres is not null)
+        if (functions.Dialect.Rules.HasStandardGroups)
         {
             RefuseGroupCalls(Groups, "GROUP BY", functions);
         }
@@ -62,8 +62,8 @@ internal sealed class Results
             .FirstOrDefault(call => call.Over is not null || functions.IsAggregate(call)) is { } wrong)
         {
             throw wrong.Over is null
-                ? PgErrors.Of(PgErrors.GroupingError, $"{clause} cannot hold an aggregate; compute it in a subquery, or filter with HAVING")
-                : PgErrors.Of(PgErrors.WindowingError, $"{clause} cannot hold a window function; compute it in a subquery");
+                ? SqlError.Of(SqlError.GroupingError, $"{clause} cannot hold an aggregate; compute it in a subquery, or filter with HAVING")
+                : SqlError.Of(SqlError.WindowingError, $"{clause} cannot hold a window function; compute it in a subquery");
         }
     }
 
@@ -76,7 +76,7 @@ internal sealed class Results
         {
             Literal { Value: int position } => position >= 1 && position <= Items.Count
                 ? position - 1
-                : throw PgErrors.Of(PgErrors.InvalidColumnReference, $"ORDER BY {position} names none of the {Items.Count} columns."),
+                : throw SqlError.Of(SqlError.InvalidColumnReference, $"ORDER BY {position} names none of the {Items.Count} columns."),
             ColumnReference { Source: null } reference => Items.FindIndex(item => item.Name == reference.Name),
             _ => -1,
         };
@@ -88,8 +88,8 @@ internal sealed class Results
             if (column < 0)
             {
                 column = _isDistinct
-                    ? throw PgErrors.Of(
-                        PgErrors.InvalidColumnReference,
+                    ? throw SqlError.Of(
+                        SqlError.InvalidColumnReference,
                         $"With SELECT DISTINCT, ORDER BY can only name columns of the result, and not {ExpressionText.Of(ordering.Value)}.")
                     : Items.Count + Extra.Count;
                 Extra.Add(value);
@@ -138,7 +138,7 @@ internal sealed class Results
     {
         Literal { Value: int position } => position >= 1 && position <= Items.Count
             ? Items[position - 1].Value
-            : throw PgErrors.Of(PgErrors.InvalidColumnReference, $"GROUP BY {position} names none of the {Items.Count} columns."),
+            : throw SqlError.Of(SqlError.InvalidColumnReference, $"GROUP BY {position} names none of the {Items.Count} columns."),
         ColumnReference { Source: null } column when !_scope.Has(column) && _named.TryGetValue(column.Name, out var value) => value,
         _ => _resolve(group),
     };
@@ -149,7 +149,7 @@ internal sealed class Results
     /// </summary>
     private Expression WithNames(Expression expression, bool isGrouped) => expression.ReplaceColumns(part => part switch
     {
-        _ when _functions.Postgres is not null || _functions.IsAggregate(part) => part,
+        _ when _functions.Dialect.Rules.HasStandardGroups || _functions.IsAggregate(part) => part,
         ColumnReference { Source: null } column when !(isGrouped ? _groupTexts.Contains(_scope.TextOf(column)) : _scope.Has(column)) =>
             _named.GetValueOrDefault(column.Name),
         _ => null,

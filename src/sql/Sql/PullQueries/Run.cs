@@ -14,8 +14,6 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Shar
     /// <summary>The setting for the bytes that these rows may take.</summary>
     public const string MaxBytesSetting = "ksql.query.pull.max.bytes.held";
 
-    private const int DefaultMaxHeld = 1_000_000;
-
     private readonly List<Func<Task>> _first = [];
     private long _rows;
     private long _bytes;
@@ -27,7 +25,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Shar
     /// <exception cref="SqlException">A setting for a limit is invalid.</exception>
     public static Run Create(ITopicReader topics, FunctionCatalog functions) => new(
         topics,
-        Limit(functions.Settings, MaxHeldSetting) ?? (functions.Postgres is null ? DefaultMaxHeld : long.MaxValue),
+        Limit(functions.Settings, MaxHeldSetting) ?? functions.Dialect.Rules.MaxRowsHeld,
         Limit(functions.Settings, MaxBytesSetting) ?? (SharedMemory.Available / 4),
         topics.Memory);
 
@@ -59,8 +57,8 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Shar
         : long.TryParse(text, CultureInfo.InvariantCulture, out var number) && number > 0 ? number
         : throw new SqlException($"Invalid value {text} for {name}: it takes a whole number of at least 1.");
 
-    private static SqlException TooMuch(string what, string setting) => PgErrors.Of(
-        PgErrors.OutOfMemory,
+    private static SqlException TooMuch(string what, string setting) => SqlError.Of(
+        SqlError.OutOfMemory,
         $"To sort, group or join its rows, the query needs more than {what}. Let WHERE choose fewer, or set '{setting}' to a larger number.");
 
     private void Add(long rows, long bytes)
@@ -78,8 +76,8 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Shar
 
         if (bytes > 0 && !fits)
         {
-            throw PgErrors.Of(
-                PgErrors.OutOfMemory,
+            throw SqlError.Of(
+                SqlError.OutOfMemory,
                 $"The queries on this node need more than the {shared.MaxBytes} bytes of memory that they may have together. "
                     + "Let WHERE choose fewer rows, or ask again when other queries have ended.");
         }

@@ -2,7 +2,7 @@ using System.Text;
 using Confluent.Kafka;
 using Librdkafka = Confluent.Kafka.Partitioner;
 
-namespace Milena.Client.Tests;
+namespace Milena.Client.Tests.Behaviour;
 
 /// <summary>The library that most .NET applications use with Kafka today: what it and Milena.Client do differently is a fault.</summary>
 internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
@@ -60,6 +60,7 @@ internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
                     BootstrapServers = address,
                     GroupId = group ?? "unused",
                     EnableAutoCommit = false,
+                    HeartbeatIntervalMs = 100,
                     AutoOffsetReset = AutoOffsetReset.Earliest
                 })
                 .SetKeyDeserializer(Text.Instance).SetValueDeserializer(Text.Instance).SetLogHandler((_, _) => { }).Build();

@@ -1,0 +1,39 @@
+using Milena.Host.Configuration;
+using Milena.Host.Modules;
+
+namespace Milena.Host.Commands;
+
+/// <summary>Runs a node until it is told to stop.</summary>
+public sealed class StartCommand(IReadOnlyList<NodeModule> modules) : ICommand
+{
+    public const string Word = "start";
+
+    /// <summary>Stops the node, as the signals do that reach a console.</summary>
+    public CancellationToken Stopping { get; init; }
+
+    public string Name => Word;
+
+    public string Summary => "run a node";
+
+    public string Help => CommandLine.HelpFor(modules);
+
+    /// <param name="arguments">May begin with <see cref="Word"/>.</param>
+    public Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        var configuration = NodeConfiguration.Load(CommandLine.Parse(modules, arguments));
+        if (configuration.Join.Count > 0)
+        {
+            BatchScheduling.Begin();
+        }
+
+        return NodeRun.RunAsync(configuration, terminal, async (served, _) =>
+        {
+            if (served.IsFirst)
+            {
+                await terminal.Output.WriteLineAsync(Greeting.Of(served.Node, served.Health));
+            }
+
+            return null;
+        }, Stopping);
+    }
+}

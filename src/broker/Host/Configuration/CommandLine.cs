@@ -1,0 +1,131 @@
+using Milena.Host.Modules;
+
+namespace Milena.Host.Configuration;
+
+/// <summary>What the user typed after <c>milena</c>, as settings by HOCON path or Kafka key, in the order given.</summary>
+/// <param name="Modules">Those of the node that the arguments are for.</param>
+public sealed record CommandLine(
+    IReadOnlyList<NodeModule> Modules, string? ConfigFile, IReadOnlyList<KeyValuePair<string, string>> Settings, bool WantsHelp)
+{
+    private static readonly Dictionary<string, string> OwnOptions = new()
+    {
+        ["--data"] = NodeKeys.Data,
+        ["--listen"] = NodeKeys.Listen,
+        ["--cluster-listen"] = NodeKeys.ClusterListen,
+        ["--node-id"] = NodeKeys.NodeId,
+        ["--join"] = NodeKeys.Join,
+        ["--quorum-listen"] = NodeKeys.QuorumListen,
+        ["--metrics-listen"] = NodeKeys.MetricsListen,
+        ["--roles"] = NodeKeys.Roles,
+        ["--bootstrap-server"] = NodeKeys.BootstrapServers,
+        ["--client-config"] = NodeKeys.ClientConfig,
+        ["--add-scram"] = NodeKeys.AddScram,
+        ["--release-version"] = NodeKeys.ReleaseVersion,
+        ["--feature"] = NodeKeys.Features,
+    };
+
+    public static string HelpFor(IReadOnlyList<NodeModule> modules) => $"""
+        milena: one program that is a Kafka-compatible cluster node
+
+        usage: milena [start] [options]
+
+          --config FILE               read settings from a HOCON file (config/node.conf shows them), or
+                                      from a Kafka broker's own file, whose name ends in .properties
+          --data DIR                  where the logs are kept            (default: data)
+          --listen HOST:PORT          where Kafka clients connect        (default: 127.0.0.1:9092)
+          --cluster-listen HOST:PORT  where other nodes connect          (default: 127.0.0.1:4053)
+          --node-id N                 this node's id in the cluster      (default: 1); auto: the cluster gives it one
+          --join HOST:PORT,...        the nodes to meet, by their --cluster-listen; the same list on each of them
+          --quorum-listen HOST:PORT   where the metadata quorum talks    (default: one port above --cluster-listen)
+          --metrics-listen HOST:PORT  where metrics, health and draining are served over HTTP, usually port 9404 (default: off){PortLines(modules)}
+          --roles ROLE,...            what the node serves: {string.Join(", ", NodeRoles.Of(modules))} (default: all of them)
+          --bootstrap-server HOST:PORT,...
+                                      for --roles without broker: the cluster to work on, Milena or any Kafka
+          --client-config FILE        the properties of a Kafka client for that cluster: login, TLS, and the URLs of its services
+          --add-scram USER            the first user of a cluster without any: SCRAM-SHA-512=[name=admin,password=SECRET];
+                                      the variable MILENA_ADD_SCRAM keeps the password out of lists of processes
+          --release-version VERSION   a new cluster takes the feature levels of this Kafka release, such as 4.1 (default: the latest)
+          --feature NAME=LEVEL        a new cluster takes this level of one feature, such as share.version=0; can be repeated
+          --set KEY=VALUE             any setting: a Kafka broker setting, or a path that begins with {Prefixes(modules)} or milena.
+          --version                   which version this is
+          --help                      this text
+        """;
+
+    /// <exception cref="StartupException">The arguments are not understood; the message says which, in one line.</exception>
+    public static CommandLine Parse(IReadOnlyList<NodeModule> modules, IReadOnlyList<string> arguments)
+    {
+        var options = OwnOptions.Concat(modules.SelectMany(module => module.Ports).Select(port => KeyValuePair.Create(port.Option, port.Setting)))
+            .ToDictionary();
+        string? configFile = null;
+        var settings = new List<KeyValuePair<string, string>>();
+        var position = 0;
+        if (arguments.Count > 0 && !arguments[0].StartsWith('-'))
+        {
+            if (arguments[0] is not ("start" or "help"))
+            {
+                throw new StartupException($"Unknown command '{arguments[0]}'. Try: milena --help");
+            }
+
+            position = 1;
+        }
+
+        if (arguments.Any(argument => argument is "--help" or "-h" or "help"))
+        {
+            return new CommandLine(modules, null, [], WantsHelp: true);
+        }
+
+        for (; position < arguments.Count; position++)
+        {
+            var (name, value) = Split(arguments, options, ref position);
+            if (name == "--config")
+            {
+                configFile = value;
+            }
+            else if (name == "--set")
+            {
+                settings.Add(Assignment(value));
+            }
+            else if (options.TryGetValue(name, out var key))
+            {
+                var earlier = key == NodeKeys.Features ? settings.FindLast(one => one.Key == key).Value : null;
+                settings.Add(new(key, earlier is null ? value : $"{earlier},{value}"));
+            }
+            else
+            {
+                throw new StartupException($"Unknown option '{name}'. Try: milena --help");
+            }
+        }
+
+        return new CommandLine(modules, configFile, settings, WantsHelp: false);
+    }
+
+    private static string PortLines(IEnumerable<NodeModule> modules) => string.Concat(modules.SelectMany(module => module.Ports).Select(port =>
+        $"\n  {port.Option + " HOST:PORT",-27} where {port.Help} (default: {port.DefaultAddress}{port.DefaultCondition}); none: off"));
+
+    private static string Prefixes(IEnumerable<NodeModule> modules) =>
+        string.Join(", ", modules.SelectMany(module => module.Sections).Select(section => section.Prefix).Prepend("akka."));
+
+    private static (string Name, string Value) Split(IReadOnlyList<string> arguments, Dictionary<string, string> options, ref int position)
+    {
+        var argument = arguments[position];
+        var equals = argument.IndexOf('=');
+        if (argument.StartsWith("--", StringComparison.Ordinal) && equals > 0)
+        {
+            return (argument[..equals], argument[(equals + 1)..]);
+        }
+
+        if (argument != "--config" && argument != "--set" && !options.ContainsKey(argument))
+        {
+            return (argument, "");
+        }
+
+        return ++position < arguments.Count
+            ? (argument, arguments[position])
+            : throw new StartupException($"The option {argument} needs a value. Try: milena --help");
+    }
+
+    private static KeyValuePair<string, string> Assignment(string text) =>
+        text.IndexOf('=') is var equals and > 0
+            ? new(text[..equals].Trim(), text[(equals + 1)..].Trim())
+            : throw new StartupException($"--set takes KEY=VALUE, not '{text}'.");
+}

@@ -1,0 +1,183 @@
+using System.Collections;
+using System.Globalization;
+using Akka.Configuration;
+using Milena.Host.Modules;
+using Milena.Host.Remote;
+using Milena.Host.Telemetry;
+using Milena.Metadata.Controller;
+using Milena.Replication;
+using Milena.Settings;
+
+namespace Milena.Host.Configuration;
+
+/// <summary>Everything a node is started with: file, environment and command line laid over the defaults, checked once.</summary>
+public sealed record NodeConfiguration
+{
+    private readonly List<object> _moduleSettings;
+
+    private NodeConfiguration(IReadOnlyList<NodeModule> modules, GivenSettings given)
+    {
+        var own = given.Own;
+        var roles = NodeRoles.Parse(own.GetValueOrDefault(NodeKeys.Roles), modules);
+        var hasBroker = roles.Contains(NodeRoles.Broker);
+        given.HasBroker = hasBroker;
+        Modules = modules;
+        Corrections = KafkaSettings.Check(given);
+        NodeId = KafkaSettings.NodeIdOf(given);
+        DataDirectory = given.DataDirectory;
+        Join = hasBroker ? KafkaSettings.JoinOf(given) : [];
+        Listeners = hasBroker ? Listener.Parse(own.GetValueOrDefault(NodeKeys.Listen), given.Kafka) : [];
+        ClusterListen = HostPort.Parse(own.GetValueOrDefault(NodeKeys.ClusterListen, "127.0.0.1:4053"), NodeKeys.ClusterListen);
+        QuorumListen = own.TryGetValue(NodeKeys.QuorumListen, out var quorum) ? HostPort.Parse(quorum, NodeKeys.QuorumListen) : null;
+        MetricsListen = ServiceAddress.Parse(own.GetValueOrDefault(NodeKeys.MetricsListen), NodeKeys.MetricsListen);
+        ClusterTls = own.Flag(NodeKeys.ClusterTls, false);
+        AllowOpenListeners = own.Flag(NodeKeys.AllowOpenListeners, true);
+        Tier = KafkaSettings.TierOf(given);
+        Audit = AuditSettings.Read(own);
+        Kafka = KafkaSettings.Complete(given, NodeId, Audit);
+        Akka = given.Akka;
+        Limits = BrokerLimits.Read(own);
+        Repair = DurabilitySettings.ReadRepair(own);
+        NewCluster = NewClusterSettings.Read(own);
+        Http = HttpSettings.Read(own);
+        Logging = LoggingSettings.Read(own);
+        Remote = hasBroker ? null : RemoteSettings.Read(given);
+        if (hasBroker)
+        {
+            RemoteSettings.CheckOnBroker(given);
+        }
+
+        given.ChooseAddresses(modules.SelectMany(module => module.Ports).Where(port => roles.Contains(port.Role)));
+        Addresses = given.Addresses;
+        if (!hasBroker && Addresses.Count == 0)
+        {
+            throw new StartupException($"This node would serve nothing: it lacks the role '{NodeRoles.Broker}', and each address is switched off.");
+        }
+
+        _moduleSettings = [.. modules.Select(module => module.ReadSettings(given)).OfType<object>()];
+        Warnings = given.Warnings;
+    }
+
+    public IReadOnlyList<NodeModule> Modules { get; }
+
+    /// <summary>The broker's id; <see cref="NodeIdDecision.NoId"/> for <c>auto</c>, until the node has found its cluster.</summary>
+    public int NodeId { get; private init; }
+
+    /// <summary>One or more directories, with commas in between.</summary>
+    public string DataDirectory { get; }
+
+    /// <summary>The full path of the first data directory, where services keep their files.</summary>
+    public string FirstDirectory => SettingValues.Paths(DataDirectory)[0];
+
+    /// <summary>The cluster of a node without the broker role; null for a broker.</summary>
+    public RemoteSettings? Remote { get; }
+
+    public IReadOnlyList<Listener> Listeners { get; }
+
+    public HostPort ClusterListen { get; }
+
+    /// <summary>Null for the port above that of <see cref="ClusterListen"/>.</summary>
+    public HostPort? QuorumListen { get; }
+
+    /// <summary>Null for none.</summary>
+    public HostPort? MetricsListen { get; }
+
+    /// <summary>The nodes to meet, by their <see cref="ClusterListen"/>; empty for a node of its own.</summary>
+    public IReadOnlyList<HostPort> Join { get; }
+
+    /// <summary>The modules' ports that are switched on, by <see cref="ServicePort.Key"/>.</summary>
+    public IReadOnlyDictionary<string, ServiceAddress> Addresses { get; init; }
+
+    /// <summary>Whether nodes talk to each other over TLS.</summary>
+    public bool ClusterTls { get; }
+
+    /// <summary>Whether a listener that other machines reach may let in clients that do not log in.</summary>
+    public bool AllowOpenListeners { get; }
+
+    public StaticSettings Kafka { get; private init; }
+
+    /// <summary>What the configuration says about Akka itself; laid over the node's own.</summary>
+    public Config Akka { get; }
+
+    public BrokerLimits Limits { get; }
+
+    public NewClusterSettings NewCluster { get; }
+
+    public HttpSettings Http { get; }
+
+    /// <summary>Null where nothing is audited.</summary>
+    public AuditSettings? Audit { get; }
+
+    /// <summary>Null where there is no tiered storage.</summary>
+    public TierChoice? Tier { get; }
+
+    /// <summary>What is sent to a collector of OpenTelemetry.</summary>
+    public TelemetryVariables Telemetry { get; private init; } = TelemetryVariables.None;
+
+    /// <summary>Whether anything reads the node's metrics.</summary>
+    public bool HasMetrics => MetricsListen is not null || Telemetry.Metrics;
+
+    /// <inheritdoc cref="GivenSettings.Warnings"/>
+    public IReadOnlyList<string> Warnings { get; }
+
+    internal LoggingSettings Logging { get; }
+
+    internal RepairSettings Repair { get; }
+
+    internal FailureTimeouts Timeouts => new(Kafka);
+
+    /// <summary>A sentence for each setting that has another value than the node was given.</summary>
+    internal IReadOnlyList<string> Corrections { get; }
+
+    /// <summary>A warning for each file of settings or secrets that is not in Unicode.</summary>
+    internal IReadOnlyList<string> EncodingNotices { get; private init; } = [];
+
+    /// <summary>The ports that are switched on, in the order of the modules.</summary>
+    internal IEnumerable<(ServicePort Port, HostPort Address)> OpenPorts => Modules.SelectMany(module => module.Ports)
+        .Where(port => Addresses.ContainsKey(port.Key)).Select(port => (port, Addresses[port.Key].Address));
+
+    /// <summary>What the user has typed, laid over the variables of this process.</summary>
+    /// <exception cref="StartupException">A key is unknown, or a value does not fit; the message names it.</exception>
+    public static NodeConfiguration Load(CommandLine commandLine) => Load(
+        commandLine,
+        Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
+            .Select(variable => KeyValuePair.Create((string)variable.Key, (string?)variable.Value ?? "")));
+
+    /// <inheritdoc cref="Load(CommandLine)"/>
+    public static NodeConfiguration Load(CommandLine commandLine, IEnumerable<KeyValuePair<string, string>> environment)
+    {
+        var given = new GivenSettings(commandLine, environment);
+        var provided = ProvidedSettings.PutInto(given.Kafka, given.Own, environment);
+        try
+        {
+            return new NodeConfiguration(commandLine.Modules, given)
+            {
+                Telemetry = TelemetryVariables.Of(environment),
+                EncodingNotices = [.. provided.Notices.Prepend(given.File.Notice).OfType<string>()],
+            };
+        }
+        catch (StartupException e) when (provided.Hide(e.Message) != e.Message)
+        {
+            throw new StartupException(provided.Hide(e.Message));
+        }
+    }
+
+    /// <returns>Null if the port is switched off.</returns>
+    public ServiceAddress? AddressOf(ServicePort port) => Addresses.GetValueOrDefault(port.Key);
+
+    /// <returns>What a module has read; null if the node lacks that module.</returns>
+    public T? FindSettings<T>()
+        where T : class => _moduleSettings.OfType<T>().FirstOrDefault();
+
+    /// <exception cref="InvalidOperationException">The node lacks the module that reads these settings.</exception>
+    public T SettingsOf<T>()
+        where T : class => FindSettings<T>() ?? throw new InvalidOperationException($"No module of this node reads {typeof(T).Name}.");
+
+    /// <summary>The configuration of a node that has learned its id.</summary>
+    internal NodeConfiguration WithNodeId(int id) => id == NodeId ? this : this with
+    {
+        NodeId = id,
+        Kafka = new StaticSettings(Kafka.SetNames.Select(
+            name => KeyValuePair.Create(name, name == "node.id" ? id.ToString(CultureInfo.InvariantCulture) : Kafka.GetString(name)))),
+    };
+}

@@ -1,0 +1,76 @@
+using Milena.Host.Modules;
+
+namespace Milena.Host.Configuration;
+
+/// <summary>The host's own settings. Everything that Kafka has a name for stands under <c>kafka</c> with that name.</summary>
+public static class NodeKeys
+{
+    public const string NodeId = "milena.node-id";
+
+    /// <summary>The id that a cluster gets when it is founded.</summary>
+    public const string ClusterId = "milena.cluster-id";
+
+    public const string Data = "milena.data";
+    public const string Listen = "milena.listen";
+    public const string ClusterListen = "milena.cluster-listen";
+    public const string Join = "milena.join";
+    public const string QuorumListen = "milena.quorum-listen";
+    public const string MetricsListen = "milena.metrics-listen";
+
+    /// <summary>The settings of a Kafka client, with which a node without the broker role reaches its cluster.</summary>
+    public static SettingSection Client { get; } = new("milena.client");
+
+    public const string BootstrapServers = "milena.client.bootstrap.servers";
+
+    /// <summary>A file with such settings, without the prefix.</summary>
+    public const string ClientConfig = "milena.client-config";
+
+    /// <summary>The first user of a cluster that has no users, as with <c>kafka-storage format</c>.</summary>
+    public const string AddScram = "milena.add-scram";
+
+    /// <summary>The feature levels of a new cluster, as with <c>kafka-storage format</c>.</summary>
+    public const string ReleaseVersion = "milena.release-version";
+
+    public const string Features = "milena.features";
+    public const string Roles = "milena.roles";
+    public const string MaxInFlightBytes = "milena.network.max-in-flight-bytes";
+    public const string MaxInFlightBytesPerConnection = "milena.network.max-in-flight-bytes-per-connection";
+    public const string MaxInFlightRequests = "milena.network.max-in-flight-requests";
+    public const string GatherMs = "milena.replication.gather-ms";
+    public const string CachedBytes = "milena.replication.cached-bytes";
+
+    /// <summary>Can also be set while the node runs, so that it counts among the broker's settings.</summary>
+    public const string DiskReserve = Model.DiskReserve.Setting;
+
+    /// <summary>Where closed segments of topics with <c>remote.storage.enable</c> are copied to.</summary>
+    public const string TierUrl = "milena.tier.url";
+
+    public const string LogLevel = "milena.log-level";
+    public const string Loggers = "milena.loggers";
+    public const string LogFormat = "milena.log-format";
+    public const string AllowOpenListeners = "milena.allow-open-listeners";
+    public const string ClusterTls = "milena.cluster-tls";
+
+    /// <summary>How clients of the HTTP services log in.</summary>
+    public const string HttpAuthentication = "milena.http.authentication";
+
+    public const string HttpTls = "milena.http.tls";
+
+    /// <summary>The topic for audit events. Without it, nothing is audited.</summary>
+    public const string AuditTopic = "milena.audit.topic";
+
+    /// <summary>The events that are audited besides refusals.</summary>
+    public const string AuditEvents = "milena.audit.events";
+
+    public static IReadOnlyList<string> All { get; } =
+    [
+        AddScram, ReleaseVersion, Features, ClusterId,
+        NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, Roles, BootstrapServers, ClientConfig,
+        MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve, TierUrl, .. TierSettings.Keys,
+        LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, AuditTopic, AuditEvents,
+        .. DurabilitySettings.Keys,
+    ];
+}
+
+/// <summary>The configuration cannot be used. The message is one line that says what to do; no stack trace helps the user.</summary>
+public sealed class StartupException(string message) : Exception(message);

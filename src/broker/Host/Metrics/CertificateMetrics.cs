@@ -1,0 +1,16 @@
+using Milena.Metrics;
+
+namespace Milena.Host.Metrics;
+
+/// <summary>The remaining lifetime of this node's certificates.</summary>
+internal sealed class CertificateMetrics(LocalBroker broker, TimeProvider time) : IMetricsSource
+{
+    public void Write(MetricsText text)
+    {
+        text.Gauge("milena_certificate_days_left", "Days until the certificate of a listener expires; below 0, it has.");
+        foreach (var (listener, end) in broker.CertificateEnds)
+        {
+            text.Add(Math.Round((end - time.GetUtcNow()).TotalDays, 2), ("listener", listener));
+        }
+    }
+}

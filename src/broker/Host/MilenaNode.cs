@@ -1,0 +1,199 @@
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Host.Configuration;
+using Milena.Host.Health;
+using Milena.Host.Ldap;
+using Milena.Host.Metrics;
+using Milena.Host.Modules;
+using Milena.Host.Remote;
+using Milena.Host.Services;
+using Milena.Metadata.Image;
+using Milena.Network;
+using Milena.Replication;
+using Milena.Security;
+using Milena.Storage;
+
+namespace Milena.Host;
+
+/// <summary>One running node: the services of its broker or of its connection to a cluster, followed by those of its modules.</summary>
+public sealed class MilenaNode : IAsyncDisposable
+{
+    private readonly NodeEnding _ending;
+    private readonly ServiceList _services;
+    private bool _hasStarted;
+
+    /// <param name="createOwn">Creates the host's own services, once the modules have added their parts.</param>
+    private MilenaNode(NodeContext context, NodeEnding ending, Func<NodeContext, IEnumerable<INodeService>> createOwn)
+    {
+        Context = context;
+        _ending = ending;
+        foreach (var module in context.Configuration.Modules)
+        {
+            module.AddTo(context);
+        }
+
+        List<INodeService> own = [.. createOwn(context)];
+        Metrics = context.Configuration.HasMetrics ? context.Add(new MetricsService(context)).Page : null;
+        _services = new ServiceList([.. own, .. context.All<INodeService>()], context.Time, context.Log);
+    }
+
+    /// <summary>Has the parts that the modules have added.</summary>
+    public NodeContext Context { get; }
+
+    /// <summary>Completes when this node has to end, with the reason.</summary>
+    public Task<NodeEnd> Ended => _ending.Ended;
+
+    /// <inheritdoc cref="IClusterAccess.NodeId"/>
+    public int NodeId => Context.Cluster.NodeId;
+
+    public string ClusterId => Context.Cluster.ClusterId;
+
+    /// <summary>The Kafka listeners and the ports that they really have; empty without the broker role.</summary>
+    public IReadOnlyList<(Listener Listener, int Port)> Bound => Context.Broker?.Bound ?? [];
+
+    /// <summary>The state of this node as its health endpoints report it.</summary>
+    public NodeHealth Health => new(() => _services.Problems, [.. Context.All<IHealthCheck>()], Context.Broker?.Health);
+
+    public ActorSystem System => Context.Cluster.System;
+
+    /// <inheritdoc cref="LocalBroker.Metadata"/>
+    public MetadataStore Metadata => Broker.Metadata;
+
+    public ReplicaHost Replicas => Broker.Replicas;
+
+    /// <summary>Null where nothing reads them.</summary>
+    internal MetricsPage? Metrics { get; }
+
+    /// <inheritdoc cref="LocalBroker.InProcess"/>
+    internal InProcessListener InProcess => Broker.InProcess;
+
+    private LocalBroker Broker => Context.Broker ?? throw new InvalidOperationException("This node has no broker.");
+
+    /// <param name="stopping">Ends the wait for other nodes.</param>
+    /// <returns>The node, ready for clients; or one that ended by itself before it was, which <see cref="Ended"/> tells.</returns>
+    /// <exception cref="StartupException">A port is taken, or the data directory cannot be used: one line that says what to do.</exception>
+    /// <exception cref="OperationCanceledException">It was stopped before it was ready.</exception>
+    public static Task<MilenaNode> StartAsync(NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, CancellationToken stopping) =>
+        StartAsync(configuration, logs, time, time, NodeLinks.Direct, stopping);
+
+    /// <inheritdoc cref="StartAsync(NodeConfiguration, ILoggerFactory, TimeProvider, CancellationToken)"/>
+    /// <param name="time">The clock for traffic between nodes, and for client sockets.</param>
+    /// <param name="recordTime">
+    /// The clock by which records and groups age: timestamps, retention, sessions, the expiry of offsets and producers, and request waits. It differs
+    /// from <paramref name="time"/> only in tests.
+    /// </param>
+    internal static async Task<MilenaNode> StartAsync(
+        NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, NodeLinks links, CancellationToken stopping)
+    {
+        if (configuration.Remote is { } remote)
+        {
+            return await CreateWithoutBroker(configuration, remote, logs, time).StartServicesAsync(stopping);
+        }
+
+        var bootstrap = await NodeBootstrap.RunAsync(configuration, logs, time, recordTime, stopping);
+        var node = await CreateWithBrokerAsync(bootstrap, logs, time, recordTime, links);
+        await node.StartServicesAsync(stopping);
+        if (node._hasStarted && bootstrap.WasEmpty)
+        {
+            NodeLog.BeganWithNothing(node.Context.Log, configuration.DataDirectory, node.ClusterId);
+        }
+
+        return node;
+    }
+
+    /// <summary>Where a module's port is served; null where it is not.</summary>
+    public Uri? AddressOf(ServicePort port) => Context.EndpointOf(port.Key)?.Address;
+
+    /// <summary>A client that talks to this node's broker without a socket, and to the others over TCP. Dispose it before the node.</summary>
+    /// <exception cref="InvalidOperationException">The node has no broker, or has ended before it took clients.</exception>
+    public MilenaClient CreateClient(ClientOptions? options = null)
+    {
+        var (carrier, address) = Broker.ReachAsNode();
+        return MilenaClient.Connect(carrier, address, options);
+    }
+
+    /// <summary>Ends the node as a kill of its process would: nothing is handed over, told to others, or marked as closed.</summary>
+    public async Task KillAsync()
+    {
+        // Close the client connections first, but await that last: a request may be waiting for something that ends only with the other services.
+        var closing = Context.Broker?.CloseAsync() ?? Task.CompletedTask;
+        await _services.KillAsync();
+        await closing;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        // Only a broker that has served clients has leaders to give away.
+        var served = Context.Broker is { IsOpen: true };
+        if (served)
+        {
+            NodeLog.Stopping(Context.Log);
+        }
+
+        await _services.StopAsync();
+        if (served)
+        {
+            NodeLog.Stopped(Context.Log);
+        }
+    }
+
+    private static MilenaNode CreateWithoutBroker(NodeConfiguration configuration, RemoteSettings remote, ILoggerFactory logs, TimeProvider time)
+    {
+        var log = logs.CreateLogger(NodeLog.Category);
+        IdleSettings.Log(configuration, log);
+        new OpenAddresses(configuration, log).CheckOthers();
+        var ldap = LdapDirectory.Of(configuration.Kafka, time, log);
+        var logins = new LoginMechanisms(new MetadataStore(), AllowEverything.Instance, time, log)
+        {
+            Directory = ldap,
+            Settings = configuration.Kafka,
+            HasClusterUsers = false,
+        };
+        var http = new NodeHttp(configuration, logins, AllowEverything.Instance, audit: null, time, log);
+        var cluster = new RemoteCluster(configuration, remote, logs, time);
+        return new MilenaNode(
+            new NodeContext(configuration, cluster, http, logs, time), new NodeEnding(), node => [new HttpPortsService(node.Ports), cluster]);
+    }
+
+    private static async Task<MilenaNode> CreateWithBrokerAsync(
+        NodeBootstrap bootstrap, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, NodeLinks links)
+    {
+        try
+        {
+            var ending = new NodeEnding();
+            var broker = new LocalBroker(bootstrap, ending, logs, time, recordTime, links);
+            return new MilenaNode(new NodeContext(bootstrap.Configuration, broker, broker.Http, logs, time), ending, broker.CreateServices);
+        }
+        catch (Exception e)
+        {
+            await bootstrap.DisposeAsync();
+            if (e.IsDiskError())
+            {
+                throw DataDirectories.Unusable(bootstrap.Configuration, e);
+            }
+
+            throw;
+        }
+    }
+
+    private async Task<MilenaNode> StartServicesAsync(CancellationToken stopping)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(stopping, _ending.Token);
+        try
+        {
+            await _services.StartAsync(either.Token);
+            _hasStarted = true;
+        }
+        catch (Exception e) when (HasEndedBefore(e) && !stopping.IsCancellationRequested)
+        {
+            // The caller learns the reason from Ended.
+        }
+
+        return this;
+    }
+
+    /// <summary>Whether a service failed to start because the node had to end, rather than causing that end.</summary>
+    private bool HasEndedBefore(Exception failure) =>
+        Ended is { IsCompletedSuccessfully: true, Result: var end } && (end.StartAgain || failure is not StartupException);
+}

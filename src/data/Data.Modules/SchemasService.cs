@@ -1,0 +1,104 @@
+using Milena.Client;
+using Milena.Host.Modules;
+using Milena.Host.Remote;
+using Milena.Host.Services;
+using Milena.Http;
+using Milena.SchemaRegistry;
+using Milena.SchemaRegistry.Mirroring;
+using Milena.Schemas;
+using Milena.Schemas.Serdes;
+
+namespace Milena.Data.Modules;
+
+/// <summary>The registries that mirrors copy schemas from. They are disposed after the registry that asks them.</summary>
+public interface IRegistryMirrors : IDisposable
+{
+    IReadOnlyList<RegistryMirror> All();
+}
+
+/// <summary>The schemas of the cluster, for the other services of this node. Nothing is read before one of them asks.</summary>
+public sealed class SchemasService(NodeContext node) : INodeService
+{
+    private readonly Lock _gate = new();
+    private volatile LocalRegistry? _registry;
+    private MilenaClient? _client;
+    private volatile bool _hasStopped;
+
+    /// <summary>The registry that a node without the broker role is told to use; null where the node reads the topic itself.</summary>
+    private SchemaRegistryClient? _remote;
+    private SchemaRegistryClient? _remoteCached;
+    private HttpMessageHandler? _remoteHandler;
+
+    public string Name => "schemas";
+
+    public Task StartAsync(CancellationToken stopping)
+    {
+        if (node.Configuration.Remote is { } remote && remote.UrlOf(RemoteSettings.RegistryUrl) is { } url
+            && node.Configuration.AddressOf(RegistryModule.Port) is null)
+        {
+            _remoteHandler = remote.CreateHandler();
+            // SQL takes a stream's columns from the latest version for good, so that is asked for each time.
+            _remote = new SchemaRegistryClient(url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler, LatestMaxAge = TimeSpan.Zero });
+            _remoteCached = new SchemaRegistryClient(url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler });
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <summary>The registry for callers that need the latest version of a subject as it is now.</summary>
+    /// <param name="caller">Whose rights count; null for all rights.</param>
+    public ISchemaRegistry Current(HttpCaller? caller = null) => _remote ?? Local(caller);
+
+    /// <summary>The registry for callers that ask for the latest version with each record. They may get one that is a minute old.</summary>
+    /// <inheritdoc cref="Current"/>
+    public ISchemaRegistry Cached(HttpCaller? caller = null) => _remoteCached ?? Local(caller);
+
+    /// <summary>The registry on the cluster's topic, which it begins to read with the first call.</summary>
+    /// <exception cref="RegistryException">The node stops.</exception>
+    public LocalRegistry Open()
+    {
+        // No lock on this path: it runs for every record of topics that validate schemas.
+        if (_registry is { } open && !_hasStopped)
+        {
+            return open;
+        }
+
+        lock (_gate)
+        {
+            if (_hasStopped)
+            {
+                throw new RegistryException(0, "The node stops.");
+            }
+
+            if (_registry is null)
+            {
+                var options = node.Configuration.SettingsOf<RegistryOptions>();
+                var mirrors = node.Find<IRegistryMirrors>();
+                var registry = new LocalRegistry(mirrors is null ? options : options with { Mirrors = mirrors.All }, node.Logs);
+                _client = node.CreateClient("schema-registry");
+                registry.Open(_client);
+                _registry = registry;
+            }
+
+            return _registry;
+        }
+    }
+
+    /// <summary>Stops before the listeners, because running requests still need the cluster.</summary>
+    public async Task StopAsync()
+    {
+        lock (_gate)
+        {
+            _hasStopped = true;
+        }
+
+        await (_registry?.DisposeAsync() ?? ValueTask.CompletedTask);
+        node.Find<IRegistryMirrors>()?.Dispose();
+        await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _remote?.Dispose();
+        _remoteCached?.Dispose();
+        _remoteHandler?.Dispose();
+    }
+
+    private ISchemaRegistry Local(HttpCaller? caller) => caller is null ? Open() : Open().For(caller);
+}

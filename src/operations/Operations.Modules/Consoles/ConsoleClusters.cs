@@ -1,0 +1,46 @@
+using System.Security.Cryptography.X509Certificates;
+using Milena.Client;
+using Milena.Host;
+using Milena.Host.Configuration;
+using Milena.WebConsole;
+using Milena.Wire;
+
+namespace Milena.Operations.Modules.Consoles;
+
+/// <summary>Connects the console to other clusters. Nothing of this node's identity is used there: no certificate, password or token.</summary>
+internal static class ConsoleClusters
+{
+    /// <param name="connect">Makes a client from a transport, the brokers' addresses, and whether it is read-only.</param>
+    /// <exception cref="StartupException">The trust store cannot be read.</exception>
+    public static OtherCluster Of(ClusterFile file, ConsoleSettings settings, Func<ICarrier, string, bool, MilenaClient> connect)
+    {
+        var trusted = TrustedBy(file);
+        var isReadOnly = settings.IsReadOnly || file.IsReadOnly;
+        return new OtherCluster(file.Name, file.Security.Sasl is not null, login =>
+        {
+            var sasl = login is null ? null : file.Security.Sasl! with { User = login.UserName, Password = login.Password };
+            var client = connect(new TcpCarrier(file.Security with { Sasl = sasl }), file.Brokers, isReadOnly);
+            return new ClusterWays(client, file.Registry, file.Connect, file.Sql)
+            {
+                Handler = new BasicLoginHandler(login is null ? null : $"{login.UserName}:{login.Password}", trusted),
+                User = login?.UserName,
+                IsReadOnly = isReadOnly,
+                // The exceptions from masks name users of this cluster. The same name may be another user there.
+                Masks = settings.Masks?.Rules,
+            };
+        });
+    }
+
+    /// <returns>Null for the certificates that the system trusts.</returns>
+    private static X509Certificate2Collection? TrustedBy(ClusterFile file)
+    {
+        try
+        {
+            return file.Security.Tls is { } tls ? new CertificateStores(tls, TimeProvider.System).Current.Trusted : null;
+        }
+        catch (FormatException e)
+        {
+            throw new StartupException($"The cluster '{file.Name}' in {ConsoleSettings.ClustersKey} cannot be used: {e.Message}");
+        }
+    }
+}

@@ -1,0 +1,54 @@
+using Akka.Actor;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using Milena.Client.Akka;
+using Milena.Model;
+using Milena.Support;
+
+namespace Milena.Client.Tests.ActorSystems;
+
+/// <summary>An actor system and a client for one test.</summary>
+public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
+{
+    protected string Address => node.Address;
+
+    protected MilenaClient Client { get; } = MilenaClient.Connect(node.Address);
+
+    protected ActorSystem System { get; } = ActorSystem.Create("streams", "akka.loglevel = WARNING");
+
+    protected IMaterializer Materializer => System.Materializer();
+
+    /// <summary>Ends what would wait for ever.</summary>
+    protected CancellationToken Deadline { get; } = Wait.Token();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await System.Terminate();
+        await Client.DisposeAsync();
+    }
+
+    protected ConsumerSettings<string, int> Reading(string group) =>
+        new(Client, group) { Options = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) } };
+
+    /// <summary>Creates a topic with these numbers in each partition.</summary>
+    protected async Task FillAsync(string topic, int partitions, int count)
+    {
+        await Client.Admin.CreateTopicAsync(topic, partitions, cancellation: Deadline);
+        for (var partition = 0; partition < partitions; partition++)
+        {
+            await SendAsync(topic, partition, 0, count);
+        }
+    }
+
+    protected Task SendAsync(string topic, int partition, int from, int count) =>
+        Task.WhenAll(
+            Enumerable.Range(from, count)
+                .Select(number => Client.SendAsync(topic, "key", number, partition: partition, cancellation: Deadline).AsTask()));
+
+    protected async Task<IEnumerable<long>> CommittedAsync(string group) =>
+        (await Client.Admin.ListGroupOffsetsAsync(group, Deadline)).OrderBy(one => one.Key.Partition).Select(one => one.Value.Offset);
+
+    protected async Task<int> MembersAsync(string group) => (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count;
+}

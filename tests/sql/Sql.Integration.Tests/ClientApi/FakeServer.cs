@@ -1,0 +1,47 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Http;
+using Milena.Support;
+
+namespace Milena.Sql.Integration.Tests.ClientApi;
+
+/// <summary>A server whose answers the test writes, in the form of ksqlDB's.</summary>
+internal sealed class FakeServer : IAsyncDisposable
+{
+    private readonly ConcurrentDictionary<string, TaskCompletionSource> _requested = new();
+    private MockHttpServer _server = null!;
+
+    public string Address => _server.Address.GetLeftPart(UriPartial.Authority);
+
+    /// <summary>Path and body of all requests, in their order.</summary>
+    public ConcurrentQueue<(string Path, string Body)> Requests { get; } = new();
+
+    /// <param name="answer">Is given the body of a request.</param>
+    public static async Task<FakeServer> StartAsync(Func<HttpContext, string, Task> answer)
+    {
+        var server = new FakeServer();
+        server._server = await MockHttpServer.StartAsync(async context =>
+        {
+            using var reader = new StreamReader(context.Request.Body);
+            var body = await reader.ReadToEndAsync();
+            server.Requests.Enqueue((context.Request.Path, body));
+            server.FirstRequestOf(context.Request.Path).TrySetResult();
+            await answer(context, body);
+        });
+        return server;
+    }
+
+    /// <summary>A server that gives the same answer to everything.</summary>
+    public static Task<FakeServer> StartAsync(string answer, int status = 200) => StartAsync((context, _) =>
+    {
+        context.Response.StatusCode = status;
+        return context.Response.WriteAsync(answer);
+    });
+
+    /// <summary>Completes when a request for the path is in <see cref="Requests"/>.</summary>
+    public Task WhenRequestedAsync(string path) => FirstRequestOf(path).Task.InTime(path);
+
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
+
+    private TaskCompletionSource FirstRequestOf(string path) =>
+        _requested.GetOrAdd(path, _ => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+}
