@@ -25,7 +25,7 @@ x-broker: &broker
   MILENA_ROLES: broker
   KAFKA_LISTENERS: PLAINTEXT://0.0.0.0:19092,HOST://0.0.0.0:9092
 
-# Every node is a broker. A cordoned one gets no partitions, and clients on this machine do not see one without the listener HOST.
+# Every node here is a broker. A cordoned one gets no partitions, and clients on this machine do not see one without the listener HOST.
 x-service: &service
   <<: *cluster
   KAFKA_CORDONED_LOG_DIRS: "*"
