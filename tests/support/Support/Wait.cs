@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 namespace Milena.Support;
 
 /// <summary>The one timeout of all tests, and the one way to poll.</summary>
-/// <remarks>A test awaits an event where there is one, with <see cref="InTime(Task, string?)"/>. Polling is for what cannot announce a change.</remarks>
+/// <remarks>A test awaits an event where there is one, with <see cref="InTime(Task, string?)"/>. Otherwise it polls.</remarks>
 public static class Wait
 {
     /// <summary>How long any wait may take. It only ends a test that has failed, so it is generous enough for an overloaded machine.</summary>

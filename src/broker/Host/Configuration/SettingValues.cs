@@ -5,7 +5,7 @@ using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>Reads the values of settings. Each method throws a <see cref="StartupException"/> that names a setting whose value does not fit.</summary>
+/// <summary>Reads the values of settings. A value that does not fit throws a <see cref="StartupException"/> that names its setting.</summary>
 public static partial class SettingValues
 {
     public static bool Flag(this IReadOnlyDictionary<string, string> settings, string key, bool @default)
