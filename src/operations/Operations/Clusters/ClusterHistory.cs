@@ -22,7 +22,7 @@ public sealed class ClusterHistory : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly SemaphoreSlim _looking = new(1, 1);
     private readonly Queue<Total> _totals = new();
-    private readonly Task _repeating;
+    private readonly Task _repeating = Task.CompletedTask;
     private (ClusterSurvey Older, ClusterSurvey Newer)? _baseline;
     private TimeSpan _cost;
     private volatile ClusterSurvey? _latest;
@@ -31,14 +31,12 @@ public sealed class ClusterHistory : IAsyncDisposable
     public ClusterHistory(AdminClient admin, TimeProvider? time = null)
         : this(new Surveyor(admin, time ?? TimeProvider.System).TakeAsync, time ?? TimeProvider.System)
     {
+        // After a failure, the next page that asks runs its own survey, and so gets the error.
+        _repeating = SupervisedLoop.GoesOn((_, _) => _isChanged = true).Pausing(Step, Step, _time).RunAsync(RepeatAsync, _stopping.Token);
     }
 
-    internal ClusterHistory(Func<ClusterSurvey?, CancellationToken, Task<ClusterSurvey>> look, TimeProvider time)
-    {
-        (_look, _time) = (look, time);
-        // After a failure, the next page that asks runs its own survey, and so gets the error.
-        _repeating = SupervisedLoop.GoesOn((_, _) => _isChanged = true).Pausing(Step, Step, time).RunAsync(RepeatAsync, _stopping.Token);
-    }
+    /// <summary>A history that surveys only when it is asked to.</summary>
+    internal ClusterHistory(Func<ClusterSurvey?, CancellationToken, Task<ClusterSurvey>> look, TimeProvider time) => (_look, _time) = (look, time);
 
     /// <summary>The last survey, however old; null while there is none.</summary>
     public ClusterSurvey? Latest => _latest;
