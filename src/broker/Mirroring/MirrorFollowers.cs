@@ -17,7 +17,7 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
     private readonly ConcurrentDictionary<ReplicaId, MirroredPartition> _partitions = new();
     private readonly Dictionary<string, MirrorSource> _sources = [];
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Signal _changed = new();
+    private readonly ChangeSignal _changed = new();
     private readonly Lock _gate = new();
     private MirrorsImage? _seen;
     private Task? _running;
@@ -75,7 +75,7 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
             }
         }
 
-        _changed.Set();
+        _changed.Notify();
     }
 
     private async Task RunAsync()

@@ -21,7 +21,7 @@ internal sealed class MirrorSource : IAsyncDisposable
     private readonly MirrorImage _mirror;
     private readonly ILoggerFactory _logs;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Signal _returned = new();
+    private readonly ChangeSignal _returned = new();
     private readonly Lock _gate = new();
     private readonly List<(MirroredPartition Partition, long Since, TimeSpan Pause)> _waiting = [];
     private readonly Dictionary<int, SourceFetcher> _fetchers = [];
@@ -57,7 +57,7 @@ internal sealed class MirrorSource : IAsyncDisposable
             _waiting.Add((partition, Time.GetTimestamp(), pause));
         }
 
-        _returned.Set();
+        _returned.Notify();
     }
 
     /// <summary>Takes a partition back after a failure that may pass.</summary>

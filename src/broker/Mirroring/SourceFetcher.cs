@@ -28,7 +28,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
     private readonly SourceConnection _connection;
     private readonly int _broker;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Signal _added = new();
+    private readonly ChangeSignal _added = new();
     private readonly HashSet<MirroredPartition> _partitions = [];
     private readonly Task _running;
 
@@ -51,7 +51,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
             _partitions.Add(partition);
         }
 
-        _added.Set();
+        _added.Notify();
     }
 
     /// <summary>Gives all partitions back.</summary>
