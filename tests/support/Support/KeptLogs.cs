@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 
 namespace Milena.Support;
@@ -6,19 +5,21 @@ namespace Milena.Support;
 /// <summary>Keeps what is logged.</summary>
 public sealed class KeptLogs : ILoggerFactory, ILogger
 {
-    private readonly ConcurrentQueue<string> _messages = new();
-
-    public IReadOnlyCollection<string> Messages => _messages;
+    public Recorded<string> Messages { get; } = [];
 
     /// <summary>Told of each message, on the thread that logs it.</summary>
     public Action<string>? Heard { get; init; }
+
+    /// <summary>Completes with the first message that contains the text, be it an earlier one.</summary>
+    public Task<string> WhenLoggedAsync(string text) =>
+        Messages.FirstAsync(message => message.Contains(text, StringComparison.Ordinal), $"a log message with '{text}'");
 
     public ILogger CreateLogger(string categoryName) => this;
 
     public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
         var message = formatter(state, exception);
-        _messages.Enqueue(message);
+        Messages.Add(message);
         Heard?.Invoke(message);
     }
 

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Support;
 
-/// <summary>The one timeout of all tests, and the one way to poll.</summary>
-/// <remarks>A test awaits an event where there is one, with <see cref="InTime(Task, string?)"/>. Otherwise it polls.</remarks>
+/// <summary>The one timeout of all tests, the ways to wait for an event, and the one way to poll.</summary>
+/// <remarks>A test waits for events, with <c>InTime</c> and <c>WhenAsync</c>. <c>Until</c> polls what cannot announce a change.</remarks>
 public static class Wait
 {
     /// <summary>How long any wait may take. It only ends a test that has failed, so it is generous enough for an overloaded machine.</summary>
@@ -26,6 +26,49 @@ public static class Wait
         await ((Task)task).InTime(what);
         return await task;
     }
+
+    /// <summary>Reads a value now and after each change, until it is the expected one.</summary>
+    /// <param name="nextChange">Gives a task that completes when the value may have changed. It is called before each read.</param>
+    /// <param name="describe">Says what a value lacks, for the timeout's message.</param>
+    /// <exception cref="TimeoutException">No value within <see cref="Timeout"/> was the expected one. The message has the last.</exception>
+    public static async Task<T> WhenAsync<T>(
+        Func<Task> nextChange, Func<Task<T>> read, Func<T, bool> isExpected, Func<T, string>? describe = null,
+        [CallerArgumentExpression(nameof(isExpected))] string? expected = null)
+    {
+        using var timeout = new CancellationTokenSource(Timeout);
+        while (true)
+        {
+            var change = nextChange();
+            var value = await read();
+            if (isExpected(value))
+            {
+                return value;
+            }
+
+            await change.WaitAsync(timeout.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            if (timeout.IsCancellationRequested)
+            {
+                throw TimedOut($"{expected}\n{(describe is null ? value : describe(value))}");
+            }
+
+            await change;
+        }
+    }
+
+    /// <summary>Checks a condition now and after each change, until it holds.</summary>
+    /// <param name="nextChange">Gives a task that completes when the condition may have changed. It is called before each check.</param>
+    /// <param name="describe">Says what is there instead, for the timeout's message.</param>
+    public static Task WhenAsync(
+        Func<Task> nextChange, Func<Task<bool>> condition, Func<string>? describe = null,
+        [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        WhenAsync(nextChange, condition, holds => holds, _ => describe?.Invoke() ?? "", expected);
+
+    /// <inheritdoc cref="WhenAsync(Func{Task}, Func{Task{bool}}, Func{string}?, string?)"/>
+    public static Task WhenAsync(
+        Func<Task> nextChange, Func<bool> condition, Func<string>? describe = null,
+        [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        WhenAsync(nextChange, () => Task.FromResult(condition()), describe, expected);
 
     /// <summary>Reads a value again and again, until it is the expected one.</summary>
     /// <param name="describe">Says what a value lacks, for the timeout's message.</param>
