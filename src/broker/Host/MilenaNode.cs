@@ -102,6 +102,10 @@ public sealed class MilenaNode : IAsyncDisposable
         return node;
     }
 
+    /// <summary>Completes when this node has applied metadata, or one of its coordinators has changed a group, offsets or a transaction.</summary>
+    /// <exception cref="InvalidOperationException">The node has no broker.</exception>
+    public Task NextChange() => Task.WhenAny(Metadata.NextChange(), Broker.Coordinators.NextChange());
+
     /// <summary>Where a module's port is served; null where it is not.</summary>
     public Uri? AddressOf(ServicePort port) => Context.EndpointOf(port.Key)?.Address;
 

@@ -97,6 +97,27 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     public MilenaClient CreateClient(ClientOptions? options = null) =>
         MilenaClient.Connect(CreateCarrier(), BootstrapServers, options ?? new ClientOptions { Time = Clock });
 
+    /// <summary>
+    /// Completes at the cluster's next change: a node has applied metadata, a group, its offsets or a transaction have changed, or a node has started
+    /// or ended. Records that producers write are no such change.
+    /// </summary>
+    /// <remarks>To wait for a state without polling, take this task, check the state, and await the task if the state is not there yet.</remarks>
+    public Task NextChangeAsync() => Task.WhenAny(_nodes.Select(node => node.NextChange()));
+
+    /// <summary>Completes when every running node has applied all metadata that any of them has now, such as a new topic, user or ACL.</summary>
+    /// <param name="cancellation">Ends the wait. A node that is cut off applies nothing.</param>
+    public async Task WaitForMetadataAsync(CancellationToken cancellation = default)
+    {
+        var newest = _nodes.Max(node => node.Running?.Metadata.Current.Offset) ?? -1;
+        foreach (var node in _nodes)
+        {
+            while (node.NextChange() is var change && node.Running?.Metadata.WhenAppliedAsync(newest) is { IsCompleted: false } applied)
+            {
+                await Task.WhenAny(change, applied).WaitAsync(cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
     /// <summary>Ends a node as <c>kill -9</c> would: the others find out by themselves, and its logs are checked at its next start.</summary>
     /// <param name="node">Its id, 1 or more.</param>
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Data.Modules;
 using Milena.Host;
 using Milena.Host.Configuration;
+using Milena.Model;
 using Milena.Network;
 using Milena.Node;
 
@@ -20,6 +21,7 @@ internal sealed class TestNode(
     private readonly SemaphoreSlim _changing = new(1, 1);
     private readonly ILoggerFactory _logs = options.Log is { } write ? new TestLogs(write, options.LogLevel, id) : NullLoggerFactory.Instance;
     private readonly string _linkName = Guid.NewGuid().ToString("N");
+    private readonly ChangeSignal _startedOrEnded = new();
     private volatile MilenaNode? _node;
 
     public int Id { get; } = id;
@@ -59,6 +61,13 @@ internal sealed class TestNode(
 
     /// <summary>Ends the node as <c>kill -9</c> would. Does nothing if it is not running.</summary>
     public Task KillAsync() => EndAsync(node => node.KillAsync());
+
+    /// <summary>Completes when the node has started or ended, or at its own next change.</summary>
+    public Task NextChange()
+    {
+        var startedOrEnded = _startedOrEnded.Next();
+        return _node is { } node ? Task.WhenAny(startedOrEnded, node.NextChange()) : startedOrEnded;
+    }
 
     /// <summary>Call it when the node will not start again.</summary>
     public void Dispose() => AkkaLink.Forget(_linkName);
@@ -126,6 +135,7 @@ internal sealed class TestNode(
         finally
         {
             _changing.Release();
+            _startedOrEnded.Notify();
         }
     }
 

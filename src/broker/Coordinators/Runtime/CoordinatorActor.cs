@@ -86,7 +86,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         (_kind, _replica, _leaderEpoch, _directory) = (kind, replica, leaderEpoch, directory);
         _timers = new CoordinatorTimers(kind.Time, Self);
-        _pending = new PendingSteps(StartCall, Context.System.EventStream.Publish);
+        _pending = new PendingSteps(StartCall, Publish);
         Receive<Serve>(serve => OnServe(serve.Request));
         Receive<CoordinatorTimers.Due>(OnTimerDue);
         Receive<Apply>(OnApply);
@@ -248,6 +248,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         if (appended.Outcome.Error == ErrorCode.None)
         {
             _pending.Committed(appended.Step);
+            _directory.Changed.Notify();
             return;
         }
 
@@ -257,6 +258,12 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
             ? ErrorCode.NotCoordinator
             : ErrorCode.CoordinatorNotAvailable);
         StartLoading();
+    }
+
+    private void Publish(object @event)
+    {
+        Context.System.EventStream.Publish(@event);
+        _directory.Changed.Notify();
     }
 
     private void StartCall(object call) => CallAsync(call, _life, _calls.Token).PipeTo(Self);
@@ -330,6 +337,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         finally
         {
             _pending.FailAll(error);
+            _directory.Changed.Notify();
         }
     }
 
@@ -397,6 +405,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         {
             Run(apply.Change);
         }
+
+        _directory.Changed.Notify();
     }
 
     private void OnLoadFailed(LoadFailed failed)

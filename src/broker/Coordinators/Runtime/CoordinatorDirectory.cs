@@ -12,6 +12,11 @@ public sealed class CoordinatorDirectory
 
     public IReadOnlyList<TopicPartition> All => [.. _coordinators.Keys];
 
+    internal ChangeSignal Changed { get; } = new();
+
+    /// <summary>Completes when a coordinator has committed records, published an event, loaded its log or dropped its state.</summary>
+    public Task NextChange() => Changed.Next();
+
     /// <summary>Asks the coordinator of a partition.</summary>
     /// <returns>NOT_COORDINATOR where it does not run here; COORDINATOR_LOAD_IN_PROGRESS while it reads its log. Never faults.</returns>
     public Task<CoordinatorAnswer> AskAsync(

@@ -109,6 +109,8 @@ public sealed class LocalBroker : IClusterAccess
 
     public ReplicaHost Replicas { get; }
 
+    public CoordinatorDirectory Coordinators { get; } = new();
+
     public bool ReportsForCluster => Quorum.Role == QuorumRole.Leader;
 
     /// <summary>The listeners' names and the ports that they really have.</summary>
@@ -187,7 +189,7 @@ public sealed class LocalBroker : IClusterAccess
             ListenersRefusal = (image, askedAt) => _ports!.Listeners!.Refusal(image, askedAt),
         };
 
-        var coordinators = new CoordinatorDirectory();
+        var coordinators = Coordinators;
         var requests = new BrokerRequests(Replicas, _leaders);
         var topics = new TopicAutoCreation(broker);
         var shares = new ShareStates(

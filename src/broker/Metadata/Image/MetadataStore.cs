@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Milena.Metadata.Log;
+using Milena.Model;
 using Milena.Protocol;
 
 namespace Milena.Metadata.Image;
@@ -20,6 +21,7 @@ public sealed class MetadataStore
     private readonly Lock _waitingLock = new();
     private readonly Lock _telling = new();
     private readonly PriorityQueue<TaskCompletionSource, long> _waiting = new();
+    private readonly ChangeSignal _changed = new();
     private ImmutableList<Action<ImageChange>> _observers = [];
 
     public MetadataImage Current => Volatile.Read(ref _current);
@@ -57,6 +59,9 @@ public sealed class MetadataStore
         }
     }
 
+    /// <summary>Completes when further metadata is applied here, and all observers have been notified.</summary>
+    public Task NextChange() => _changed.Next();
+
     public void Apply(IReadOnlyList<IMessage> records, long lastOffset, int epoch, bool isSnapshot)
     {
         var before = isSnapshot ? MetadataImage.Empty : _current;
@@ -80,6 +85,7 @@ public sealed class MetadataStore
         }
 
         Tell(image.Offset);
+        _changed.Notify();
     }
 
     private void Tell(long offset)
