@@ -32,6 +32,7 @@ public sealed class InProcessCluster : IAsyncDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-in-process-");
     private readonly ConcurrentDictionary<int, MilenaNode> _nodes = new();
     private readonly Dictionary<int, int> _clusterPorts = [];
+    private readonly TestSignal _startedOrStopped = new();
 
     /// <summary>A cluster of which no node runs yet.</summary>
     /// <param name="founders">
@@ -125,6 +126,7 @@ public sealed class InProcessCluster : IAsyncDisposable
         var configuration = Configure(id, folder, clusterPort, join, more);
         var node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, Wait.Token());
         _nodes[id] = node;
+        _startedOrStopped.Notify();
         return node;
     }
 
@@ -168,7 +170,18 @@ public sealed class InProcessCluster : IAsyncDisposable
         if (_nodes.TryRemove(id, out var node))
         {
             await node.DisposeAsync();
+            _startedOrStopped.Notify();
         }
+    }
+
+    /// <summary>Completes when a node has started or stopped, or at the <see cref="MilenaNode.NextChange"/> of one.</summary>
+    public Task NextChange() => Task.WhenAny([_startedOrStopped.Next(), .. _nodes.Values.Select(node => node.NextChange())]);
+
+    /// <summary>Completes when every running node has applied all metadata that any of them has now.</summary>
+    public Task WhenMetadataIsAppliedAsync()
+    {
+        var newest = _nodes.Values.Max(node => node.Metadata.Current.Offset);
+        return Task.WhenAll(_nodes.Values.Select(node => node.Metadata.WhenAppliedAsync(newest))).InTime($"all nodes apply metadata {newest}");
     }
 
     /// <summary>Has a node that is stopped start as after a kill: its logs are not known to be whole.</summary>

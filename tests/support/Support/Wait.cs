@@ -8,7 +8,9 @@ namespace Milena.Support;
 public static class Wait
 {
     /// <summary>How long any wait may take. It only ends a test that has failed, so it is generous enough for an overloaded machine.</summary>
-    public static TimeSpan Timeout { get; } = TimeSpan.FromMinutes(TestProfile.IsNightly ? 10 : 3);
+    public static TimeSpan Timeout { get; } = int.TryParse(Environment.GetEnvironmentVariable("WAIT_SECONDS"), out var seconds)
+        ? TimeSpan.FromSeconds(seconds)
+        : TimeSpan.FromMinutes(TestProfile.IsNightly ? 10 : 3);
 
     /// <summary>A token that is cancelled after <see cref="Timeout"/>.</summary>
     public static CancellationToken Token() => new CancellationTokenSource(Timeout).Token;
