@@ -16,30 +16,32 @@ internal sealed class ConnectService(NodeContext node, ConnectSettings settings,
     : INodeService, IServiceEndpoint
 {
     private MilenaClient? _client;
-    private ConnectServer? _server;
     private Task _leaving = Task.CompletedTask;
 
     public string Name => "connect";
 
     public ServicePort Port => ConnectModule.Port;
 
-    public Uri? Address => _server?.Address;
+    public Uri? Address => Server?.Address;
 
-    public IEnumerable<string> Routes => _server?.Routes ?? [];
+    public IEnumerable<string> Routes => Server?.Routes ?? [];
 
-    public string? WorkTopic => _server?.ConfigTopic;
+    public string? WorkTopic => Server?.ConfigTopic;
 
-    public TimeSpan DrainTimeout => _server?.LeaveTimeout ?? TimeSpan.Zero;
+    public TimeSpan DrainTimeout => Server?.LeaveTimeout ?? TimeSpan.Zero;
 
     /// <summary>Short if the drain has not finished: tasks have had their time, and are now waiting for a cluster that is gone.</summary>
     public TimeSpan StopTimeout => TimeSpan.FromSeconds(_leaving.IsCompleted ? 10 : 1);
+
+    /// <summary>Null until it runs, and where it is switched off.</summary>
+    public ConnectServer? Server { get; private set; }
 
     public async Task StartAsync(CancellationToken stopping)
     {
         // Connect filters its own log, because users change its levels while the node runs.
         var (logs, level) = node.Logs is StandardErrorLogs own ? (own.WithAll(), own.Level) : (node.Logs, (LogLevel?)null);
-        _server = await node.PortOf(Port).BindAsync(address => ConnectServer.BindAsync(address, CreateOptions(level), logs, node.Http.Security));
-        if (_server is null)
+        Server = await node.PortOf(Port).BindAsync(address => ConnectServer.BindAsync(address, CreateOptions(level), logs, node.Http.Security));
+        if (Server is null)
         {
             return;
         }
@@ -47,7 +49,7 @@ internal sealed class ConnectService(NodeContext node, ConnectSettings settings,
         _client = node.CreateClient(Name, allowTopicCreation: true);
         try
         {
-            _server.Open(_client, schemas.Cached(), node.Cluster.System, node.Time);
+            Server.Open(_client, schemas.Cached(), node.Cluster.System, node.Time);
         }
         catch (ConfigException e)
         {
@@ -59,12 +61,18 @@ internal sealed class ConnectService(NodeContext node, ConnectSettings settings,
     /// Stops the tasks early, because they commit their offsets when they end. When all nodes stop at once, the last one would later find neither the
     /// group coordinator nor enough replicas.
     /// </summary>
-    public Task DrainAsync() => _leaving = _server?.LeaveAsync() ?? Task.CompletedTask;
+    public Task DrainAsync() => _leaving = Server?.LeaveAsync() ?? Task.CompletedTask;
 
     public async Task StopAsync()
     {
-        await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (Server?.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
+    }
+
+    public async Task KillAsync()
+    {
+        await (Server?.AbortAsync() ?? Task.CompletedTask);
+        await StopAsync();
     }
 
     private ConnectOptions CreateOptions(LogLevel? level)

@@ -72,6 +72,12 @@ public sealed record ConnectOptions
     /// <summary>The time between two heartbeats in the group of workers. A worker learns of a rebalance with its next heartbeat.</summary>
     internal TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromSeconds(3);
 
+    /// <summary>A worker that sends no heartbeat for this long loses its connectors and tasks.</summary>
+    internal TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a preview waits for each record. External servers may be slow to deliver the first one.</summary>
+    internal TimeSpan PreviewTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
     /// <summary>Defaults for connectors, by Kafka's names: <c>key.converter</c>, <c>offset.flush.interval.ms</c>.</summary>
     public IReadOnlyDictionary<string, string?> Settings { get; init; } = new ReadOnlyDictionary<string, string?>(new Dictionary<string, string?>
     {

@@ -44,6 +44,9 @@ public sealed class ConnectServer : IAsyncDisposable
     /// </summary>
     public TimeSpan LeaveTimeout { get; private set; } = Farewell;
 
+    private Worker Opened =>
+        _opened.Task.IsCompletedSuccessfully ? _opened.Task.Result : throw new InvalidOperationException("The worker is not open.");
+
     /// <summary>Binds the address. Requests wait until <see cref="Open"/>, for no longer than <see cref="ConnectOptions.RequestTimeout"/>.</summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static async Task<ConnectServer> BindAsync(
@@ -97,9 +100,15 @@ public sealed class ConnectServer : IAsyncDisposable
     {
         if (_opened.Task.IsCompletedSuccessfully)
         {
-            await (await _opened.Task).LeaveAsync();
+            await Opened.LeaveAsync();
         }
     }
+
+    /// <summary>
+    /// Closes the client's connections at once, as a kill of the process would. <see cref="DisposeAsync"/> then commits nothing, and waits neither
+    /// for the cluster nor for tasks.
+    /// </summary>
+    public Task AbortAsync() => _opened.Task.IsCompletedSuccessfully ? Opened.AbortAsync() : Task.CompletedTask;
 
     /// <summary>Stops this worker's connectors and tasks. Other workers take them over.</summary>
     public async ValueTask DisposeAsync()
@@ -107,11 +116,17 @@ public sealed class ConnectServer : IAsyncDisposable
         await _host.DisposeAsync();
         if (_opened.Task.IsCompletedSuccessfully)
         {
-            await (await _opened.Task).DisposeAsync();
+            await Opened.DisposeAsync();
         }
 
         _logs.Dispose();
     }
+
+    /// <inheritdoc cref="ConnectStore.NextStatusChange"/>
+    internal Task NextStatusChange() => Opened.Store.NextStatusChange();
+
+    /// <inheritdoc cref="ConnectStore.NextCommit"/>
+    internal Task NextCommit() => Opened.Store.NextCommit();
 
     private async Task<Worker> WorkerAsync(CancellationToken cancellation)
     {

@@ -44,7 +44,7 @@ internal static class ConnectRoutes
         routes.MapGet("/connector-plugins", plugins.ListAsync);
         Map("GET", "/connector-plugins/{plugin}/config", plugins.DescribeAsync);
         Map("PUT", "/connector-plugins/{plugin}/config/validate", plugins.ValidateAsync);
-        Map("POST", "/connector-plugins/{plugin}/preview", new PreviewEndpoint(requests).ShowAsync);
+        Map("POST", "/connector-plugins/{plugin}/preview", new PreviewEndpoint(requests, options.PreviewTimeout).ShowAsync);
 
         var packages = new PackageEndpoints(requests, options);
         routes.MapGet("/connector-packages", packages.ListAsync);

@@ -24,11 +24,16 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     private const string Hidden = "milena_";
 
     private static readonly TimeSpan EndOfTasks = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(50);
 
     public async Task GetAsync(HttpContext context)
     {
         var (worker, connector) = await requests.ConnectorAsync(context);
+        if (connector.Target == TargetState.Stopped)
+        {
+            // The status shows no tasks as soon as the connector is stopped, but they commit once more as they end.
+            await TryWaitForTasksAsync(worker, connector, context.RequestAborted);
+        }
+
         var offsets = IsSink(worker, connector)
             ? (await CommittedAsync(worker, connector, context.RequestAborted))
                 .Select(
@@ -119,17 +124,29 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     /// <summary>Waits until the tasks have stopped. A task that is still stopping stores its own offsets, which would overwrite the user's.</summary>
     private static async Task WaitForTasksAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(EndOfTasks);
-        while (worker.Store.Statuses.TasksOf(connector.Name).Any())
+        if (!await TryWaitForTasksAsync(worker, connector, cancellation))
         {
-            if (patience.IsCancellationRequested)
+            throw new RefusedException(StatusCodes.Status409Conflict, $"The tasks of {connector.Name} have not ended yet. Try again later.");
+        }
+    }
+
+    /// <returns>False if the connector still has tasks after <see cref="EndOfTasks"/>.</returns>
+    private static async Task<bool> TryWaitForTasksAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(EndOfTasks);
+        var store = worker.Store;
+        for (var change = store.NextStatusChange(); store.Statuses.TasksOf(connector.Name).Any(); change = store.NextStatusChange())
+        {
+            if (timeout.IsCancellationRequested)
             {
-                throw new RefusedException(StatusCodes.Status409Conflict, $"The tasks of {connector.Name} have not ended yet. Try again later.");
+                return false;
             }
 
-            await Task.Delay(LookEvery, patience.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await change.WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+
+        return true;
     }
 
     private static List<(IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?>? Offset)> Read(JsonElement body)

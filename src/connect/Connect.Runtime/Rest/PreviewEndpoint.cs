@@ -8,16 +8,14 @@ using Milena.Http;
 namespace Milena.Connect.Runtime.Rest;
 
 /// <summary>Runs a source until it has returned some records, which are shown and not sent. Kafka's worker has no such path.</summary>
-internal sealed class PreviewEndpoint(ConnectRequests requests)
+/// <param name="recordTimeout">How long to wait for each record. All records together may take three times as long.</param>
+internal sealed class PreviewEndpoint(ConnectRequests requests, TimeSpan recordTimeout)
 {
     private const int DefaultCount = 10;
     private const int MaxCount = 100;
     private const int MaxNotes = 20;
 
-    /// <summary>How long to wait for each record. External servers may be slow to deliver the first one.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
-
-    private static readonly TimeSpan PatienceForAll = TimeSpan.FromSeconds(30);
+    private readonly TimeSpan _totalTimeout = 3 * recordTimeout;
 
     public async Task ShowAsync(HttpContext context)
     {
@@ -66,21 +64,21 @@ internal sealed class PreviewEndpoint(ConnectRequests requests)
         });
     }
 
-    private static async Task ReadAsync(
+    private async Task ReadAsync(
         ConnectorPreview preview, int count, List<PreviewRecord> records, ConcurrentQueue<string> notes, CancellationToken aborted)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(aborted);
-        patience.CancelAfter(PatienceForAll);
+        patience.CancelAfter(_totalTimeout);
         try
         {
-            await foreach (var record in preview.ReadAsync(count, Patience, patience.Token))
+            await foreach (var record in preview.ReadAsync(count, recordTimeout, patience.Token))
             {
                 records.Add(record);
             }
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {
-            notes.Enqueue($"No further record came within {PatienceForAll.TotalSeconds:0} s.");
+            notes.Enqueue($"No further record came within {_totalTimeout.TotalSeconds:0} s.");
         }
         catch (Exception e) when (!aborted.IsCancellationRequested)
         {

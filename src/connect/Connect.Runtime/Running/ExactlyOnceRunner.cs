@@ -247,7 +247,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             throw;
         }
 
-        ConnectMetrics.NoteCommitted(Setup, Setup.Parts.Time.GetElapsedTime(_ended));
+        ReportCommit(Setup.Parts.Time.GetElapsedTime(_ended));
         _transaction = null;
         _offsets.Clear();
         _arrived.AddRange(_open);

@@ -357,7 +357,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         {
             var began = Setup.Parts.Time.GetTimestamp();
             await _consumer.CommitAsync(offsets, Abandoned);
-            ConnectMetrics.NoteCommitted(Setup, Setup.Parts.Time.GetElapsedTime(began));
+            ReportCommit(Setup.Parts.Time.GetElapsedTime(began));
             foreach (var (partition, offset) in offsets)
             {
                 _positions.Committed(Of(partition), offset.Offset);

@@ -179,7 +179,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
                 ],
                 cancellation);
             _sent.Arrive(alone);
-            ConnectMetrics.NoteCommitted(Setup, Setup.Parts.Time.GetElapsedTime(began));
+            ReportCommit(Setup.Parts.Time.GetElapsedTime(began));
         }
         catch
         {

@@ -11,6 +11,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     private readonly CancellationTokenSource _abandoning = new();
     private readonly List<MilenaClient> _clients = [];
     private readonly TimeSpan _grace;
+    private CancellationTokenRegistration _clientClosing;
 
     protected TaskRunner(TaskSetup setup, Connector connector)
     {
@@ -69,6 +70,9 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     public async Task RunAsync(Action started, CancellationToken stopping)
     {
         await using var _ = stopping.Register(BeginToEnd);
+
+        // Without the worker's client the task can commit nothing, so its plug-in gets no time to stop.
+        _clientClosing = Setup.Parts.Client.Cluster.Closing.Register(() => _abandoning.CancelAsync());
         if (string.Join(", ", ClientSettings.Ignored(Settings, Setup.Parts.WorkerSettings)) is { Length: > 0 } ignored)
         {
             NoEffect(Logger, $"{Setup.Connector}-{Setup.Index}", ignored);
@@ -92,6 +96,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
         }
 
         await Connector.DisposeAsync();
+        await _clientClosing.DisposeAsync();
         _abandoning.Dispose();
     }
 
@@ -117,6 +122,13 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
         _clients.Add(shared.With(options));
         return _clients[^1];
+    }
+
+    /// <summary>Call it when the task's offsets are stored.</summary>
+    protected void ReportCommit(TimeSpan duration)
+    {
+        ConnectMetrics.NoteCommitted(Setup, duration);
+        Setup.Parts.Committed?.Invoke();
     }
 
     /// <summary>Starts the plug-in's time limit for stopping.</summary>

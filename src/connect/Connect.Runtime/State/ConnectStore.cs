@@ -18,6 +18,8 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
     private readonly StatusReplay _statuses = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
+    private readonly ChangeSignal _statusChanges = new();
+    private readonly ChangeSignal _commits = new();
     private readonly OffsetFile? _file = options.OffsetFile is { } path ? OffsetFile.Open(path) : null;
     private Task<Topics>? _opening;
 
@@ -41,6 +43,14 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         add => _configs.LogLevelRequested += value;
         remove => _configs.LogLevelRequested -= value;
     }
+
+    /// <summary>Completes when this worker has applied the next configurations or statuses, whichever worker has written them.</summary>
+    public Task NextStatusChange() => _statusChanges.Next();
+
+    /// <summary>Completes when a task of this worker has committed, or this worker has applied offsets of any worker's sources.</summary>
+    public Task NextCommit() => _commits.Next();
+
+    public void NotifyCommitted() => _commits.Notify();
 
     /// <summary>Creates the missing topics, and reads all of them. Retries for as long as the cluster does not answer.</summary>
     public Task OpenAsync(CancellationToken cancellation) => TopicsAsync().WaitAsync(cancellation);
@@ -136,14 +146,14 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         if (_file is not null)
         {
             _configs.IsLive = true;
-            return new Topics(new MemoryLog(_configs.Apply, () => ConfigsChanged?.Invoke()), _file, new MemoryLog(_statuses.Apply, null));
+            return new Topics(new MemoryLog(_configs.Apply, NotifyConfigsChanged), _file, new MemoryLog(_statuses.Apply, _statusChanges.Notify));
         }
 
-        var offsets = new OffsetTopic(client, options.OffsetTopic, logger);
+        var offsets = new OffsetTopic(client, options.OffsetTopic, logger, NotifyCommitted);
         var topics = new Topics(
-            new CompactedTopic(client, options.ConfigTopic, 1, _configs.Apply, () => ConfigsChanged?.Invoke(), logger),
+            new CompactedTopic(client, options.ConfigTopic, 1, _configs.Apply, NotifyConfigsChanged, logger),
             offsets,
-            new CompactedTopic(client, options.StatusTopic, StatusPartitions, _statuses.Apply, null, logger));
+            new CompactedTopic(client, options.StatusTopic, StatusPartitions, _statuses.Apply, _statusChanges.Notify, logger));
         try
         {
             // Create the config topic last, because other workers check only whether this one exists.
@@ -157,6 +167,12 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
             await topics.DisposeAsync();
             throw;
         }
+    }
+
+    private void NotifyConfigsChanged()
+    {
+        ConfigsChanged?.Invoke();
+        _statusChanges.Notify();
     }
 
     private sealed record Topics(IStateLog Configs, ISourceOffsets Offsets, IStateLog Statuses) : IAsyncDisposable

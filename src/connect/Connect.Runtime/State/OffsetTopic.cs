@@ -15,10 +15,11 @@ internal sealed class OffsetTopic : ISourceOffsets, IAsyncDisposable
     private readonly Lazy<Task> _opening;
     private readonly string _topic;
 
-    public OffsetTopic(MilenaClient client, string topic, ILogger logger)
+    /// <param name="changed">Called after offsets were applied.</param>
+    public OffsetTopic(MilenaClient client, string topic, ILogger logger, Action? changed = null)
     {
         _topic = topic;
-        _records = new CompactedTopic(client, topic, Partitions, _offsets.Apply, null, logger);
+        _records = new CompactedTopic(client, topic, Partitions, _offsets.Apply, changed, logger);
         _opening = new Lazy<Task>(() => Task.Run(() => _records.OpenAsync(_stopping.Token)));
     }
 

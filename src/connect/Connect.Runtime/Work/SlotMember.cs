@@ -12,13 +12,13 @@ internal sealed partial class SlotMember(
     ILogger logger) : IAsyncDisposable
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxRetryPause = TimeSpan.FromSeconds(10);
 
     private readonly CancellationTokenSource _stopping = new();
     private Task _running = Task.CompletedTask;
 
     public void Start() => _running = SupervisedLoop.GoesOn((error, pause) => Failed(logger, error, options.Group, pause))
-        .Pausing(RetryPause, SessionTimeout).Start(RunAsync, _stopping.Token);
+        .Pausing(RetryPause, MaxRetryPause).Start(RunAsync, _stopping.Token);
 
     /// <summary>Releases all slots, and then leaves the group.</summary>
     public async ValueTask DisposeAsync()
@@ -38,7 +38,7 @@ internal sealed partial class SlotMember(
                 Assignors = [Assignor.CooperativeSticky],
                 OffsetReset = OffsetReset.Latest,
                 AutoCommitInterval = TimeSpan.Zero,
-                SessionTimeout = SessionTimeout,
+                SessionTimeout = options.SessionTimeout,
                 HeartbeatInterval = options.HeartbeatInterval,
             });
         consumer.Subscribe([options.OffsetTopic], new RebalanceCallbacks

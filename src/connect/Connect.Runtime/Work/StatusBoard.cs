@@ -86,6 +86,9 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
         }
     }
 
+    /// <summary>Gives up all statuses that are not written yet, and all later ones.</summary>
+    public Task AbortAsync() => _stopping.CancelAsync();
+
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();

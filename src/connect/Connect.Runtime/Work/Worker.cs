@@ -64,6 +64,7 @@ internal sealed partial class Worker : IAsyncDisposable
             Fence = new TaskFence(client, Store, options.Group),
             OffsetTopic = options.OffsetTopic,
             Troubles = new Troubles(_board, time),
+            Committed = Store.NotifyCommitted,
         });
         if (options.Hub is not null)
         {
@@ -109,6 +110,13 @@ internal sealed partial class Worker : IAsyncDisposable
 
     /// <inheritdoc cref="ConnectServer.LeaveAsync"/>
     public Task LeaveAsync() => _leaving ??= EndWorkAsync();
+
+    /// <inheritdoc cref="ConnectServer.AbortAsync"/>
+    public async Task AbortAsync()
+    {
+        await _board.AbortAsync();
+        await _client.AbortAsync();
+    }
 
     public async ValueTask DisposeAsync()
     {

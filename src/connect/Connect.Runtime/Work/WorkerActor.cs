@@ -100,9 +100,7 @@ internal sealed partial class WorkerActor : ReceiveActor
             _secrets.Begin(connector);
         }
 
-        foreach (var connector in _store.Connectors.Values.Where(
-            connector => connector.Target == TargetState.Stopped && IsMine(new JobId(connector.Name, null))
-                && !_jobs.ContainsKey(new JobId(connector.Name, null))))
+        foreach (var connector in _store.Connectors.Values.Where(connector => connector.Target == TargetState.Stopped))
         {
             ShowStopped(connector.Name);
         }
@@ -164,12 +162,13 @@ internal sealed partial class WorkerActor : ReceiveActor
 
     private void ShowStopped(string connector)
     {
-        if (_store.Statuses.Find(connector, null)?.State != PluginStatus.Stopped)
+        var job = new JobId(connector, null);
+        if (IsMine(job) && !_jobs.ContainsKey(job) && _store.Statuses.Find(connector, null)?.State != PluginStatus.Stopped)
         {
             var version = _store.Connectors.GetValueOrDefault(connector)?.Settings.GetValueOrDefault(ConnectorSettings.Class) is { } name
                 ? _parts.Plugins.FindConnector(name)?.Version
                 : null;
-            _board.Set(new JobId(connector, null), PluginStatus.Stopped, version: version);
+            _board.Set(job, PluginStatus.Stopped, version: version);
         }
 
         // Delete task statuses left by a worker that ended before it could delete them.
