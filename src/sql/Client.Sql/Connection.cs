@@ -30,6 +30,9 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     /// <summary>The columns of streams and tables that rows were written into.</summary>
     public ConcurrentDictionary<string, JsonElement> Fields { get; } = new();
 
+    /// <summary>The timeout for closing a query. It can be short, because the server also ends the query when the connection closes.</summary>
+    public TimeSpan CloseTimeout { get; set; } = TimeSpan.FromSeconds(5);
+
     /// <returns>The address without user name and password.</returns>
     /// <exception cref="ArgumentException">The string is not an HTTP address.</exception>
     public static Uri AddressOf(string server) =>

@@ -36,6 +36,13 @@ public sealed class SqlClient : IDisposable
 
     private SqlClient(Connection connection, ImmutableDictionary<string, string> properties) => (_connection, _properties) = (connection, properties);
 
+    /// <inheritdoc cref="Connection.CloseTimeout"/>
+    internal TimeSpan CloseTimeout
+    {
+        get => _connection.CloseTimeout;
+        init => _connection.CloseTimeout = value;
+    }
+
     /// <summary>
     /// A client that sends a setting, such as <c>auto.offset.reset</c>, with every request. It shares this client's connection and lifetime.
     /// </summary>

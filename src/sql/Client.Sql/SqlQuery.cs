@@ -5,9 +5,6 @@ namespace Milena.Client.Sql;
 /// <summary>A query whose rows can be read. Disposing it ends it on the server.</summary>
 public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
 {
-    /// <summary>The timeout for closing a query. It can be short, because the server also ends the query when the connection closes.</summary>
-    private static readonly TimeSpan PatienceToClose = TimeSpan.FromSeconds(5);
-
     private readonly Connection _connection;
     private readonly HttpResponseMessage _response;
     private readonly LineReader _lines;
@@ -57,10 +54,10 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
         if (!_hasEnded && Id is not null)
         {
             _hasEnded = true;
-            using var patience = new CancellationTokenSource(PatienceToClose);
+            using var timeout = new CancellationTokenSource(_connection.CloseTimeout);
             try
             {
-                await _connection.CloseQueryAsync(Id, patience.Token);
+                await _connection.CloseQueryAsync(Id, timeout.Token);
             }
             catch (Exception e) when (e is SqlClientException or HttpRequestException or OperationCanceledException)
             {

@@ -58,6 +58,12 @@ internal sealed class SqlService(NodeContext node, IReadOnlyDictionary<string, s
         await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
+    public async Task KillAsync()
+    {
+        await (Server?.AbortAsync() ?? Task.CompletedTask);
+        await StopAsync();
+    }
+
     private SqlOptions ReadOptions()
     {
         try

@@ -81,6 +81,9 @@ public sealed record SqlOptions
     /// <summary>Whether the nodes are served over TLS.</summary>
     internal bool HasTls { get; init; }
 
+    /// <summary>How long a request to another node may take. A slower node counts as unresponsive.</summary>
+    internal TimeSpan NodeRequestTimeout { get; init; } = TimeSpan.FromSeconds(2);
+
     /// <summary>Null if <see cref="Settings"/> ask for no processing log.</summary>
     /// <exception cref="FormatException">A value is of the wrong kind.</exception>
     internal ProcessingLogOptions? ReadProcessingLog() => ProcessingLogOptions.Of(Settings, ServiceId);
@@ -129,7 +132,8 @@ public sealed record SqlOptions
         Uri? Url(string name) => !settings.TryGetValue(name, out var text) ? null
             : Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Host.Length > 0 ? url
             : throw new FormatException($"'{text}' is no value for {name}: it takes a URL such as http://localhost:8083.");
-        TimeSpan Time(string name, TimeSpan usual) => Number(name) is { } ms ? TimeSpan.FromMilliseconds(ms) : usual;
+        // Timers and HTTP clients refuse a timeout of more than 24 days.
+        TimeSpan Time(string name, TimeSpan usual) => Number(name) is { } ms ? TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue)) : usual;
         long? Number(string name) => !settings.TryGetValue(name, out var text) ? null
             : long.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number) && number > 0 ? number
             : throw new FormatException($"'{text}' is no value for {name}: it takes a whole number above 0.");

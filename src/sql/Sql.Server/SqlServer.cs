@@ -55,6 +55,18 @@ public sealed class SqlServer : IAsyncDisposable
     /// <summary>Adds the listener of another protocol. The server stops it together with the HTTP interface, before the queries.</summary>
     internal void AddListener(IAsyncDisposable listener) => _listeners.Add(listener);
 
+    /// <summary>
+    /// Closes the client's connections at once, as a kill of the process would. <see cref="DisposeAsync"/> then commits nothing, and does not wait
+    /// for the cluster.
+    /// </summary>
+    public async Task AbortAsync()
+    {
+        if (_opened.Task.IsCompletedSuccessfully)
+        {
+            await (await _opened.Task).Client.AbortAsync();
+        }
+    }
+
     /// <summary>Stops this server's part of the queries. The other servers continue to run them.</summary>
     public async ValueTask DisposeAsync()
     {

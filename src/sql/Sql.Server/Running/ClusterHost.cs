@@ -11,9 +11,10 @@ namespace Milena.Sql.Server.Running;
 /// <summary>Gives the engine access to the cluster's topics, and runs this node's part of each persistent query.</summary>
 /// <remarks>Its calls block until the cluster answers: the engine is synchronous, and runs statements on threads that may block.</remarks>
 /// <param name="address">The address at which other nodes reach this node.</param>
+/// <param name="queryChanged">Called after this node's part of a query has started or failed.</param>
 internal sealed partial class ClusterHost(
-    MilenaClient client, ISchemaRegistry schemas, SqlOptions options, string address, ProcessingLog? processingLog, ILoggerFactory logs)
-    : IStreamHost, IAsyncDisposable
+    MilenaClient client, ISchemaRegistry schemas, SqlOptions options, string address, ProcessingLog? processingLog, Action queryChanged,
+    ILoggerFactory logs) : IStreamHost, IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, PersistentQuery> _queries = [];
 
@@ -97,7 +98,7 @@ internal sealed partial class ClusterHost(
     public void Start(Plan plan)
     {
         var before = _ending.GetValueOrDefault(plan.Id, Task.CompletedTask);
-        var query = _queries[plan.Id] = new PersistentQuery(plan, before, client, options, address, processingLog, logs);
+        var query = _queries[plan.Id] = new PersistentQuery(plan, before, client, options, address, processingLog, queryChanged, logs);
         if (_hasCaughtUp)
         {
             query.Start();

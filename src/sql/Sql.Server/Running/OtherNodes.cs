@@ -36,7 +36,7 @@ internal sealed class OtherNodes(MilenaClient client, string self, SqlOptions op
 
     private readonly HttpClient _http = new(options.NodesHandler?.Invoke() ?? new SocketsHttpHandler { AllowAutoRedirect = false })
     {
-        Timeout = TimeSpan.FromSeconds(2),
+        Timeout = options.NodeRequestTimeout,
         MaxResponseContentBufferSize = MaxAnswerBytes
     };
 

@@ -10,9 +10,10 @@ namespace Milena.Sql.Server.Running;
 /// <param name="before">
 /// Completes when this node's part of the replaced or paused query has ended. The new part must wait, because both have the same name in the group.
 /// </param>
+/// <param name="changed">Called after an attempt has started or failed.</param>
 internal sealed partial class PersistentQuery(
-    Plan plan, Task before, MilenaClient client, SqlOptions options, string address, ProcessingLog? processingLog, ILoggerFactory logs)
-    : IAsyncDisposable
+    Plan plan, Task before, MilenaClient client, SqlOptions options, string address, ProcessingLog? processingLog, Action changed,
+    ILoggerFactory logs) : IAsyncDisposable
 {
     private const string Cure = "The query does not skip this record. If the cause lies in its values, replace the query with one whose WHERE "
         + "leaves the record out. A query with GROUP BY or a join has to be dropped and created again for that.";
@@ -76,6 +77,7 @@ internal sealed partial class PersistentQuery(
         processingLog?.ListenToRows(plan);
         await using var application = _application = plan.Topology.Start(client, ApplicationId, processingLog?.Watch(plan, running) ?? running);
         HasFailed = false;
+        changed();
         SqlMetrics.Add(application, plan.Id);
         try
         {
@@ -91,6 +93,7 @@ internal sealed partial class PersistentQuery(
     {
         var reason = error is StreamsException { IsOfRecord: true } ? $"{error.Message} {Cure}" : error.Message;
         (LastError, HasFailed) = ((DateTimeOffset.UtcNow, reason), true);
+        changed();
         Failed(_logger, plan.Id, pause, reason);
         processingLog?.Failed(plan, address, error);
     }

@@ -11,7 +11,8 @@ using Milena.Streams;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>The push queries on this node. Each serves one client, and ends when that client disconnects.</summary>
-internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processingLog, ILoggerFactory logs)
+/// <param name="changed">Called after a query has started or ended.</param>
+internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processingLog, Action changed, ILoggerFactory logs)
 {
     private readonly ConcurrentDictionary<string, (Plan Plan, Principal? User, CancellationTokenSource Ending)> _running = [];
 
@@ -81,6 +82,7 @@ internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processi
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         _running[plan.Id] = (plan, rights.Caller?.Principal, ending);
+        changed();
         try
         {
             await using var rows = run(ending.Token).GetAsyncEnumerator(CancellationToken.None);
@@ -97,6 +99,7 @@ internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processi
         finally
         {
             _running.TryRemove(plan.Id, out _);
+            changed();
         }
     }
 

@@ -40,6 +40,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly ClusterTopics _topics;
     private readonly Func<HttpCaller, ISchemaRegistry>? _schemasOf;
     private readonly CancellationTokenSource _stopping = new();
+    private readonly ChangeSignal _changes = new();
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SemaphoreSlim _submitting = new(1, 1);
     private readonly ConcurrentDictionary<string, Outcome> _outcomes = [];
@@ -74,9 +75,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
         };
         _topic = new SharedTopic(client, following, partitions: 1, options.InternalReplicas, KeptForever);
         _log = options.ReadProcessingLog() is { } logging ? new ProcessingLog(client, logging, _logger) : null;
-        _host = new ClusterHost(client, schemas, options, address, _log, logs);
+        _host = new ClusterHost(client, schemas, options, address, _log, _changes.Notify, logs);
         Engine = new Engine(_host, options.Settings, FunctionsOf(options, _logger));
-        Readers = new ReaderQueries(client, _log, logs);
+        Readers = new ReaderQueries(client, _log, _changes.Notify, logs);
         _reader = new PullQueryReader(client);
         Schemas = schemas;
         _connect = new ConnectWorker(options.ConnectUrl, options.ConnectTimeout, options.ConnectHandler);
@@ -128,6 +129,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
     /// <summary>Completes when all statements that existed at startup are applied.</summary>
     public Task WhenReadyAsync(CancellationToken cancellation) => _ready.Task.WaitAsync(cancellation);
+
+    /// <summary>Completes when this node has applied a statement, or one of its queries has started, failed or ended.</summary>
+    /// <remarks>How far a query has processed its input is the committed offset of its consumer group.</remarks>
+    public Task NextChange() => _changes.Next();
 
     /// <summary>Answers a statement that does not go through the command topic. The answer contains only what the user may see.</summary>
     /// <returns>Null for statements that have no answer.</returns>
@@ -387,6 +392,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
             _recent.TryRemove(record.Offset - Recent, out _);
             Volatile.Write(ref _next, record.Offset + 1);
         }
+
+        _changes.Notify();
     }
 
     private async Task RunFileAsync(string file)
