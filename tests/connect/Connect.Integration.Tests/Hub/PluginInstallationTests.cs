@@ -163,11 +163,7 @@ public sealed class PluginInstallationTests : IDisposable
     public async Task A_feed_that_does_not_answer_is_named_and_the_others_are_searched()
     {
         PackSay("1.0.0", "1.0");
-        string gone;
-        await using (var feed = await FeedInTest.StartAsync(Packages))
-        {
-            gone = feed.Address;
-        }
+        var gone = $"http://127.0.0.1:{FreePorts.One()}/index.json";
 
         using var hub = new PluginHub([gone, Packages], []);
         var (packages, problems) = await hub.FindAsync();

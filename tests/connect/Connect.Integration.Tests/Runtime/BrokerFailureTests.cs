@@ -21,21 +21,14 @@ public sealed class BrokerFailureTests
 
         await connect.CrashBrokerAsync();
 
-        await connect.WaitForAsync(
-            "/connectors/crash/offsets",
-            offsets =>
-                offsets.GetProperty("offsets") is var all && all.GetArrayLength() == 1
-                    && all[0].GetProperty("offset").GetProperty("number").GetInt64() == Count);
-        await connect.WaitForAsync(
-            "/connectors/crash-sink/offsets",
-            offsets =>
-                offsets.GetProperty("offsets") is var all && all.GetArrayLength() == 1
-                    && all[0].GetProperty("offset").GetProperty("kafka_offset").GetInt64() >= Count);
+        await connect.WhenCommittedAsync("crash", Count);
+        await connect.WhenCommittedAsync("crash-sink", Count);
+        await KeepingSink.RecordsOf("crash-sink").FirstAsync(record => (long)record.Value! == Count);
         Assert.Equal(
             Enumerable.Range(1, Count).Select(number => (long)number),
             KeepingSink.RecordsOf("crash-sink").Select(record => (long)record.Value!).Distinct());
-        await connect.WaitForStateAsync("crash", "RUNNING");
-        await connect.WaitForStateAsync("crash-sink", "RUNNING");
+        await connect.WhenStateAsync("crash", "RUNNING");
+        await connect.WhenStateAsync("crash-sink", "RUNNING");
     }
 
     [Fact]
@@ -75,10 +68,9 @@ public sealed class BrokerFailureTests
         await connect.CrashBrokerAsync(logged: "away-0 has failed");
 
         // It never runs out of numbers, so there are some under way at the crash, however late that is.
-        var before = CountingSource.Arrived.GetValueOrDefault("away-0");
-        await connect.WaitForAsync("/connectors/away/status", _ => CountingSource.Arrived.GetValueOrDefault("away-0") > before);
+        await CountingSource.WhenArrivedAfterAsync("away-0", CountingSource.Arrived.GetValueOrDefault("away-0"));
         await connect.DoAsync("PUT", "/connectors/away/stop");
-        await connect.WaitForStateAsync("away", "STOPPED", tasks: 0);
+        await connect.WhenStateAsync("away", "STOPPED", tasks: 0);
         var count = (await connect.DoAsync("GET", "/connectors/away/offsets")).GetProperty("offsets")[0].GetProperty("offset").GetProperty("number")
             .GetInt32();
         var end = (await connect.Client.Admin.ListOffsetsAsync("away", OffsetSpec.Latest))[0].Offset!.Value;

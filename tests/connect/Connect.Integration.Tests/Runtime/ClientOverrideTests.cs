@@ -14,20 +14,20 @@ public sealed class ClientOverrideTests(ConnectInTest connect) : IClassFixture<C
         await connect.CreateAsync(
             "tuned", ("connector.class", "KeepingSink"), ("topics.regex", "tuned-.*"), ("consumer.override.metadata.max.age.ms", "200"),
             ("consumer.override.client.id", "tuned-reader"), ("consumer.override.receive.buffer.bytes", "65536"), ("admin.override.retries", "3"));
-        await connect.WaitForAsync("/connectors/tuned/status", _ => KeepingSink.RecordsOf("tuned").Count == 1);
+        await KeepingSink.RecordsOf("tuned").WhenCountAsync(1);
 
         // By default, the sink would look for new topics after five minutes, which is longer than the test waits.
         await connect.CreateAsync(
             "tuned-source", ("connector.class", "CountingSource"), ("topic", "tuned-second"), ("count", "1"),
             ("producer.override.metadata.max.age.ms", $"{long.MaxValue}"), ("producer.override.request.timeout.ms", $"{int.MaxValue}"));
-        await connect.WaitForAsync("/connectors/tuned/status", _ => KeepingSink.RecordsOf("tuned").Any(one => one.Topic == "tuned-second"));
+        await KeepingSink.RecordsOf("tuned").FirstAsync(record => record.Topic == "tuned-second");
 
         Assert.Equal("tuned-reader", Assert.Single((await connect.Client.Admin.DescribeGroupAsync("connect-tuned")).Members).ClientId);
-        Assert.True(connect.HasLogged("does not have: consumer.override.receive.buffer.bytes, admin.override.retries"), connect.Logs);
+        await connect.WhenLoggedAsync("does not have: consumer.override.receive.buffer.bytes, admin.override.retries");
 
         // The end of the task's own client leaves the worker's client open.
         await connect.DoAsync("PUT", "/connectors/tuned/stop");
-        await connect.WaitForStateAsync("tuned", "STOPPED", tasks: 0);
+        await connect.WhenStateAsync("tuned", "STOPPED", tasks: 0);
         await connect.DoAsync("DELETE", "/connectors/tuned");
     }
 

@@ -16,7 +16,10 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 /// <summary>A broker with a worker, driven over HTTP as users do.</summary>
 public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
 {
-    private readonly HttpClient _http = new();
+    /// <summary>Longer than a stall of the machine: a worker or a sink that loses its session delivers records again.</summary>
+    public static readonly TimeSpan SessionTimeout = TimeSpan.FromMinutes(1);
+
+    private readonly HttpClient _http = new() { Timeout = Wait.Timeout };
     private readonly List<ConnectServer> _workers = [];
     private readonly ActorSystem _system = ActorSystem.Create("connect", "akka.loglevel = WARNING");
     private readonly KeptLogs _logs = new();
@@ -27,7 +30,8 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     /// <summary>The newest lines that workers and clients have logged, for the messages of failures.</summary>
     public string Logs => string.Join('\n', _logs.Messages.TakeLast(60));
 
-    public bool HasLogged(string text) => _logs.Messages.Any(message => message.Contains(text, StringComparison.Ordinal));
+    /// <inheritdoc cref="KeptLogs.WhenLoggedAsync"/>
+    public Task WhenLoggedAsync(string text) => _logs.WhenLoggedAsync(text);
 
     public string BrokerAddress => _broker.BootstrapServers;
 
@@ -54,6 +58,8 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
             ["offset.flush.interval.ms"] = "500",
             // A task that is given up has not committed its last offsets.
             ["task.shutdown.graceful.timeout.ms"] = "60000",
+            ["consumer.session.timeout.ms"] = $"{SessionTimeout.TotalMilliseconds}",
+            ["consumer.heartbeat.interval.ms"] = "500",
             ["config.providers"] = "env",
             ["config.providers.env.class"] = "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
         };
@@ -68,6 +74,8 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
             MinRestartPause = RestartPause,
             LookAtSecretsEvery = TimeSpan.FromMilliseconds(200),
             HeartbeatInterval = TimeSpan.FromMilliseconds(200),
+            SessionTimeout = SessionTimeout,
+            PreviewTimeout = Wait.Timeout,
             Settings = settings,
         };
         var worker = await ConnectServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), options, new OwnLogs(_logs));
@@ -81,7 +89,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     public async Task CrashBrokerAsync(string? logged = null)
     {
         await _broker.KillAsync();
-        await Wait.UntilAsync(() => logged is null || HasLogged(logged), () => $"Nothing is logged with '{logged}'.\n{Logs}");
+        await (logged is null ? Task.CompletedTask : WhenLoggedAsync(logged));
         await _broker.RestartAsync();
     }
 
@@ -113,19 +121,34 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     public Task<JsonElement> CreateAsync(string name, params (string Name, string Value)[] settings) =>
         DoAsync("POST", "/connectors", JsonSerializer.Serialize(new { name, config = settings.ToDictionary(one => one.Name, one => one.Value) }));
 
-    /// <summary>Asks for a path until the answer is as expected.</summary>
-    public async Task<JsonElement> WaitForAsync(string path, Func<JsonElement, bool> isExpected)
-    {
-        var (_, body) = await Wait.UntilAsync(
-            () => SendAsync("GET", path),
-            response => response.Status == HttpStatusCode.OK && isExpected(response.Body),
-            response => $"{path} says {response.Status} {response.Body}\n{Logs}");
-        return body;
-    }
+    /// <summary>Completes with the connector's status as soon as it is the expected one.</summary>
+    public Task<JsonElement> WhenStatusAsync(string connector, Func<JsonElement, bool> isExpected) =>
+        WhenAsync(Worker.NextStatusChange, $"/connectors/{connector}/status", isExpected);
+
+    /// <summary>Completes with the settings of the connector's tasks as soon as it has divided its work.</summary>
+    public Task<JsonElement> WhenDividedAsync(string connector) =>
+        WhenAsync(Worker.NextStatusChange, $"/connectors/{connector}/tasks", tasks => tasks.GetArrayLength() > 0);
+
+    /// <summary>Completes when the connector's list of topics is this topic alone.</summary>
+    public Task WhenTopicIsListedAsync(string connector, string topic) => WhenAsync(
+        Worker.NextStatusChange,
+        $"/connectors/{connector}/topics",
+        body => body.GetProperty(connector).GetProperty("topics").EnumerateArray().Select(name => name.GetString()).SequenceEqual([topic]));
+
+    /// <summary>Completes with the connector's offsets as soon as it has committed at least this offset for its only partition.</summary>
+    /// <remarks>A commit whose response is lost in a crash is known to the broker alone.</remarks>
+    public Task<JsonElement> WhenCommittedAsync(string connector, long offset) => WhenAsync(
+        () => Task.WhenAny(Worker.NextCommit(), _broker.NextChangeAsync()),
+        $"/connectors/{connector}/offsets",
+        offsets => OffsetOf(offsets) >= offset);
+
+    /// <summary>The number in the offset of a connector with one partition; null before its first commit.</summary>
+    public static long? OffsetOf(JsonElement offsets) => offsets.GetProperty("offsets").EnumerateArray()
+        .Select(partition => (long?)partition.GetProperty("offset").EnumerateObject().Single().Value.GetInt64()).SingleOrDefault();
 
     /// <summary>Waits until the connector and all of its tasks are in a state.</summary>
-    public Task<JsonElement> WaitForStateAsync(string connector, string state, int tasks = 1) => WaitForAsync(
-        $"/connectors/{connector}/status",
+    public Task<JsonElement> WhenStateAsync(string connector, string state, int tasks = 1) => WhenStatusAsync(
+        connector,
         status =>
             StateOf(status.GetProperty("connector")) == state && status.GetProperty("tasks").GetArrayLength() == tasks
                 && status.GetProperty("tasks").EnumerateArray().All(task => StateOf(task) == state));
@@ -168,6 +191,17 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     }
 
     async ValueTask IAsyncDisposable.DisposeAsync() => await DisposeAsync();
+
+    private async Task<JsonElement> WhenAsync(Func<Task> nextChange, string path, Func<JsonElement, bool> isExpected)
+    {
+        // A worker fails requests while its broker starts, and no signal tells the end of that.
+        var (_, body) = await Wait.WhenAsync(
+            nextChange,
+            () => Wait.UntilAsync(() => SendAsync("GET", path), response => response.Status < HttpStatusCode.InternalServerError),
+            response => response.Status == HttpStatusCode.OK && isExpected(response.Body),
+            response => $"{path} says {response.Status} {response.Body}\n{Logs}");
+        return body;
+    }
 
     /// <summary>Leaves out what the web host says of each request.</summary>
     private sealed class OwnLogs(KeptLogs logs) : ILoggerFactory

@@ -14,18 +14,13 @@ public sealed class DistributedWorkerTests
     {
         await using var connect = new ConnectInTest();
         await connect.InitializeAsync();
-        var second = await connect.StartWorkerAsync();
-        await connect.CreateAsync("shared", ("connector.class", "CountingSource"), ("topic", "shared"), ("count", "5"), ("tasks.max", "4"));
-        await connect.WaitForAsync(
-            "/connectors/shared/status",
-            status =>
-                WorkersOf(status).Count == 2 && status.GetProperty("tasks").EnumerateArray().All(task => ConnectInTest.StateOf(task) == "RUNNING"));
+        var second = await ShareAsync(connect);
         await connect.ReadAsync("shared", 20);
 
         await connect.StopWorkerAsync(second);
 
-        await connect.WaitForAsync("/connectors/shared/status", status => WorkersOf(status).SetEquals([connect.Worker.Address.Authority]));
-        await connect.WaitForStateAsync("shared", "RUNNING", tasks: 4);
+        await connect.WhenStatusAsync("shared", status => WorkersOf(status).SetEquals([connect.Worker.Address.Authority]));
+        await connect.WhenStateAsync("shared", "RUNNING", tasks: 4);
         await connect.DoAsync("PATCH", "/connectors/shared/config", """{"count":"7"}""");
         var records = await connect.ReadAsync("shared", 28);
         Assert.All(
@@ -38,17 +33,11 @@ public sealed class DistributedWorkerTests
     {
         await using var connect = new ConnectInTest();
         await connect.InitializeAsync();
-        var second = await connect.StartWorkerAsync();
-        // By its name, its tasks are in the shares of both workers.
-        await connect.CreateAsync("shared", ("connector.class", "CountingSource"), ("topic", "shared"), ("count", "5"), ("tasks.max", "4"));
-        await connect.WaitForAsync(
-            "/connectors/shared/status",
-            status =>
-                WorkersOf(status).Count == 2 && status.GetProperty("tasks").EnumerateArray().All(task => ConnectInTest.StateOf(task) == "RUNNING"));
+        var second = await ShareAsync(connect);
 
         await second.LeaveAsync();
 
-        await connect.WaitForAsync("/connectors/shared/status", status => WorkersOf(status).SetEquals([connect.Worker.Address.Authority]));
+        await connect.WhenStatusAsync("shared", status => WorkersOf(status).SetEquals([connect.Worker.Address.Authority]));
         using var http = new HttpClient { BaseAddress = second.Address };
         Assert.Equal("""["shared"]""", await http.GetStringAsync(new Uri("/connectors", UriKind.Relative)));
         await connect.StopWorkerAsync(second);
@@ -71,7 +60,7 @@ public sealed class DistributedWorkerTests
         await connect.CreateAsync("first", ("connector.class", "CountingSource"), ("topic", "first"), ("count", "1"), ("tasks.max", "8"));
         using var http = new HttpClient { BaseAddress = second.Address };
         Assert.Equal("""["first"]""", await http.GetStringAsync(new Uri("/connectors", UriKind.Relative)));
-        await connect.WaitForAsync("/connectors/first/status", status => WorkersOf(status).Count == 2);
+        await connect.WhenStatusAsync("first", status => WorkersOf(status).Count == 2);
     }
 
     [Fact]
@@ -98,6 +87,41 @@ public sealed class DistributedWorkerTests
         }
     }
 
+    [Fact]
+    public async Task Workers_delete_the_task_statuses_that_a_killed_worker_has_left_of_a_stopped_connector()
+    {
+        await using var connect = new ConnectInTest();
+        await connect.InitializeAsync();
+        var second = await ShareAsync(connect);
+        await connect.DoAsync("PUT", "/connectors/shared/stop");
+        await connect.DoAsync("GET", "/connectors/shared/offsets");
+        for (var task = 0; task < 4; task++)
+        {
+            await connect.Client.SendAsync("connect-status", $"status-task-shared-{task}", """{"state":"RUNNING","worker_id":"killed:8083"}""");
+        }
+
+        // A request makes its worker read these statuses, and a change of the configuration makes both compare them with their jobs.
+        using var http = new HttpClient();
+        await http.GetStringAsync(new Uri(second.Address, "/connectors"));
+        await connect.DoAsync("PUT", "/connectors/shared/stop");
+
+        await connect.DoAsync("DELETE", "/connectors/shared/offsets");
+    }
+
+    /// <summary>Runs the connector <c>shared</c>, whose name puts its tasks into the shares of both workers.</summary>
+    /// <returns>The second worker.</returns>
+    private static async Task<ConnectServer> ShareAsync(ConnectInTest connect)
+    {
+        await connect.CreateAsync("shared", ("connector.class", "CountingSource"), ("topic", "shared"), ("count", "5"), ("tasks.max", "4"));
+        var second = await connect.StartWorkerAsync();
+        await connect.WhenStatusAsync(
+            "shared",
+            status =>
+                WorkersOf(status).Count == 2 && status.GetProperty("tasks").EnumerateArray().All(task => ConnectInTest.StateOf(task) == "RUNNING"));
+        return second;
+    }
+
+    /// <summary>A task that has not run yet has an empty worker id.</summary>
     private static HashSet<string> WorkersOf(JsonElement status) =>
-        [.. status.GetProperty("tasks").EnumerateArray().Select(task => task.GetProperty("worker_id").GetString()!)];
+        [.. status.GetProperty("tasks").EnumerateArray().Select(task => task.GetProperty("worker_id").GetString()!).Where(id => id.Length > 0)];
 }

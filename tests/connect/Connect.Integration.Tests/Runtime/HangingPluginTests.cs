@@ -20,7 +20,7 @@ public sealed class HangingPluginTests(ImpatientWorker connect) : IClassFixture<
     {
         CountingSource.Faults["hangs-0"] = CountingSource.Hangs;
         await connect.CreateAsync("hangs", ("connector.class", Source), ("topic", "hangs"), ("count", "3"));
-        await connect.WaitForStateAsync("hangs", "RUNNING");
+        await CountingSource.Hanging.FirstAsync(name => name == "hangs-0");
         CountingSource.Faults.TryRemove("hangs-0", out _);
 
         await connect.DoAsync("POST", "/connectors/hangs/restart?includeTasks=true");
@@ -33,11 +33,12 @@ public sealed class HangingPluginTests(ImpatientWorker connect) : IClassFixture<
     {
         CountingSource.Faults["stuck"] = CountingSource.Hangs;
         await connect.CreateAsync("stuck", ("connector.class", Source), ("topic", "stuck"), ("count", "2"));
+        await CountingSource.Hanging.FirstAsync(name => name == "stuck");
         CountingSource.Faults.TryRemove("stuck", out _);
 
         await connect.DoAsync("POST", "/connectors/stuck/restart");
 
-        await connect.WaitForStateAsync("stuck", "RUNNING");
+        await connect.WhenStateAsync("stuck", "RUNNING");
         await connect.ReadAsync("stuck", 2);
     }
 }

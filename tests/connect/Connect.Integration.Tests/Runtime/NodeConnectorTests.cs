@@ -1,89 +1,72 @@
 using System.Net.Http.Json;
+using System.Text.Json;
+using Milena.Client;
+using Milena.Connect.Modules;
+using Milena.Data.Modules;
+using Milena.Host;
 using Milena.Support;
+using Milena.Support.Nodes;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
 [Trait("Set", "Full")]
 public sealed class NodeConnectorTests : IDisposable
 {
+    private static readonly string[] Arguments =
+    [
+        "--connect-listen", "127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1",
+        "--set", "connect.offset.flush.interval.ms=100",
+        "--set", $"connect.consumer.session.timeout.ms={ConnectInTest.SessionTimeout.TotalMilliseconds}",
+        "--set", "connect.value.converter=org.apache.kafka.connect.storage.StringConverter",
+    ];
+
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-connect-").FullName;
+    private readonly HttpClient _http = new() { Timeout = Wait.Timeout };
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose()
+    {
+        _http.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
 
-    /// <remarks>The process is killed in between: the lines that were written before it are not written again.</remarks>
     [Fact]
-    public async Task Lines_of_a_file_go_through_a_topic_into_another_file_also_after_the_node_was_killed()
+    public async Task Lines_of_a_file_go_through_a_topic_into_another_file_once_also_after_the_node_was_killed()
     {
         var (from, to) = (Path.Combine(_folder, "from.txt"), Path.Combine(_folder, "to.txt"));
-        await File.WriteAllLinesAsync(from, ["1", "2"]);
-        string[] options = ["--connect-listen", $"127.0.0.1:{FreePorts.One()}", "--set", "group.initial.rebalance.delay.ms=0"];
-        using var node = new NodeProcess();
-        node.Start(options);
-        using var http = new HttpClient { BaseAddress = new Uri($"http://{options[1]}") };
-        const string Text = "org.apache.kafka.connect.storage.StringConverter";
-        await CreateAsync(
-            http,
-            "in",
-            new
-            {
-                name = "in",
-                config = new Dictionary<string, object>
-                {
-                    ["connector.class"] = "FileStreamSource",
-                    ["file"] = from,
-                    ["topic"] = "lines",
-                    ["value.converter"] = Text
-                }
-            });
-        await CreateAsync(
-            http,
-            "out",
-            new
-            {
-                name = "out",
-                config = new Dictionary<string, object>
-                {
-                    ["connector.class"] = "FileStreamSink",
-                    ["file"] = to,
-                    ["topics"] = "lines",
-                    ["value.converter"] = Text
-                }
-            });
-        await WaitForAsync(to, ["1", "2"]);
-        // What has arrived is noted when a connector stops; otherwise once a minute.
-        foreach (var connector in new[] { "in", "out" })
+        await File.WriteAllTextAsync(from, "1\n2\n");
+        await using var cluster = await InProcessCluster.StartedAsync([new SchemasModule(), new ConnectModule("Files")], nodes: 1, Arguments);
+        await PutAsync(cluster[1], "in/config", new() { ["connector.class"] = "FileStreamSource", ["file"] = from, ["topic"] = "lines" });
+        await PutAsync(cluster[1], "out/config", new() { ["connector.class"] = "FileStreamSink", ["file"] = to, ["topics"] = "lines" });
+        await WhenCommittedAsync(cluster[1], "in", "position", 4);
+        await WhenCommittedAsync(cluster[1], "out", "kafka_offset", 2);
+
+        // The next task of the sink would wait for the session of a killed one.
+        await PutAsync(cluster[1], "out/stop");
+        await using (var client = cluster[1].CreateClient())
         {
-            using var stopped = await http.PutAsync(new Uri($"/connectors/{connector}/stop", UriKind.Relative), null);
-            stopped.EnsureSuccessStatusCode();
-            await WaitForOffsetsAsync(http, connector);
+            await Wait.WhenAsync(cluster.NextChange, async () => (await client.Admin.DescribeGroupAsync("connect-out")).Members.Count == 0);
         }
 
-        node.Kill();
-        node.Start(options);
-        await File.AppendAllLinesAsync(from, ["3"]);
-        foreach (var connector in new[] { "in", "out" })
-        {
-            using var resumed = await http.PutAsync(new Uri($"/connectors/{connector}/resume", UriKind.Relative), null);
-            resumed.EnsureSuccessStatusCode();
-        }
+        await cluster[1].KillAsync();
+        await cluster.StopAsync(1);
+        await File.AppendAllTextAsync(from, "3\n");
+        await cluster.StartAsync(1, more: Arguments);
+        await PutAsync(cluster[1], "out/resume");
 
-        await WaitForAsync(to, ["1", "2", "3"]);
+        await WhenCommittedAsync(cluster[1], "out", "kafka_offset", 3);
+        Assert.Equal(["1", "2", "3"], await File.ReadAllLinesAsync(to));
     }
 
-    private static async Task CreateAsync(HttpClient http, string name, object body)
+    private static Uri UrlOf(MilenaNode node, string path) => new(node.AddressOf(ConnectModule.Port)!, $"/connectors/{path}");
+
+    private async Task PutAsync(MilenaNode node, string path, Dictionary<string, string>? body = null)
     {
-        using var created = await http.PostAsJsonAsync(new Uri("/connectors", UriKind.Relative), body);
-        Assert.True(created.IsSuccessStatusCode, $"{name}: {await created.Content.ReadAsStringAsync()}");
+        using var response = await _http.PutAsJsonAsync(UrlOf(node, path), body);
+        Assert.True(response.IsSuccessStatusCode, $"{path}: {await response.Content.ReadAsStringAsync()}");
     }
 
-    private static Task WaitForOffsetsAsync(HttpClient http, string connector) =>
-        Wait.UntilAsync(
-            async () => await http.GetStringAsync(new Uri($"/connectors/{connector}/offsets", UriKind.Relative)),
-            offsets => !offsets.Contains("[]", StringComparison.Ordinal),
-            offsets => $"{connector} has {offsets}");
-
-    private static Task WaitForAsync(string file, string[] lines) =>
-        Wait.UntilAsync(
-            async () => File.Exists(file) ? await File.ReadAllTextAsync(file) : "",
-            text => text == string.Concat(lines.Select(line => line + "\n")));
+    private Task<JsonElement> WhenCommittedAsync(MilenaNode node, string connector, string key, long offset) => Wait.WhenAsync(
+        node.Context.Get<ConnectService>().Server!.NextCommit,
+        () => _http.GetFromJsonAsync<JsonElement>(UrlOf(node, $"{connector}/offsets")),
+        body => body.GetProperty("offsets").EnumerateArray().Any(partition => partition.GetProperty("offset").GetProperty(key).GetInt64() >= offset));
 }

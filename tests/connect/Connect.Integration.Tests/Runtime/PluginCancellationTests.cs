@@ -1,4 +1,5 @@
 using Milena.Connect.Api;
+using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
@@ -8,20 +9,19 @@ public sealed class PluginCancellationTests(ConnectInTest connect) : IClassFixtu
     public async Task A_plug_in_that_fails_when_it_is_cancelled_begins_anew_all_the_same()
     {
         await connect.CreateAsync("objects", ("connector.class", typeof(ObjectingSource).FullName!));
-        await connect.WaitForStateAsync("objects", "RUNNING");
+        await connect.WhenStateAsync("objects", "RUNNING");
 
         await connect.DoAsync("POST", "/connectors/objects/restart?includeTasks=true");
 
-        await connect.WaitForAsync("/connectors/objects/status", _ => ObjectingSource.Starts == 2);
+        await ObjectingSource.Starts.WhenCountAsync(2);
     }
 }
 
 /// <summary>Has nothing to give. What it does when it is cancelled fails, such as closing a connection that is closed.</summary>
 public sealed class ObjectingSource : SourceConnector
 {
-    private static int _starts;
-
-    public static int Starts => _starts;
+    /// <summary>The connector of each task that has started.</summary>
+    public static Recorded<string> Starts { get; } = [];
 
     public override ConfigDefinition Config { get; } = [];
 
@@ -36,7 +36,7 @@ public sealed class ObjectingSource : SourceConnector
     {
         public override Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
         {
-            Interlocked.Increment(ref _starts);
+            Starts.Add(context.ConnectorName);
             cancellation.Register(() => throw new InvalidOperationException("The connection is closed."));
             return Task.CompletedTask;
         }

@@ -37,7 +37,7 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
         const string Reference = "${env:PATH}";
         var created = await connect.CreateAsync(
             "secret", ("connector.class", Source), ("topic", "secret"), ("secret", Reference), ("plain", Reference));
-        await connect.WaitForStateAsync("secret", "RUNNING");
+        await connect.WhenStateAsync("secret", "RUNNING");
 
         var answers = new[]
         {
@@ -56,18 +56,18 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
     public async Task A_restart_answers_as_its_parameters_want()
     {
         await connect.CreateAsync("anew", ("connector.class", Source), ("topic", "anew"));
-        await connect.WaitForStateAsync("anew", "RUNNING");
+        await connect.WhenStateAsync("anew", "RUNNING");
 
         Assert.Equal(HttpStatusCode.NoContent, (await connect.SendAsync("POST", "/connectors/anew/restart")).Status);
-        await connect.WaitForStateAsync("anew", "RUNNING");
+        await connect.WhenStateAsync("anew", "RUNNING");
         var (status, body) = await connect.SendAsync("POST", "/connectors/anew/restart?includeTasks=true");
         Assert.Equal(HttpStatusCode.Accepted, status);
         Assert.Equal(
             ("RESTARTING", "RESTARTING"),
             (ConnectInTest.StateOf(body.GetProperty("connector")), ConnectInTest.StateOf(body.GetProperty("tasks")[0])));
-        await connect.WaitForStateAsync("anew", "RUNNING");
+        await connect.WhenStateAsync("anew", "RUNNING");
         Assert.Equal(HttpStatusCode.NoContent, (await connect.SendAsync("POST", "/connectors/anew/tasks/0/restart")).Status);
-        await connect.WaitForStateAsync("anew", "RUNNING");
+        await connect.WhenStateAsync("anew", "RUNNING");
     }
 
     [Fact]
@@ -77,13 +77,13 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
         await slow.InitializeAsync();
         Plugins.CountingSource.Faults["failed-1"] = "It is broken.";
         await slow.CreateAsync("failed", ("connector.class", Source), ("topic", "failed"), ("tasks.max", "2"));
-        await slow.WaitForAsync("/connectors/failed/status", status => StatesOf(status) == "RUNNING RUNNING FAILED");
+        await slow.WhenStatusAsync("failed", status => StatesOf(status) == "RUNNING RUNNING FAILED");
         Plugins.CountingSource.Faults.TryRemove("failed-1", out _);
 
         var answer = await slow.DoAsync("POST", "/connectors/failed/restart?includeTasks=true&onlyFailed=true");
 
         Assert.Equal("RUNNING RUNNING RESTARTING", StatesOf(answer));
-        await slow.WaitForStateAsync("failed", "RUNNING", tasks: 2);
+        await slow.WhenStateAsync("failed", "RUNNING", tasks: 2);
 
         static string StatesOf(JsonElement status) =>
             string.Join(' ', status.GetProperty("tasks").EnumerateArray().Prepend(status.GetProperty("connector")).Select(ConnectInTest.StateOf));
@@ -94,7 +94,7 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
     {
         await connect.CreateAsync("classy", ("connector.class", "CountingSource"), ("topic", "classy"));
 
-        var tasks = await connect.WaitForAsync("/connectors/classy/tasks", all => all.GetArrayLength() == 1);
+        var tasks = await connect.WhenDividedAsync("classy");
 
         Assert.Equal($"{Source}Task", tasks[0].GetProperty("config").GetProperty("task.class").GetString());
     }

@@ -32,15 +32,10 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         Assert.Equal(new RecordOrigin("orders", 0, 0), records[0].Origin);
         Assert.Equal(1_700_000_000_000, records[0].Timestamp!.Value.ToUnixTimeMilliseconds());
         Assert.True(records[1].IsTombstone);
-        var offsets = await connect.WaitForAsync(
-            "/connectors/orders-sink/offsets",
-            offsets =>
-                offsets.GetProperty("offsets").GetArrayLength() == 1
-                    && offsets.GetProperty("offsets")[0].GetProperty("offset").GetProperty("kafka_offset").GetInt64() == 2);
+        var offsets = await connect.WhenCommittedAsync("orders-sink", 2);
         Assert.Equal("orders", offsets.GetProperty("offsets")[0].GetProperty("partition").GetProperty("kafka_topic").GetString());
         Assert.Equal(2, (await connect.Client.Admin.ListGroupOffsetsAsync("connect-orders-sink"))[new TopicPartition("orders", 0)].Offset);
-        await connect.WaitForAsync(
-            "/connectors/orders-sink/topics", topics => topics.GetProperty("orders-sink").GetProperty("topics").GetArrayLength() == 1);
+        await connect.WhenTopicIsListedAsync("orders-sink", "orders");
     }
 
     [Fact]
@@ -60,7 +55,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         };
         await connect.CreateAsync(
             "tries", ("connector.class", Sink), ("topics.regex", "tw."), ("tasks.max", "2"), ("errors.retry.delay.max.ms", "100"));
-        await connect.WaitForStateAsync("tries", "RUNNING", tasks: 2);
+        await connect.WhenStateAsync("tries", "RUNNING", tasks: 2);
         await connect.Client.SendAsync("two", "1", "0", partition: 0);
         await connect.Client.SendAsync("two", "2", "1", partition: 1);
 
@@ -68,7 +63,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
 
         Assert.Equal([0L, 1L], kept.Select(record => (long)record.Value!).Order());
         Assert.Equal(3, tries.Count);
-        await connect.WaitForStateAsync("tries", "RUNNING", tasks: 2);
+        await connect.WhenStateAsync("tries", "RUNNING", tasks: 2);
     }
 
     [Fact]
@@ -148,7 +143,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         await connect.CreateAsync("calm-sink", ("connector.class", Sink), ("topics", "calm"));
         await KeptAsync("calm-sink", 1);
         await connect.DoAsync("PUT", "/connectors/calm-sink/pause");
-        await connect.WaitForStateAsync("calm-sink", "PAUSED");
+        await connect.WhenStateAsync("calm-sink", "PAUSED");
 
         await connect.Client.SendAsync("calm", "2", "2");
         await connect.DoAsync("PUT", "/connectors/calm-sink/resume");
@@ -167,8 +162,9 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
 
         await connect.CreateAsync("back-sink", ("connector.class", Sink), ("topics", "back"));
         await KeptAsync("back-sink", 5);
+        await connect.WhenStateAsync("back-sink", "RUNNING");
         await connect.DoAsync("PUT", "/connectors/back-sink/stop");
-        await connect.WaitForStateAsync("back-sink", "STOPPED", tasks: 0);
+        await connect.WhenStateAsync("back-sink", "STOPPED", tasks: 0);
         var unknown = await connect.SendAsync(
             "PATCH",
             "/connectors/back-sink/offsets",
@@ -215,7 +211,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         var failures = 0;
         KeepingSink.FlushHooks["flush-sink"] = () =>
         {
-            if (!KeepingSink.RecordsOf("flush-sink").IsEmpty && failures++ == 0)
+            if (KeepingSink.RecordsOf("flush-sink").Count > 0 && failures++ == 0)
             {
                 throw new RetriableException("The disk is full.");
             }
@@ -225,8 +221,8 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         await connect.CreateAsync("flush-sink", ("connector.class", Sink), ("topics", "flush"));
 
         Assert.Equal([1L, 2L, 1L, 2L], (await KeptAsync("flush-sink", 4)).Select(record => record.Value));
-        await connect.WaitForAsync("/connectors/flush-sink/offsets", offsets => offsets.GetProperty("offsets").GetArrayLength() == 1);
-        await connect.WaitForStateAsync("flush-sink", "RUNNING");
+        await connect.WhenCommittedAsync("flush-sink", 2);
+        await connect.WhenStateAsync("flush-sink", "RUNNING");
     }
 
     /// <remarks>The sink has dropped what it kept. Asked once more while its task ends, it has nothing against a commit.</remarks>
@@ -236,7 +232,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         var faults = 1;
         KeepingSink.FlushHooks["drops"] = () =>
         {
-            if (!KeepingSink.RecordsOf("drops").IsEmpty && Interlocked.Decrement(ref faults) == 0)
+            if (KeepingSink.RecordsOf("drops").Count > 0 && Interlocked.Decrement(ref faults) == 0)
             {
                 throw new InvalidOperationException("The disk is full.");
             }
@@ -289,14 +285,33 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
             ("topics", "lost"),
             ("errors.tolerance", "all"),
             ("errors.deadletterqueue.topic.name", "small-letters"));
-        await connect.WaitForAsync(
-            "/connectors/lost-letters/status",
+        await connect.WhenStatusAsync(
+            "lost-letters",
             status => status.GetProperty("tasks").EnumerateArray().Any(task => ConnectInTest.StateOf(task) == "FAILED"));
 
         await connect.DoAsync("PUT", "/connectors/lost-letters/stop");
-        await connect.WaitForStateAsync("lost-letters", "STOPPED", tasks: 0);
+        await connect.WhenStateAsync("lost-letters", "STOPPED", tasks: 0);
 
         Assert.Empty((await connect.DoAsync("GET", "/connectors/lost-letters/offsets")).GetProperty("offsets").EnumerateArray());
+    }
+
+    [Fact]
+    public async Task The_offsets_of_a_stopped_sink_include_its_last_commit()
+    {
+        var ending = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var putting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        KeepingSink.Hooks["lingers"] = (_, records) => new ValueTask(records.Count > 0 && putting.TrySetResult() ? ending.Task : Task.CompletedTask);
+        await connect.Client.SendAsync("lingering", "1", "1");
+        await connect.CreateAsync("lingers", ("connector.class", Sink), ("topics", "lingering"));
+        await connect.WhenStateAsync("lingers", "RUNNING");
+        await putting.Task.InTime();
+        await connect.DoAsync("PUT", "/connectors/lingers/stop");
+
+        var offsets = connect.DoAsync("GET", "/connectors/lingers/offsets");
+        await connect.WhenStateAsync("lingers", "STOPPED", tasks: 0);
+        ending.SetResult();
+
+        Assert.Equal(1, ConnectInTest.OffsetOf(await offsets));
     }
 
     private static string? HeaderOf(ConsumedRecord<string, string> record, string name) =>
@@ -306,7 +321,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     {
         try
         {
-            await KeepingSink.WhenKeptAsync(connector, count).InTime();
+            await KeepingSink.RecordsOf(connector).WhenCountAsync(count);
         }
         catch (TimeoutException)
         {

@@ -28,13 +28,11 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
         Assert.All(records, record => Assert.Equal("\"count-0\"", record.Key));
         Assert.Equal("9", Encoding.UTF8.GetString(Assert.Single(records[2].Headers).Value!));
         Assert.Equal(1_700_000_000_003, records[2].Timestamp.ToUnixTimeMilliseconds());
-        var status = await connect.WaitForStateAsync("count", "RUNNING");
+        var status = await connect.WhenStateAsync("count", "RUNNING");
         Assert.Equal(connect.Worker.Address.Authority, status.GetProperty("tasks")[0].GetProperty("worker_id").GetString());
         Assert.Equal("It begins after 0.", status.GetProperty("tasks")[0].GetProperty("notes").GetProperty("start").GetString());
-        await connect.WaitForAsync("/connectors/count/offsets", _ => CountingSource.Stored.GetValueOrDefault("count-0") == 50);
-        await connect.WaitForAsync(
-            "/connectors/count/topics",
-            topics => topics.GetProperty("count").GetProperty("topics").EnumerateArray().Any(topic => topic.GetString() == "numbers"));
+        await CountingSource.WhenStoredAsync("count-0", 50);
+        await connect.WhenTopicIsListedAsync("count", "numbers");
     }
 
     [Fact]
@@ -73,21 +71,21 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
     public async Task A_paused_source_rests_and_a_stopped_one_has_no_tasks()
     {
         await connect.CreateAsync("rests", ("connector.class", Source), ("topic", "rests"), ("count", "5"));
-        await connect.WaitForStateAsync("rests", "RUNNING");
+        await connect.WhenStateAsync("rests", "RUNNING");
         Assert.Equal(202, (int)(await connect.SendAsync("PUT", "/connectors/rests/pause")).Status);
-        await connect.WaitForStateAsync("rests", "PAUSED");
+        await connect.WhenStateAsync("rests", "PAUSED");
 
         // A change does not wake it.
         await connect.DoAsync("PUT", "/connectors/rests/config", $$"""{"connector.class":"{{Source}}","topic":"rests","count":"9"}""");
-        await connect.WaitForAsync("/connectors/rests/tasks", tasks => tasks.GetArrayLength() == 1);
-        await connect.WaitForStateAsync("rests", "PAUSED");
+        await connect.WhenDividedAsync("rests");
+        await connect.WhenStateAsync("rests", "PAUSED");
         Assert.Equal(202, (int)(await connect.SendAsync("PUT", "/connectors/rests/resume")).Status);
         await connect.ReadAsync("rests", 9);
 
         Assert.Equal(204, (int)(await connect.SendAsync("PUT", "/connectors/rests/stop")).Status);
-        await connect.WaitForStateAsync("rests", "STOPPED", tasks: 0);
+        await connect.WhenStateAsync("rests", "STOPPED", tasks: 0);
         await connect.DoAsync("PUT", "/connectors/rests/resume");
-        await connect.WaitForStateAsync("rests", "RUNNING");
+        await connect.WhenStateAsync("rests", "RUNNING");
     }
 
     [Fact]
@@ -96,15 +94,15 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
         CountingSource.Faults["half-1"] = "The second one is broken.";
         await connect.CreateAsync("half", ("connector.class", Source), ("topic", "half"), ("count", "5"), ("tasks.max", "2"));
 
-        var status = await connect.WaitForAsync(
-            "/connectors/half/status",
-            status => status.GetProperty("tasks") is var tasks && tasks.GetArrayLength() == 2 && ConnectInTest.StateOf(tasks[1]) == "FAILED");
+        var status = await connect.WhenStatusAsync(
+            "half",
+            status => status.GetProperty("tasks") is var tasks && tasks.GetArrayLength() == 2 && ConnectInTest.StateOf(tasks[1]) == "FAILED"
+                && ConnectInTest.StateOf(status.GetProperty("connector")) == "RUNNING");
 
-        Assert.Equal("RUNNING", ConnectInTest.StateOf(status.GetProperty("connector")));
         Assert.Contains("The second one is broken.", status.GetProperty("tasks")[1].GetProperty("trace").GetString(), StringComparison.Ordinal);
         Assert.All(await connect.ReadAsync("half", 5), record => Assert.Equal("\"half-0\"", record.Key));
         CountingSource.Faults.TryRemove("half-1", out _);
-        await connect.WaitForStateAsync("half", "RUNNING", tasks: 2);
+        await connect.WhenStateAsync("half", "RUNNING", tasks: 2);
         await connect.ReadAsync("half", 10);
     }
 
@@ -114,11 +112,12 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
         await connect.DoAsync("POST", "/connectors", $$$"""
             {"name":"moved","initial_state":"STOPPED","config":{"connector.class":"{{{Source}}}","topic":"moved","count":"5"}}
             """);
-        await connect.WaitForStateAsync("moved", "STOPPED", tasks: 0);
+        await connect.WhenStateAsync("moved", "STOPPED", tasks: 0);
         await connect.DoAsync("PATCH", "/connectors/moved/offsets", """{"offsets":[{"partition":{"task":0},"offset":{"number":3}}]}""");
         await connect.DoAsync("PUT", "/connectors/moved/resume");
         Assert.Equal(["4", "5"], (await connect.ReadAsync("moved", 2)).Select(record => record.Value));
-        await connect.WaitForAsync("/connectors/moved/offsets", offsets => NumberOf(offsets) == 5);
+        await connect.WhenCommittedAsync("moved", 5);
+        await connect.WhenStateAsync("moved", "RUNNING");
 
         await connect.DoAsync("PUT", "/connectors/moved/pause");
         var (status, body) = await connect.SendAsync("DELETE", "/connectors/moved/offsets");
@@ -126,7 +125,7 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
         Assert.Contains("STOPPED", body.GetProperty("message").GetString(), StringComparison.Ordinal);
 
         await connect.DoAsync("PUT", "/connectors/moved/stop");
-        await connect.WaitForStateAsync("moved", "STOPPED", tasks: 0);
+        await connect.WhenStateAsync("moved", "STOPPED", tasks: 0);
         await connect.DoAsync("DELETE", "/connectors/moved/offsets");
         Assert.Equal(0, (await connect.DoAsync("GET", "/connectors/moved/offsets")).GetProperty("offsets").GetArrayLength());
         await connect.DoAsync("PUT", "/connectors/moved/resume");
@@ -159,7 +158,7 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
         Assert.Equal(["2", "4", "6"], (await connect.ReadAsync("even", 3)).Select(record => record.Value));
         Assert.Equal(["1", "5"], (await connect.ReadAsync("odd", 2)).Select(record => record.Value));
         // Those that were left out count as arrived.
-        await connect.WaitForAsync("/connectors/changed/offsets", offsets => NumberOf(offsets) == 6);
+        await connect.WhenCommittedAsync("changed", 6);
     }
 
     [Fact]
@@ -171,15 +170,15 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
             ("transforms.no.value", "3"),
         ];
         await connect.CreateAsync("bad", settings);
-        var status = await connect.WaitForAsync(
-            "/connectors/bad/status",
+        var status = await connect.WhenStatusAsync(
+            "bad",
             status => status.GetProperty("tasks") is var tasks && tasks.GetArrayLength() == 1 && ConnectInTest.StateOf(tasks[0]) == "FAILED");
         Assert.Contains("3 is refused.", status.GetProperty("tasks")[0].GetProperty("trace").GetString(), StringComparison.Ordinal);
 
         await connect.DoAsync("PATCH", "/connectors/bad/config", """{"errors.tolerance":"all"}""");
 
         Assert.Equal(["1", "2", "4", "5"], (await connect.ReadAsync("bad", 4)).Select(record => record.Value));
-        await connect.WaitForAsync("/connectors/bad/offsets", offsets => NumberOf(offsets) == 5);
+        await connect.WhenCommittedAsync("bad", 5);
     }
 
     [Fact]
@@ -197,7 +196,7 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
             ("topic.creation.logs.cleanup.policy", "compact"),
             ("producer.override.compression.type", "zstd"));
         // Reading first would create the topic, too.
-        await connect.WaitForAsync("/connectors/creates/offsets", offsets => NumberOf(offsets) == 10);
+        await connect.WhenCommittedAsync("creates", 10);
 
         var topic = await connect.Client.Admin.DescribeTopicAsync("log-created");
 
@@ -221,21 +220,15 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
         await connect.CreateAsync("stops", ("connector.class", Source), ("topic", "stops"), ("count", "100000000"));
         for (var stop = 0; stop < Stops; stop++)
         {
-            await connect.WaitForStateAsync("stops", "RUNNING");
-            var before = CountingSource.Arrived.GetValueOrDefault("stops-0");
-            await connect.WaitForAsync("/connectors/stops/status", _ => CountingSource.Arrived.GetValueOrDefault("stops-0") > before);
+            await connect.WhenStateAsync("stops", "RUNNING");
+            await CountingSource.WhenArrivedAfterAsync("stops-0", CountingSource.Arrived.GetValueOrDefault("stops-0"));
             await connect.DoAsync("PUT", "/connectors/stops/stop");
-            await connect.WaitForStateAsync("stops", "STOPPED", tasks: 0);
+
+            var last = ConnectInTest.OffsetOf(await connect.DoAsync("GET", "/connectors/stops/offsets"));
+            Assert.Equal((await connect.Client.Admin.ListOffsetsAsync("stops", OffsetSpec.Latest))[0].Offset, last);
+            Assert.Equal(0, last % CountingSource.AtOnce);
             await connect.DoAsync("PUT", stop == Stops - 1 ? "/connectors/stops/stop" : "/connectors/stops/resume");
         }
-
-        // The status has no tasks as soon as the connector is stopped. Its task may still be storing its last offset then.
-        long? last = 0, sent = 0;
-        await Wait.UntilAsync(
-            async () => (last = NumberOf(await connect.DoAsync("GET", "/connectors/stops/offsets")))
-                == (sent = (await connect.Client.Admin.ListOffsetsAsync("stops", OffsetSpec.Latest)).Values.Sum(one => one.Offset)),
-            () => $"the offset, {last}, is the number of records, {sent}");
-        Assert.Equal(0, last % CountingSource.AtOnce);
     }
 
     [Fact]
@@ -259,12 +252,14 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
     public async Task Metrics_have_the_names_of_Kafkas()
     {
         var sums = new ConcurrentDictionary<string, long>();
+        var measured = new TestSignal();
         using var listener = new MeterListener { InstrumentPublished = (instrument, listener) => { if (instrument.Meter.Name == ConnectMetrics.Name) listener.EnableMeasurementEvents(instrument); } };
         listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) =>
         {
             if (tags.ToArray().Any(tag => tag is { Key: "connector", Value: "measured" }))
             {
                 sums.AddOrUpdate(instrument.Name, value, (_, sum) => sum + value);
+                measured.Notify();
             }
         });
         listener.Start();
@@ -278,9 +273,6 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
             ["kafka.connect.source-task.source-record-write-total"] = 10,
             ["kafka.connect.worker.task-startup-success-total"] = 1,
         };
-        await connect.WaitForAsync("/connectors/measured/status", _ => expected.All(one => sums.GetValueOrDefault(one.Key) == one.Value));
+        await measured.WhenAsync(() => expected.All(one => sums.GetValueOrDefault(one.Key) == one.Value));
     }
-
-    private static long NumberOf(JsonElement offsets) =>
-        offsets.GetProperty("offsets") is var all && all.GetArrayLength() == 1 ? all[0].GetProperty("offset").GetProperty("number").GetInt64() : -1;
 }

@@ -27,18 +27,18 @@ public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<Conn
 
         foreach (var name in names)
         {
-            var task = (await connect.WaitForAsync($"/connectors/{name}/status", IsRetrying)).GetProperty("tasks")[0];
+            var task = (await connect.WhenStatusAsync(name, IsRetrying)).GetProperty("tasks")[0];
             var retrying = task.GetProperty("retrying");
             Assert.Equal(("RUNNING", "The shop is closed."), (ConnectInTest.StateOf(task), retrying.GetProperty("reason").GetString()));
             Assert.InRange(retrying.GetProperty("since").GetInt64(), began, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
             KeepingSink.Hooks.TryRemove(name, out _);
         }
 
-        await connect.WaitForAsync("/connectors/asks/status", status => !IsRetrying(status));
+        await connect.WhenStatusAsync("asks", status => !IsRetrying(status));
         // The next run cannot end a trouble that it does not know.
         await connect.DoAsync("POST", "/connectors/tells/restart?includeTasks=true");
-        await connect.WaitForAsync(
-            "/connectors/tells/status",
+        await connect.WhenStatusAsync(
+            "tells",
             status => status.GetProperty("tasks")[0] is var task
                 && ConnectInTest.StateOf(task) == "RUNNING" && !IsRetrying(status) && !task.TryGetProperty("notes", out _));
     }
@@ -48,12 +48,12 @@ public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<Conn
     {
         await connect.Client.SendAsync<string, string>("no-numbers", null, "one");
         await connect.CreateAsync(
-            "drops",
+            "skips",
             ("connector.class", typeof(KeepingSink).FullName!),
             ("topics", "no-numbers"),
             ("value.converter", "org.apache.kafka.connect.converters.LongConverter"),
             ("errors.tolerance", "all"));
-        await connect.WaitForAsync("/connectors/drops/status", status => $"{status}".Contains(": 1 or more", StringComparison.Ordinal));
+        await connect.WhenStatusAsync("skips", status => $"{status}".Contains(": 1 or more", StringComparison.Ordinal));
     }
 
     private static bool IsRetrying(JsonElement status) =>

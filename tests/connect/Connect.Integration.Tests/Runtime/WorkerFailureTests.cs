@@ -28,7 +28,7 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
         (string, string)[] sink = [("connector.class", "KeepingSink"), ("topics", "taken"), ("errors.deadletterqueue.topic.name", "dead")];
         await connect.CreateAsync("hungry-sink", [.. sink, .. Tolerant]);
 
-        await connect.WaitForAsync("/connectors/hungry-sink/status", _ => KeepingSink.RecordsOf("hungry-sink").Any());
+        await KeepingSink.RecordsOf("hungry-sink").WhenCountAsync(1);
 
         Assert.Equal(1L, KeepingSink.RecordsOf("hungry-sink").First().Value);
     }
@@ -63,7 +63,7 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
 
         using var http = new HttpClient { Timeout = Wait.Timeout };
         Assert.Contains($"before-{failing}", await http.GetStringAsync(new Uri(worker.Address, "/connectors")), StringComparison.Ordinal);
-        Assert.Contains($"and tries again: No {failing}", connect.Logs, StringComparison.Ordinal);
+        await connect.WhenLoggedAsync($"and tries again: No {failing}");
         await connect.StopWorkerAsync(worker);
 
         void FailOnce(ApiKey key, IRequestMessage request)

@@ -5,8 +5,8 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 
-[Trait("Set", "Full")]
-public sealed class RecordComparisonTests(TwoWorkers workers) : IClassFixture<TwoWorkers>
+/// <summary>Runs the connectors, transforms and converters of <c>pipelines.jsonl</c> on both workers.</summary>
+internal static class RecordComparison
 {
     /// <summary>They name lines of a program, or say in other words what is wrong.</summary>
     private static readonly string[] Own =
@@ -14,16 +14,13 @@ public sealed class RecordComparisonTests(TwoWorkers workers) : IClassFixture<Tw
         "__connect.errors.exception.stacktrace", "__connect.errors.exception.message", "__connect.errors.exception.class.name"
     ];
 
-    [SkippableFact]
-    public async Task Connectors_transforms_and_converters_write_what_those_of_Kafka_write()
+    public static async Task<List<string>> FindDifferencesAsync(TwoWorkers workers)
     {
-        Skip.If(KafkaWorker.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
         var pipelines = RestCalls.Read("pipelines.jsonl").Select(line => JsonNode.Parse(line)!).ToList();
         var results = await Task.WhenAll(
             new[] { workers.Kafka, workers.Milena }.Select(worker => RunAsync(worker.Broker, worker.Folder, worker.Calls, pipelines)));
-        var differences = results[0].Zip(results[1]).Where(pair => pair.First != pair.Second)
+        return results[0].Zip(results[1]).Where(pair => pair.First != pair.Second)
             .Select(pair => $"Kafka's worker:\n{pair.First}\nMilena's:\n{pair.Second}").ToList();
-        Assert.True(differences.Count == 0, string.Join('\n', differences));
     }
 
     /// <returns>What each pipeline has written.</returns>

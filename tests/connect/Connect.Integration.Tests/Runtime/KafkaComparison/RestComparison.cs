@@ -3,21 +3,19 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 
-[Trait("Set", "Full")]
-public sealed class RestComparisonTests(TwoWorkers workers) : IClassFixture<TwoWorkers>
+/// <summary>Sends the calls of <c>calls.txt</c> to both workers.</summary>
+internal static class RestComparison
 {
     /// <summary>They belong to the worker and not to its interface.</summary>
     private static readonly HashSet<string> Own = ["version", "trace", "worker_id", "notes"];
 
-    [SkippableFact]
-    public async Task Each_call_is_answered_as_by_Kafkas_worker()
+    public static async Task<List<string>> FindDifferencesAsync(TwoWorkers workers)
     {
-        Skip.If(KafkaWorker.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
         var differences = new List<string>();
         foreach (var line in RestCalls.Read("calls.txt"))
         {
-            // Both workers show a change of a connector's topics only when they have read it back from their topic of statuses.
-            var mayLag = line.EndsWith("/topics", StringComparison.Ordinal) && line.Contains(" GET ", StringComparison.Ordinal);
+            // Both workers carry out changes in the background, and show them only when they have read them back from their topics.
+            var mayLag = line.Contains(" GET /connectors", StringComparison.Ordinal);
             var difference = await Wait.UntilAsync(() => DifferenceAsync(line), found => found is null || !mayLag, expected: line);
 
             if (difference is not null)
@@ -26,7 +24,7 @@ public sealed class RestComparisonTests(TwoWorkers workers) : IClassFixture<TwoW
             }
         }
 
-        Assert.True(differences.Count == 0, string.Join('\n', differences));
+        return differences;
 
         async Task<string?> DifferenceAsync(string line)
         {

@@ -1,4 +1,6 @@
-using Milena.Support;
+using Milena.Connect.Modules;
+using Milena.Data.Modules;
+using Milena.Support.Nodes;
 
 namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 
@@ -12,11 +14,16 @@ public sealed class TwoWorkers : IAsyncLifetime
         ["value.converter"] = "org.apache.kafka.connect.json.JsonConverter",
         ["value.converter.schemas.enable"] = "false",
         ["offset.flush.interval.ms"] = "1000",
+        ["session.timeout.ms"] = $"{ConnectInTest.SessionTimeout.TotalMilliseconds}",
+        ["consumer.session.timeout.ms"] = $"{ConnectInTest.SessionTimeout.TotalMilliseconds}",
+        ["task.shutdown.graceful.timeout.ms"] = "60000",
     };
 
+    private static readonly string[] BrokerArguments = ["--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1"];
+
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-two-workers-").FullName;
-    private NodeProcess? _kafkasBroker;
-    private NodeProcess? _milena;
+    private InProcessCluster? _kafkasBroker;
+    private InProcessCluster? _milena;
     private KafkaWorker? _kafka;
 
     internal (string Broker, string Folder, RestCalls Calls) Kafka { get; private set; }
@@ -30,29 +37,24 @@ public sealed class TwoWorkers : IAsyncLifetime
             return;
         }
 
-        _kafkasBroker = new NodeProcess().Start();
-        _kafka = new KafkaWorker(_kafkasBroker.Address, _folder, Settings);
-        var address = $"127.0.0.1:{FreePorts.One()}";
-        _milena = new NodeProcess()
-            .Start(["--connect-listen", address, .. Settings.SelectMany(one => new[] { "--set", $"connect.{one.Key}={one.Value}" })]);
-        Kafka = (_kafkasBroker.Address, FolderOf("kafka"), new RestCalls(_kafka.Address, FolderOf("kafka")));
-        Milena = (_milena.Address, FolderOf("milena"), new RestCalls(new Uri($"http://{address}"), FolderOf("milena")));
+        _kafkasBroker = await InProcessCluster.StartedAsync(nodes: 1, BrokerArguments);
+        _kafka = new KafkaWorker(_kafkasBroker.BootstrapServers, _folder, Settings);
+        Kafka = (_kafkasBroker.BootstrapServers, FolderOf("kafka"), new RestCalls(_kafka.Address, FolderOf("kafka")));
+        var settings = Settings.SelectMany(setting => new[] { "--set", $"connect.{setting.Key}={setting.Value}" });
+        _milena = await InProcessCluster.StartedAsync(
+            [new SchemasModule(), new ConnectModule("Files")], nodes: 1, [.. BrokerArguments, "--connect-listen", "127.0.0.1:0", .. settings]);
+        Milena = (_milena.BootstrapServers, FolderOf("milena"), new RestCalls(_milena[1].AddressOf(ConnectModule.Port)!, FolderOf("milena")));
         await Kafka.Calls.ReadyAsync();
     }
 
-    public Task DisposeAsync()
+    public async Task DisposeAsync()
     {
-        if (_kafka is not null)
-        {
-            Kafka.Calls.Dispose();
-            Milena.Calls.Dispose();
-        }
-
+        Kafka.Calls?.Dispose();
+        Milena.Calls?.Dispose();
         _kafka?.Dispose();
-        _kafkasBroker?.Dispose();
-        _milena?.Dispose();
+        await (_kafkasBroker?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (_milena?.DisposeAsync() ?? ValueTask.CompletedTask);
         Directory.Delete(_folder, recursive: true);
-        return Task.CompletedTask;
     }
 
     private string FolderOf(string worker)

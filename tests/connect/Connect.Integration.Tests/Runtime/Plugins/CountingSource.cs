@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Milena.Connect.Api;
 using Milena.Connect.Runtime;
+using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Plugins;
 
@@ -14,10 +15,15 @@ public sealed class CountingSource : SourceConnector
     /// <summary>The numbers of one batch.</summary>
     public const int AtOnce = 7;
 
+    private static readonly TestSignal Arrivals = new();
+
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
 
     /// <summary>Tasks that fail, by connector and index, with the reason; also connectors that hang, by name.</summary>
     public static ConcurrentDictionary<string, string> Faults { get; } = [];
+
+    /// <summary>The connectors and tasks that have begun to hang.</summary>
+    public static Recorded<string> Hanging { get; } = [];
 
     /// <summary>Called before each poll of a task, by connector and index.</summary>
     public static ConcurrentDictionary<string, Action> PollHooks { get; } = [];
@@ -39,10 +45,16 @@ public sealed class CountingSource : SourceConnector
         new("secret", ConfigType.Password, "Not used.") { Default = "" },
     ];
 
+    /// <summary>Completes when a task knows that a number above this one has arrived.</summary>
+    public static Task WhenArrivedAfterAsync(string task, long number) => Arrivals.WhenAsync(() => Arrived.GetValueOrDefault(task) > number);
+
+    /// <summary>Completes when a task knows that its last offset is stored.</summary>
+    public static Task WhenStoredAsync(string task, long number) => Arrivals.WhenAsync(() => Stored.GetValueOrDefault(task) == number);
+
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        return Faults.GetValueOrDefault(context.ConnectorName) == Hangs ? Task.Delay(Timeout.Infinite, CancellationToken.None) : Task.CompletedTask;
+        return Faults.GetValueOrDefault(context.ConnectorName) == Hangs ? HangAsync(context.ConnectorName) : Task.CompletedTask;
     }
 
     /// <summary>As most connectors do, it copies its own settings.</summary>
@@ -54,6 +66,13 @@ public sealed class CountingSource : SourceConnector
             ]);
 
     public override SourceTask CreateTask() => new CountingTask();
+
+    /// <summary>Some plug-ins ignore their cancellation token.</summary>
+    private static Task HangAsync(string name)
+    {
+        Hanging.Add(name);
+        return Task.Delay(Timeout.Infinite, CancellationToken.None);
+    }
 
     private sealed class CountingTask : SourceTask
     {
@@ -78,8 +97,7 @@ public sealed class CountingSource : SourceConnector
             PollHooks.GetValueOrDefault(_name)?.Invoke();
             if (Faults.TryGetValue(_name, out var fault))
             {
-                // Some plug-ins wait without listening.
-                await (fault == Hangs ? Task.Delay(Timeout.Infinite, CancellationToken.None) : Task.CompletedTask);
+                await (fault == Hangs ? HangAsync(_name) : Task.CompletedTask);
                 throw new InvalidOperationException(fault);
             }
 
@@ -116,6 +134,7 @@ public sealed class CountingSource : SourceConnector
                 (record.IsOffsetAlone ? Stored : Arrived)[_name] = (long)record.SourceOffset["number"]!;
             }
 
+            Arrivals.Notify();
             return ValueTask.CompletedTask;
         }
     }

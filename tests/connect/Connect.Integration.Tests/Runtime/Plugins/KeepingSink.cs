@@ -1,13 +1,14 @@
 using System.Collections.Concurrent;
 using Milena.Connect.Api;
+using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Plugins;
 
 /// <summary>Keeps what it gets, by connector.</summary>
+/// <remarks>All test classes share its records and hooks, so no two tests may give their connectors the same name.</remarks>
 public sealed class KeepingSink : SinkConnector
 {
-    private static readonly ConcurrentDictionary<string, ConcurrentQueue<SinkRecord>> Kept = [];
-    private static TaskCompletionSource _nextPut = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static readonly ConcurrentDictionary<string, Recorded<SinkRecord>> Kept = [];
 
     /// <summary>Called before records are kept, by connector.</summary>
     public static ConcurrentDictionary<string, Func<ISinkTaskContext, IReadOnlyList<SinkRecord>, ValueTask>> Hooks { get; } = [];
@@ -20,17 +21,7 @@ public sealed class KeepingSink : SinkConnector
 
     public override ConfigDefinition Config { get; } = [];
 
-    public static ConcurrentQueue<SinkRecord> RecordsOf(string connector) => Kept.GetOrAdd(connector, _ => []);
-
-    /// <summary>Completes when the connector has kept this many records.</summary>
-    public static async Task WhenKeptAsync(string connector, int count)
-    {
-        // The task is read before the count, so that a put between the two is not missed.
-        for (var put = Volatile.Read(ref _nextPut).Task; RecordsOf(connector).Count < count; put = Volatile.Read(ref _nextPut).Task)
-        {
-            await put;
-        }
-    }
+    public static Recorded<SinkRecord> RecordsOf(string connector) => Kept.GetOrAdd(connector, _ => []);
 
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
         new([.. Enumerable.Range(0, max).Select(_ => new Dictionary<string, string?>())]);
@@ -62,10 +53,8 @@ public sealed class KeepingSink : SinkConnector
 
             foreach (var record in records)
             {
-                RecordsOf(_context.ConnectorName).Enqueue(record);
+                RecordsOf(_context.ConnectorName).Add(record);
             }
-
-            Interlocked.Exchange(ref _nextPut, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         }
 
         public override ValueTask FlushAsync(CancellationToken cancellation)

@@ -32,10 +32,9 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
             ("transaction.boundary", boundary),
             ("transaction.boundary.interval.ms", "100"));
         Assert.Equal(Numbers(1, 20), await ReadAsync(name, 20));
-        await connect.WaitForAsync($"/connectors/{name}/offsets", offsets => NumberOf(offsets) == 20);
-        await connect.WaitForAsync(
-            $"/connectors/{name}/status",
-            _ => CountingSource.Arrived.GetValueOrDefault($"{name}-0") == 20 && CountingSource.Stored.GetValueOrDefault($"{name}-0") == 20);
+        await connect.WhenCommittedAsync(name, 20);
+        await CountingSource.WhenStoredAsync($"{name}-0", 20);
+        Assert.Equal(20, CountingSource.Arrived[$"{name}-0"]);
     }
 
     [Fact]
@@ -49,7 +48,7 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
             ("transaction.boundary", "connector"),
             ("exactly.once.support", "required"));
         Assert.Equal([.. Numbers(1, 5), .. Numbers(11, 15)], await ReadAsync("fives", 10));
-        await connect.WaitForAsync("/connectors/fives/offsets", offsets => NumberOf(offsets) == 15);
+        Assert.Equal(15, ConnectInTest.OffsetOf(await connect.WhenCommittedAsync("fives", 15)));
 
         // What it has not ended is dropped with the task, and read again.
         await connect.DoAsync(
@@ -71,11 +70,11 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
 
         // It goes on where the topic of the workers says.
         Assert.Equal(Numbers(1, 9), await ReadAsync("alone", 9));
-        await connect.WaitForAsync("/connectors/alone/offsets", offsets => NumberOf(offsets) == 9);
+        await connect.WhenCommittedAsync("alone", 9);
         Assert.Equal("compact", (await connect.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("alone-offsets")))["cleanup.policy"].Value);
 
         await connect.DoAsync("PUT", "/connectors/alone/stop");
-        await connect.WaitForStateAsync("alone", "STOPPED", tasks: 0);
+        await connect.WhenStateAsync("alone", "STOPPED", tasks: 0);
         await connect.DoAsync("DELETE", "/connectors/alone/offsets");
         Assert.Equal(0, (await connect.DoAsync("GET", "/connectors/alone/offsets")).GetProperty("offsets").GetArrayLength());
     }
@@ -98,8 +97,8 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
         await ReadAsync("split", 10);
         // Behind its numbers, each stores an offset in one more transaction. Fenced within that, it would begin anew, and take its id back from the
         // zombie.
-        await connect.WaitForAsync(
-            "/connectors/split/status", _ => new[] { "split-0", "split-1" }.All(task => CountingSource.Stored.GetValueOrDefault(task) == 5));
+        await CountingSource.WhenStoredAsync("split-0", 5);
+        await CountingSource.WhenStoredAsync("split-1", 5);
 
         // As a task of a worker that the others take for dead.
         await using var zombie = connect.Client.CreateProducer(new ProducerOptions { TransactionalId = "connect-cluster-split-1" });
@@ -141,9 +140,6 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
     }
 
     private static IEnumerable<string?> Numbers(int first, int last) => Enumerable.Range(first, last - first + 1).Select(number => $"{number}");
-
-    private static long NumberOf(JsonElement offsets) =>
-        offsets.GetProperty("offsets") is var all && all.GetArrayLength() > 0 ? all[0].GetProperty("offset").GetProperty("number").GetInt64() : 0;
 
     private async Task<IEnumerable<string?>> ReadAsync(string topic, int count) =>
         (await connect.ReadAsync(topic, count, readCommitted: true)).Select(record => record.Value);

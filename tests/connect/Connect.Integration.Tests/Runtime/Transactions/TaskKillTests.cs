@@ -139,7 +139,7 @@ public sealed class TaskKillTests : IAsyncLifetime
             new TaskSetup(Connector, 0, config.Settings, config.Tasks[0], parts) { Version = config.TasksVersion });
         Assert.IsType<ExactlyOnceRunner>(task);
         var running = task.RunAsync(() => { }, stopping.Token);
-        await Wait.UntilAsync(async () => running.IsCompleted || await StoredAsync() >= count);
+        await Wait.WhenAsync(() => Task.WhenAny(running, _store.NextCommit()), async () => running.IsCompleted || await StoredAsync() >= count);
         await stopping.CancelAsync();
         try
         {
