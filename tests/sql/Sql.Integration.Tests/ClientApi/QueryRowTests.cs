@@ -110,7 +110,7 @@ public sealed class QueryRowTests
             context.RequestAborted.Register(hasEnded.SetResult);
             await hasEnded.Task;
         });
-        using var sql = new SqlClient(server.Address);
+        using var sql = new SqlClient(server.Address) { CloseTimeout = Wait.Timeout };
         using var stop = new CancellationTokenSource();
         var read = async () =>
         {

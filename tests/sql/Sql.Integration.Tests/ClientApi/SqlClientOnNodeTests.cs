@@ -2,23 +2,34 @@ using Milena.Cli.Sql;
 using Milena.Cli.Sql.Migrations;
 using Milena.Client.Sql;
 using Milena.Commands;
-using Milena.Host.Commands;
+using Milena.Data.Modules;
+using Milena.Sql.Integration.Tests.ServerApi;
+using Milena.Sql.Modules;
 using Milena.Support;
+using Milena.Support.Nodes;
 
 namespace Milena.Sql.Integration.Tests.ClientApi;
 
-/// <summary>The whole way, to a node that runs as a program.</summary>
+/// <summary>The whole way, to a node with the role <c>sql</c>.</summary>
 [Trait("Set", "Full")]
-public sealed class SqlClientOnNodeTests : IDisposable
+public sealed class SqlClientOnNodeTests : IAsyncLifetime
 {
-    private readonly NodeProcess _node = new();
-    private readonly string _server = $"127.0.0.1:{FreePorts.One()}";
+    private InProcessCluster _cluster = null!;
+    private string _server = "";
 
     /// <summary>The first statement waits for the server's start, up to the response timeout.</summary>
-    public SqlClientOnNodeTests() =>
-        _node.Start("--sql-listen", _server, "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}");
+    public async Task InitializeAsync()
+    {
+        string[] arguments = ["--sql-listen", "127.0.0.1:0", "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}"];
+        _cluster = await InProcessCluster.StartedAsync([new SchemasModule(), new SqlModule()], nodes: 1, [.. BrokerFixture.Arguments, .. arguments]);
+        _server = _cluster[1].AddressOf(SqlModule.Port)!.Authority;
+    }
 
-    public void Dispose() => _node.Dispose();
+    public async Task DisposeAsync()
+    {
+        await _cluster[1].KillAsync();
+        await _cluster.DisposeAsync();
+    }
 
     [Fact]
     public async Task Rows_go_into_a_stream_and_come_out_of_it()

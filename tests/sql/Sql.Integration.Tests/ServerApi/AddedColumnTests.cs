@@ -1,12 +1,14 @@
 using Milena.Client;
-using Milena.Testing;
+using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>A source gets a column, and the query that groups it is replaced while rows are on the way to their groups.</summary>
-public sealed class AddedColumnTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class AddedColumnTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
-    private const string Sums = "CREATE OR REPLACE TABLE sums WITH (KAFKA_TOPIC='added_sums') AS SELECT colour, SUM(n) AS total FROM parts";
+    /// <summary>The test reads the repartition topic at its end, so the query must not purge it.</summary>
+    private const string Sums = "SET 'repartition.purge.interval.ms' = '3600000';"
+        + "CREATE OR REPLACE TABLE sums WITH (KAFKA_TOPIC='added_sums') AS SELECT colour, SUM(n) AS total FROM parts";
     private const string Repartition = "_confluent-ksql-added_query_CTAS_SUMS_1-Aggregate-GroupBy-repartition";
 
     /// <summary>RED as a key within the query, and the row (RED, 5) without its time, partition and offset. All versions write these bytes.</summary>
@@ -16,14 +18,14 @@ public sealed class AddedColumnTests(MilenaFixture milena) : IClassFixture<Milen
     [Fact]
     public async Task The_new_query_reads_the_rows_of_the_old_one_and_writes_rows_that_the_old_one_reads()
     {
-        await using (var sql = await SqlInTest.StartAsync(milena.Broker, "added_"))
+        await using (var sql = await SqlInTest.StartAsync(broker, "added_"))
         {
             await sql.RunAsync($"""
                 CREATE STREAM parts (colour STRING, n INT) WITH (KAFKA_TOPIC='added_parts', VALUE_FORMAT='JSON', PARTITIONS=1);
                 {Sums} GROUP BY colour;
                 INSERT INTO parts VALUES ('RED', 5);
                 """);
-            await sql.AssertRowsAsync("SELECT * FROM sums;", """["RED",5]""");
+            await sql.WhenRowsAsync("SELECT * FROM sums;", """["RED",5]""");
             await sql.RunAsync($"""
                 ALTER STREAM parts ADD COLUMN shop STRING;
                 {Sums} WHERE shop <> 'test' GROUP BY colour;
@@ -32,18 +34,18 @@ public sealed class AddedColumnTests(MilenaFixture milena) : IClassFixture<Milen
         }
 
         // A node that starts finds the same columns in the statements, also after a further replacement.
-        await using (var sql = await SqlInTest.StartAsync(milena.Broker, "added_"))
+        await using (var sql = await SqlInTest.StartAsync(broker, "added_"))
         {
             await sql.RunAsync($"{Sums} WHERE shop = 'Bonn' GROUP BY colour;");
             await AssertSumAsync(sql, round: 2);
         }
 
-        await using var reader = milena.Broker.Client.CreateConsumer<byte[], byte[]>();
+        await using var reader = broker.Client.CreateConsumer<byte[], byte[]>();
         reader.Subscribe([Repartition]);
         var rows = new List<ConsumedRecord<byte[], byte[]>>();
         while (rows.Count < 7)
         {
-            rows.AddRange(await reader.NextBatchAsync());
+            rows.AddRange(await reader.NextBatchAsync(Wait.Token()));
         }
 
         Assert.Equal(Enumerable.Repeat(Row, 5), rows.Where(row => row.Key!.SequenceEqual(Key)).Select(row => row.Value));
@@ -54,6 +56,6 @@ public sealed class AddedColumnTests(MilenaFixture milena) : IClassFixture<Milen
     {
         await sql.Client.SendAsync(Repartition, Key, Row);
         await sql.RunAsync("INSERT INTO parts VALUES ('RED', 5, 'Bonn'); INSERT INTO parts VALUES ('LAST', 1, 'Bonn');");
-        Assert.Contains($"""["RED",{5 + (10 * round)}]""", await sql.AskUntilAsync("SELECT * FROM sums;", $"""["LAST",{round}]"""));
+        Assert.Contains($"""["RED",{5 + (10 * round)}]""", await sql.WhenHasRowAsync("SELECT * FROM sums;", $"""["LAST",{round}]"""));
     }
 }

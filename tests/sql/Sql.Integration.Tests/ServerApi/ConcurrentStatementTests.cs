@@ -3,20 +3,19 @@ using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Testing;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>Statements are worked out on one node, and carried out on all of them after those that others have written first.</summary>
-public sealed class ConcurrentStatementTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     private const string Orders = "CREATE STREAM orders (id INT KEY, item STRING, place STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);";
 
     [Fact]
     public async Task Of_two_that_create_one_name_one_succeeds_and_both_clients_hear_the_truth()
     {
-        await using var one = await SqlInTest.StartAsync(milena.Broker, "same-name_");
-        await using var other = await SqlInTest.StartAsync(milena.Broker, "same-name_");
+        await using var one = await SqlInTest.StartAsync(broker, "same-name_");
+        await using var other = await SqlInTest.StartAsync(broker, "same-name_");
         for (var round = 0; round < 10; round++)
         {
             var statement = $"CREATE STREAM s{round} (id INT KEY) WITH (KAFKA_TOPIC='same-name', VALUE_FORMAT='JSON', PARTITIONS=1);";

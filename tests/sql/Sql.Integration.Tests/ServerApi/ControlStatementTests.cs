@@ -1,15 +1,16 @@
 using System.Text.Json.Nodes;
-using Milena.Testing;
+using Milena.Sql.Server;
+using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>Statements that ask for something or control queries, over HTTP and on a real broker.</summary>
-public sealed class ControlStatementTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class ControlStatementTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
     public async Task Streams_are_described_with_the_progress_of_their_queries()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, nameof(Streams_are_described_with_the_progress_of_their_queries));
+        await using var sql = await SqlInTest.StartAsync(broker, nameof(Streams_are_described_with_the_progress_of_their_queries));
         await sql.RunAsync("""
             SET 'auto.offset.reset' = 'earliest';
             DEFINE topicName = 'parts-1';
@@ -17,7 +18,7 @@ public sealed class ControlStatementTests(MilenaFixture milena) : IClassFixture<
             CREATE STREAM red WITH (KAFKA_TOPIC='parts-red-1') AS SELECT * FROM parts WHERE colour = 'RED';
             INSERT INTO parts VALUES (1, 'RED');
             """);
-        await sql.AssertRowsAsync("SELECT id FROM red;", "[1]");
+        await sql.WhenRowsAsync("SELECT id FROM red;", "[1]");
 
         var answers = await sql.RunAsync("SHOW STREAMS; DESCRIBE red EXTENDED; SHOW QUERIES; SHOW TOPICS EXTENDED;");
         Assert.Equal(["streams", "sourceDescription", "queries", "kafka_topics_extended"], answers.Select(answer => (string?)answer!["@type"]));
@@ -33,25 +34,42 @@ public sealed class ControlStatementTests(MilenaFixture milena) : IClassFixture<
     [Fact]
     public async Task A_query_rests_and_goes_on_where_it_was()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, nameof(A_query_rests_and_goes_on_where_it_was));
+        await using var sql = await SqlInTest.StartAsync(broker, nameof(A_query_rests_and_goes_on_where_it_was));
         await sql.RunAsync("""
             CREATE STREAM a (n INT) WITH (KAFKA_TOPIC='rest-1', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE STREAM b WITH (KAFKA_TOPIC='rest-2') AS SELECT * FROM a;
             INSERT INTO a VALUES (1);
             """);
-        await sql.AssertRowsAsync("SELECT * FROM b;", "[1]");
+        await sql.WhenRowsAsync("SELECT * FROM b;", "[1]");
         await sql.RunAsync("PAUSE ALL; INSERT INTO a VALUES (2);");
         var paused = (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!;
         Assert.Equal(1, (int?)paused["statusCount"]!["PAUSED"]);
         await sql.RunAsync($"RESUME {paused["id"]}; ALTER STREAM a ADD COLUMN colour STRING; INSERT INTO a VALUES (3, 'RED');");
-        await sql.AssertRowsAsync("SELECT * FROM b;", "[1]", "[2]", "[3]");
-        await sql.AssertRowsAsync("SELECT * FROM a WHERE colour = 'RED';", """[3,"RED"]""");
+        await sql.WhenRowsAsync("SELECT * FROM b;", "[1]", "[2]", "[3]");
+        await sql.WhenRowsAsync("SELECT * FROM a WHERE colour = 'RED';", """[3,"RED"]""");
+    }
+
+    [Fact]
+    public async Task A_statement_about_connectors_waits_for_its_worker_as_long_as_the_setting_says()
+    {
+        await using var worker = await MockHttpServer.StartAsync(context => Task.Delay(Timeout.Infinite, context.RequestAborted));
+        Task<SqlInTest> StartAsync(long timeoutMs)
+        {
+            var options = SqlOptions.Of(new Dictionary<string, string> { ["ksql.connect.request.timeout.ms"] = $"{timeoutMs}" });
+            return SqlInTest.StartAsync(broker, "connectors_", options with { ConnectUrl = worker.Address, ResponseTimeout = Wait.Timeout });
+        }
+
+        await using var sql = await StartAsync(100);
+        Assert.EndsWith("longer than 0.1 seconds", (string?)(await sql.RefuseAsync("SHOW CONNECTORS;", 50300))["message"], StringComparison.Ordinal);
+
+        await using var unlimited = await StartAsync(long.MaxValue);
+        await unlimited.RunAsync("SHOW STREAMS;");
     }
 
     [Fact]
     public async Task A_topic_is_printed()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, nameof(A_topic_is_printed));
+        await using var sql = await SqlInTest.StartAsync(broker, nameof(A_topic_is_printed));
         await sql.RunAsync("CREATE STREAM a (k STRING KEY, n INT) WITH (KAFKA_TOPIC='Printed', VALUE_FORMAT='JSON', PARTITIONS=1); INSERT INTO a VALUES ('tea', 1); INSERT INTO a VALUES ('milk', 2);");
         var printed = await sql.PostAsync("/query", new JsonObject { ["ksql"] = "PRINT Printed FROM BEGINNING LIMIT 2;" });
         Assert.Equal("text/plain", printed.MediaType);
@@ -76,7 +94,7 @@ public sealed class ControlStatementTests(MilenaFixture milena) : IClassFixture<
     [Fact]
     public async Task A_slip_in_the_last_statement_leaves_the_others_undone()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, nameof(A_slip_in_the_last_statement_leaves_the_others_undone));
+        await using var sql = await SqlInTest.StartAsync(broker, nameof(A_slip_in_the_last_statement_leaves_the_others_undone));
         var error = await sql.RefuseAsync(
             "CREATE STREAM a (n INT) WITH (KAFKA_TOPIC='slip', VALUE_FORMAT='JSON', PARTITIONS=1); SHOW FRIENDS;", 40001);
         Assert.Equal("SHOW FRIENDS;", (string?)error["statementText"]);

@@ -1,21 +1,20 @@
 using System.Net;
 using System.Net.WebSockets;
 using System.Text;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>
 /// Pages of other sites run in the same browser, and could send statements to a node on the reader's own machine, or read its topics.
 /// </summary>
-public sealed class CrossOriginTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class CrossOriginTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     private const string OtherSite = "http://shop.example";
 
     [Fact]
     public async Task They_read_no_topic_through_a_socket()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, nameof(They_read_no_topic_through_a_socket));
+        await using var sql = await SqlInTest.StartAsync(broker, nameof(They_read_no_topic_through_a_socket));
         using var socket = new ClientWebSocket();
         socket.Options.CollectHttpResponseDetails = true;
         socket.Options.SetRequestHeader("Origin", OtherSite);
@@ -31,7 +30,7 @@ public sealed class CrossOriginTests(MilenaFixture milena) : IClassFixture<Milen
     [InlineData("null", HttpStatusCode.Forbidden)]
     public async Task They_run_no_statements(string? origin, HttpStatusCode status)
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, nameof(They_run_no_statements));
+        await using var sql = await SqlInTest.StartAsync(broker, nameof(They_run_no_statements));
         // Browsers send a body of this type to any site, and ask for no leave before.
         using var request = new HttpRequestMessage(HttpMethod.Post, "/ksql")
         {

@@ -5,12 +5,11 @@ using Milena.Schemas;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Running;
 using Milena.Streams;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>What statements and troubles of the cluster must not take away.</summary>
-public sealed class DataProtectionTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
     public void A_record_waits_for_a_registry_that_does_not_answer()
@@ -39,7 +38,7 @@ public sealed class DataProtectionTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task A_topic_stays_while_another_stream_has_it()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "shared_");
+        await using var sql = await SqlInTest.StartAsync(broker, "shared_");
         await sql.RunAsync("""
             CREATE STREAM a (n INT) WITH (KAFKA_TOPIC='shared_topic', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE STREAM b (n INT) WITH (KAFKA_TOPIC='shared_topic', VALUE_FORMAT='JSON');
@@ -55,7 +54,7 @@ public sealed class DataProtectionTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task A_join_is_not_replaced_behind_rows_with_other_columns_and_goes_on()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "evolved_");
+        await using var sql = await SqlInTest.StartAsync(broker, "evolved_");
         await sql.RunAsync("""
             CREATE TABLE people (id INT PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC='evolved_people', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE STREAM orders (id INT KEY, item STRING) WITH (KAFKA_TOPIC='evolved_orders', VALUE_FORMAT='JSON', PARTITIONS=1);
@@ -69,7 +68,7 @@ public sealed class DataProtectionTests(MilenaFixture milena) : IClassFixture<Mi
         await sql.RefuseAsync(
             "CREATE STREAM both AS SELECT orders.id AS id, item, reason FROM orders JOIN returns WITHIN 1 HOUR ON orders.id = returns.id;", 40001);
         await sql.RunAsync("INSERT INTO orders VALUES (1, 'tea');");
-        await sql.AssertRowsAsync("SELECT item, name FROM named;", """["tea","Ann"]""");
+        await sql.WhenRowsAsync("SELECT item, name FROM named;", """["tea","Ann"]""");
     }
 
     /// <remarks>ksqlDB writes the replicas that a topic had into its statements.</remarks>
@@ -77,9 +76,9 @@ public sealed class DataProtectionTests(MilenaFixture milena) : IClassFixture<Mi
     public async Task A_server_is_ready_where_a_topic_of_ksqldb_cannot_be_created()
     {
         const string Statement = "CREATE STREAM WIDE (ID INTEGER KEY) WITH (KAFKA_TOPIC='wide', VALUE_FORMAT='JSON', PARTITIONS=1, REPLICAS=3);";
-        await milena.Broker.Client.SendAsync(
+        await broker.Client.SendAsync(
             "_confluent-ksql-wide__command_topic", "key", new JsonObject { ["statement"] = Statement }.ToJsonString());
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "wide_");
+        await using var sql = await SqlInTest.StartAsync(broker, "wide_");
         await sql.RunAsync("SHOW STREAMS;");
     }
 }

@@ -1,14 +1,12 @@
-using Milena.Testing;
-
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>The messages for common mistakes.</summary>
-public sealed class ErrorMessageTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class ErrorMessageTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
     public async Task They_name_the_cause_and_the_way_out()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "mistakes_");
+        await using var sql = await SqlInTest.StartAsync(broker, "mistakes_");
         await sql.RunAsync("""
             CREATE STREAM mistakes (id INT KEY, a STRING, b STRING) WITH (KAFKA_TOPIC='mistakes', VALUE_FORMAT='JSON', PARTITIONS=2);
             CREATE STREAM mistakes_one AS SELECT * FROM mistakes;

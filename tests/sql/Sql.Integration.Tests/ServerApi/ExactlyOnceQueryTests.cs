@@ -1,11 +1,10 @@
 using Milena.Client;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>Queries that commit results, state and positions in transactions.</summary>
 [Trait("Set", "Full")]
-public sealed class ExactlyOnceQueryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class ExactlyOnceQueryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Theory]
     [InlineData("exactly_once_v2", false)]
@@ -13,14 +12,14 @@ public sealed class ExactlyOnceQueryTests(MilenaFixture milena) : IClassFixture<
     public async Task A_query_keeps_its_guarantee_when_the_server_starts_anew(string guarantee, bool ofServer)
     {
         var service = ofServer ? "server-once_" : "query-once_";
-        var options = SqlInTest.Patient;
+        var options = SqlInTest.Defaults;
         options = ofServer
             ? options with { Settings = new Dictionary<string, string> { ["ksql.streams.processing.guarantee"] = guarantee } }
             : options;
         var transactions = new HashSet<string>();
         for (var start = 1; start <= 2; start++)
         {
-            await using var sql = await SqlInTest.StartAsync(milena.Broker, service, options);
+            await using var sql = await SqlInTest.StartAsync(broker, service, options);
             if (start == 1)
             {
                 await sql.RunAsync($"""
@@ -32,7 +31,7 @@ public sealed class ExactlyOnceQueryTests(MilenaFixture milena) : IClassFixture<
             }
 
             await sql.RunAsync("INSERT INTO parts VALUES ('RED'); INSERT INTO parts VALUES ('RED');");
-            await sql.AssertRowsAsync("SELECT * FROM counts;", $"""["RED",{2 * start}]""");
+            await sql.WhenRowsAsync("SELECT * FROM counts;", $"""["RED",{2 * start}]""");
             var known = (await sql.Client.Admin.ListTransactionsAsync()).Select(transaction => transaction.TransactionalId);
             // Each start of a node has its own.
             Assert.True(

@@ -1,13 +1,12 @@
 using System.Text;
 using Milena.Client;
 using Milena.Sql.Server;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>GROUP BY with windows over events of long ago.</summary>
 [Trait("Set", "Full")]
-public sealed class HistoricalWindowTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class HistoricalWindowTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     private const string Service = "history_";
     private const string Counts = "SELECT colour, n FROM days ORDER BY n;";
@@ -18,11 +17,11 @@ public sealed class HistoricalWindowTests(MilenaFixture milena) : IClassFixture<
     public async Task Two_servers_count_all_of_an_uneven_history_and_go_on_after_a_restart_with_their_local_state()
     {
         var folder = Directory.CreateTempSubdirectory("milena-sql-state-").FullName;
-        SqlOptions On(string node) => SqlInTest.Patient with { StateDirectory = Path.Combine(folder, node) };
+        SqlOptions On(string node) => SqlInTest.Defaults with { StateDirectory = Path.Combine(folder, node) };
         string[] Kept() => Directory.GetFiles(folder, "entries", SearchOption.AllDirectories);
 
-        await using (var one = await SqlInTest.StartAsync(milena.Broker, Service, On("one")))
-        await using (await SqlInTest.StartAsync(milena.Broker, Service, On("two")))
+        await using (var one = await SqlInTest.StartAsync(broker, Service, On("one")))
+        await using (await SqlInTest.StartAsync(broker, Service, On("two")))
         {
             await one.RunAsync(
                 $"CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='{Service}parts', VALUE_FORMAT='JSON', PARTITIONS=3, RETENTION_MS=-1);");
@@ -35,20 +34,21 @@ public sealed class HistoricalWindowTests(MilenaFixture milena) : IClassFixture<
                 CREATE TABLE days WITH (KAFKA_TOPIC='{Service}days', RETENTION_MS=-1) AS
                 SELECT colour, COUNT(*) AS n FROM parts WINDOW TUMBLING (SIZE 1 DAY, GRACE PERIOD 0 SECONDS) GROUP BY colour;
                 """);
-            await one.AssertRowsAsync(Counts, """["RED",1]""", """["RED",20000]""");
+            await one.WhenRowsAsync(Counts, """["RED",1]""", """["RED",20000]""");
+            await one.WhenCommittedAsync();
         }
 
         Assert.NotEmpty(Kept());
-        await using (var again = await SqlInTest.StartAsync(milena.Broker, Service, On("one")))
+        await using (var again = await SqlInTest.StartAsync(broker, Service, On("one")))
         {
             await SendAsync(again.Client, 1, Begin.AddDays(1), 10);
-            await again.AssertRowsAsync(Counts, """["RED",11]""", """["RED",20000]""");
+            await again.WhenRowsAsync(Counts, """["RED",11]""", """["RED",20000]""");
             var changelog = (await again.Client.Admin.ListTopicsAsync()).Single(topic => topic.Name.EndsWith("-changelog", StringComparison.Ordinal));
             Assert.Equal("-1", (await again.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(changelog.Name)))["retention.ms"].Value);
             await again.RunAsync("TERMINATE ALL;");
         }
 
-        await using (var other = await SqlInTest.StartAsync(milena.Broker, Service, On("two")))
+        await using (var other = await SqlInTest.StartAsync(broker, Service, On("two")))
         {
             await other.RunAsync("SHOW QUERIES;");
         }

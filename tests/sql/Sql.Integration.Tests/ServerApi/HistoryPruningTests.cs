@@ -11,12 +11,11 @@ using Milena.Sql.Server.Running;
 using Milena.Sql.Testing;
 using Milena.Sql.Tests.PullQueries;
 using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>Queries read only the partitions, offsets, times, keys and columns that they need, and no answer changes by that.</summary>
-public sealed class HistoryPruningTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     private const int Partitions = 3;
     private const int Records = 600;
@@ -35,8 +34,8 @@ public sealed class HistoryPruningTests(MilenaFixture milena) : IClassFixture<Mi
         var (random, topic) = (new Random(seed), $"pruned-{seed}");
         var times = await FillAsync(topic, random);
         var engine = EngineOn(topic);
-        await using var reader = new PullQueryReader(milena.Broker.Client) { MaxReaders = 4, RecordsPerReader = 20, BlockLength = 8 };
-        await using var single = new PullQueryReader(milena.Broker.Client) { MaxReaders = 1 };
+        await using var reader = new PullQueryReader(broker.Client) { MaxReaders = 4, RecordsPerReader = 20, BlockLength = 8 };
+        await using var single = new PullQueryReader(broker.Client) { MaxReaders = 1 };
         var (pruned, whole, hasRows) = (new Counted(reader), new Replayed(single), 0);
         for (var round = 0; round < 80; round++)
         {
@@ -68,15 +67,15 @@ public sealed class HistoryPruningTests(MilenaFixture milena) : IClassFixture<Mi
     public async Task Only_the_partitions_offsets_and_times_that_WHERE_allows_are_fetched()
     {
         const string topic = "fetched";
-        await milena.Broker.Client.Admin.CreateTopicAsync(topic, Partitions, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
-        await using (var producer = milena.Broker.Client.CreateProducer(new ProducerOptions()))
+        await broker.Client.Admin.CreateTopicAsync(topic, Partitions, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+        await using (var producer = broker.Client.CreateProducer(new ProducerOptions()))
         {
             await Task.WhenAll(
                 Enumerable.Range(0, 300).Select(i => SendAsync(producer, topic, "k", $"{{\"v\":{i}}}", i % Partitions, BeginMs + (i * 1000))));
         }
 
         var engine = EngineOn(topic);
-        await using var reader = new PullQueryReader(milena.Broker.Client);
+        await using var reader = new PullQueryReader(broker.Client);
         foreach (var (where, count) in new[]
         {
             ("rowtime >= now() - interval '30 seconds'", 30), ("rowtime > '2025-01-01'", 0), ("rowpartition IN (0, 2)", 200),
@@ -97,7 +96,7 @@ public sealed class HistoryPruningTests(MilenaFixture milena) : IClassFixture<Mi
     public async Task Blocks_that_a_query_has_found_without_matching_values_are_skipped_until_the_topic_is_made_anew()
     {
         const string topic = "summarized";
-        var (client, engine) = (milena.Broker.Client, EngineOn(topic));
+        var (client, engine) = (broker.Client, EngineOn(topic));
         await using var reader = new PullQueryReader(client) { BlockLength = 10 };
         await WriteAsync(number => number);
 
@@ -134,7 +133,7 @@ public sealed class HistoryPruningTests(MilenaFixture milena) : IClassFixture<Mi
     public async Task A_table_that_does_not_fit_into_memory_is_refused_and_its_copy_is_dropped()
     {
         await FillAsync("too-large", new Random(1));
-        await using var reader = new PullQueryReader(milena.Broker.Client) { Tables = new SharedMemory(500) };
+        await using var reader = new PullQueryReader(broker.Client) { Tables = new SharedMemory(500) };
         var error = await Assert.ThrowsAsync<SqlException>(() => AskAsync(EngineOn("too-large"), "SELECT count(*) FROM t", reader));
         Assert.Equal(("53200", 0), (error.State, reader.Tables.Taken));
         Assert.Contains("too-large", error.Message, StringComparison.Ordinal);
@@ -204,7 +203,7 @@ public sealed class HistoryPruningTests(MilenaFixture milena) : IClassFixture<Mi
     /// <returns>The timestamps.</returns>
     private async Task<List<long>> FillAsync(string topic, Random random)
     {
-        var client = milena.Broker.Client;
+        var client = broker.Client;
         await client.Admin.CreateTopicAsync(
             topic, Partitions, configs: new Dictionary<string, string> { ["retention.ms"] = "-1", ["index.interval.bytes"] = "100" });
         await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = topic });
@@ -239,7 +238,8 @@ public sealed class HistoryPruningTests(MilenaFixture milena) : IClassFixture<Mi
         await using var committed = client.CreateConsumer<byte[], byte[]>(options: new ConsumerOptions { ReadCommitted = true });
         await using var all = client.CreateConsumer<byte[], byte[]>();
         List<TopicPartition> partitions = [.. Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(topic, partition))];
-        await Wait.UntilAsync(
+        await Wait.WhenAsync(
+            broker.NextChange,
             async () => (await committed.EndOffsetsAsync(partitions)).Values.Sum() == (await all.EndOffsetsAsync(partitions)).Values.Sum(),
             expected: "all transactions have ended");
         await client.Admin.DeleteRecordsAsync(partitions[0], 17);

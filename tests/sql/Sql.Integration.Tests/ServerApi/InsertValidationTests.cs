@@ -1,16 +1,14 @@
 using Milena.Schemas;
-using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>What is inserted is stored as it is, or refused with a reason.</summary>
-public sealed class InsertValidationTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
     public async Task They_are_refused_and_never_changed()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "unfit_");
+        await using var sql = await SqlInTest.StartAsync(broker, "unfit_");
         await sql.RunAsync("""
             CREATE STREAM parts (id INT KEY, n BIGINT, price DECIMAL(5, 2), made TIMESTAMP, good BOOLEAN, sizes ARRAY<INT>) WITH (KAFKA_TOPIC='unfit', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE TABLE per_minute AS SELECT id, COUNT(*) AS n FROM parts WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY id;
@@ -54,8 +52,8 @@ public sealed class InsertValidationTests(MilenaFixture milena) : IClassFixture<
         string name, string kind, string select, string reason)
     {
         var pause = TimeSpan.FromMilliseconds(50);
-        var options = SqlInTest.Patient with { FirstRetryPause = pause, LongestRetryPause = pause };
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, $"{name}_", options);
+        var options = SqlInTest.Defaults with { FirstRetryPause = pause, LongestRetryPause = pause };
+        await using var sql = await SqlInTest.StartAsync(broker, $"{name}_", options);
         var schema = await sql.Schemas.RegisterAsync($"{name}-given", new SchemaDefinition(SchemaFormat.Avro, """
             {"type":"record","name":"Result","fields":[
               {"name":"BIG","type":{"type":"enum","name":"Big","symbols":["NO"]}},
@@ -74,7 +72,7 @@ public sealed class InsertValidationTests(MilenaFixture milena) : IClassFixture<
         var query = (string?)(await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["id"];
 
         var failures = new Dictionary<long, string?>();
-        await Wait.UntilAsync(
+        await sql.WhenAsync(
             async () =>
             {
                 foreach (var error in (await sql.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["queryErrors"]!.AsArray())
@@ -82,9 +80,9 @@ public sealed class InsertValidationTests(MilenaFixture milena) : IClassFixture<
                     failures[(long)error!["timestamp"]!] = (string?)error["errorMessage"];
                 }
 
-                return failures.Count >= 4;
+                return failures.Count;
             },
-            expected: "attempts of the query");
+            attempts => attempts >= 4);
 
         var written = (await sql.AskAsync("SELECT id FROM written;")).CountBy(row => row).ToDictionary();
         Assert.Equal(["[1]", "[2]", "[3]"], written.Keys.Order(StringComparer.Ordinal));
@@ -95,7 +93,7 @@ public sealed class InsertValidationTests(MilenaFixture milena) : IClassFixture<
     [Fact]
     public async Task Rows_that_lack_what_a_registered_schema_needs_are_refused()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "lacking_");
+        await using var sql = await SqlInTest.StartAsync(broker, "lacking_");
         var schema = await sql.Schemas.RegisterAsync("lacking-value", new SchemaDefinition(SchemaFormat.Avro, """
             {"type":"record","name":"Part","fields":[{"name":"name","type":"string"},{"name":"kind","type":{"type":"enum","name":"Kind","symbols":["A","B"]}}]}
             """));

@@ -1,67 +1,55 @@
 using System.Text.Json.Nodes;
 using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 [Trait("Set", "Full")]
-public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
     public async Task Each_knows_which_others_take_part_in_a_query()
     {
-        await using var one = await SqlInTest.StartAsync(milena.Broker, "several_");
+        await using var one = await SqlInTest.StartAsync(broker, "several_");
         await one.RunAsync("""
             CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='several_parts', VALUE_FORMAT='JSON', PARTITIONS=2);
             CREATE STREAM red WITH (KAFKA_TOPIC='several_red') AS SELECT * FROM parts WHERE colour = 'RED';
             """);
-        await using (var other = await SqlInTest.StartAsync(milena.Broker, "several_"))
+        await using (var other = await SqlInTest.StartAsync(broker, "several_"))
         {
             foreach (var sql in new[] { one, other })
             {
-                await AssertCountAsync(sql, "RUNNING", 2);
+                await WhenCountAsync(sql, "RUNNING", 2, one, other);
             }
 
             // Both have a part as soon as the group has shared the topic out.
-            var (nodes, partitions) = (new JsonObject(), new List<string>());
-            await Wait.UntilAsync(async () =>
-            {
-                nodes = (await one.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject();
-                partitions =
-                [
-                    .. nodes.SelectMany(node => node.Value!["activeStandbyPerQuery"]!.AsObject())
-                        .Select(query => query.Value!["activePartitions"]![0]!.ToJsonString()).Order(StringComparer.Ordinal)
-                ];
-                return partitions.Count >= 2;
-            });
+            var nodes = await WhenBothHavePartitionsAsync(one);
+            var partitions = nodes.SelectMany(node => node.Value!["activeStandbyPerQuery"]!.AsObject())
+                .Select(query => query.Value!["activePartitions"]![0]!.ToJsonString()).Order(StringComparer.Ordinal);
             Assert.Equal(
                 new[] { one, other }.Select(sql => sql.Address.Authority).Order(StringComparer.Ordinal),
                 nodes.Select(node => node.Key).Order(StringComparer.Ordinal));
             Assert.Equal(["""{"topic":"several_parts","partition":0}""", """{"topic":"several_parts","partition":1}"""], partitions);
             await one.RunAsync("PAUSE ALL;");
             // The other one hears of it later. Then both have left the query's group, and still know of each other.
-            await AssertCountAsync(other, "PAUSED", 2);
-            await AssertCountAsync(one, "PAUSED", 2);
+            await WhenCountAsync(other, "PAUSED", 2, one);
+            await WhenCountAsync(one, "PAUSED", 2, other);
             await one.RunAsync("RESUME ALL;");
         }
 
-        await AssertCountAsync(one, "RUNNING", 1);
+        await WhenCountAsync(one, "RUNNING", 1);
     }
 
     [Fact]
     public async Task Each_tells_the_tasks_of_a_query_and_how_many_records_all_have_read_and_written()
     {
-        await using var one = await SqlInTest.StartAsync(milena.Broker, "counting_");
-        await using var other = await SqlInTest.StartAsync(milena.Broker, "counting_");
+        await using var one = await SqlInTest.StartAsync(broker, "counting_");
+        await using var other = await SqlInTest.StartAsync(broker, "counting_");
         var created = await one.RunAsync("""
             CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='counting_parts', VALUE_FORMAT='DELIMITED', PARTITIONS=2);
             SET 'commit.interval.ms' = '50';
             CREATE STREAM red WITH (KAFKA_TOPIC='counting_red') AS SELECT * FROM parts WHERE colour = 'RED';
             """);
-        await Wait.UntilAsync(
-            async () => (await one.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject()
-                .Count(node => node.Value!["activeStandbyPerQuery"]!.AsObject().Count == 1) == 2,
-            expected: "both nodes have a partition");
+        await WhenBothHavePartitionsAsync(one);
         foreach (var (value, partition) in new[] { ("RED", 0), ("BLUE", 1), ("too,many", 1), ("RED", 1) })
         {
             await one.Client.SendAsync<string, string>("counting_parts", null, value, partition: partition);
@@ -71,10 +59,10 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
             + """ "committedOffset":1}],"timeCurrentIdlingStarted":null},{"taskId":"0_1","topicOffsets":[{"topicPartitionEntity":"""
             + """{"topic":"counting_parts","partition":1},"endOffset":3,"committedOffset":3}],"timeCurrentIdlingStarted":null}]""";
         var query = (string?)created[^1]!["commandStatus"]!["queryId"];
-        await Wait.UntilAsync(
-            async () => JsonNode.DeepEquals(
-                (await other.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["tasksMetadata"], JsonNode.Parse(Tasks)),
-            expected: "both tasks have committed");
+        await other.WhenAsync(
+            async () => (await other.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["tasksMetadata"],
+            tasks => JsonNode.DeepEquals(tasks, JsonNode.Parse(Tasks)));
+        // A thread may count its records after it has committed them, and gives no signal for that.
         JsonNode parts = null!, red = null!;
         await Wait.UntilAsync(
             async () =>
@@ -96,22 +84,21 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task Each_tells_why_a_query_has_failed_on_another()
     {
-        await using var one = await SqlInTest.StartAsync(milena.Broker, "telling_");
-        await using var other = await SqlInTest.StartAsync(milena.Broker, "telling_");
+        var options = SqlInTest.Defaults with { FirstRetryPause = Wait.Timeout };
+        await using var one = await SqlInTest.StartAsync(broker, "telling_", options);
+        await using var other = await SqlInTest.StartAsync(broker, "telling_", options);
         await one.RunAsync("""
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='telling_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
             SET 'ksql.fail.on.deserialization.error' = 'true';
             CREATE STREAM copies WITH (KAFKA_TOPIC='telling_copies') AS SELECT * FROM numbers;
             """);
-        await AssertCountAsync(one, "RUNNING", 2);
+        await WhenCountAsync(one, "RUNNING", 2, other);
         await one.Client.SendAsync("telling_numbers", "key", "no JSON");
         // The other one goes on with it, and fails too.
-        await AssertCountAsync(one, "ERROR", 2);
+        await WhenCountAsync(one, "ERROR", 2, other);
         var query = (string?)(await one.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["id"];
-        var errors = await Wait.UntilAsync(
-            async () => (await one.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["queryErrors"]!.AsArray()
-                .Select(error => (string?)error!["errorMessage"]).ToList(),
-            found => found.Count >= 2);
+        var errors = (await one.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["queryErrors"]!.AsArray()
+            .Select(error => (string?)error!["errorMessage"]).ToList();
         Assert.Contains(
             errors,
             error =>
@@ -122,17 +109,14 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task Each_hears_how_far_the_state_of_others_is()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "lagging_");
-        await using var other = await SqlInTest.StartAsync(milena.Broker, "lagging_");
+        await using var sql = await SqlInTest.StartAsync(broker, "lagging_");
+        await using var other = await SqlInTest.StartAsync(broker, "lagging_");
         await sql.RunAsync("""
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='lagging_numbers', VALUE_FORMAT='JSON', PARTITIONS=2);
             CREATE TABLE sums WITH (KAFKA_TOPIC='lagging_sums') AS SELECT n, COUNT(*) AS c FROM numbers GROUP BY n;
             """);
-        await AssertCountAsync(sql, "RUNNING", 2);
-        // The nodes hear of each other at their own times.
-        await Wait.UntilAsync(NodesAsync, found => found.Count >= 2);
-
-        async Task<JsonObject> NodesAsync() => (await sql.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject();
+        await WhenCountAsync(sql, "RUNNING", 2, other);
+        await WhenBothHavePartitionsAsync(sql);
         JsonObject ReportOf(string host) => new()
         {
             ["ksqlHost"] = host,
@@ -143,12 +127,12 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
             (bool)(await sql.PostAsync("/heartbeat", new JsonObject { ["hostInfo"] = other.Address.Authority, ["timestamp"] = 1 })).Json["isOk"]!);
         Assert.Equal(400, (await sql.PostAsync("/heartbeat", new JsonObject())).Status);
         Assert.Equal(400, (await sql.PostAsync("/lag", new JsonObject { ["ksqlHost"] = "a:1" })).Status);
-        // Until no report of its own has come between, and it has answered soon enough.
+        // Until neither a report of its own nor a rebalance has come between.
         var nodes = await Wait.UntilAsync(
             async () =>
             {
                 Assert.True((bool)(await sql.PostAsync("/lag", ReportOf(other.Address.Authority))).Json["isOk"]!);
-                return await NodesAsync();
+                return await NodesAsync(sql);
             },
             found => LagOf(found) is not null && found.All(node => IsAlive(node.Value)));
         Assert.Equal(2, nodes.Count);
@@ -159,8 +143,13 @@ public sealed class MultiNodeQueryTests(MilenaFixture milena) : IClassFixture<Mi
             (int?)all[other.Address.Authority]?["hostStoreLags"]?["stateStoreLags"]?["Q#S"]?["lagByPartition"]?["0"]?["offsetLag"];
     }
 
-    private static Task AssertCountAsync(SqlInTest sql, string status, int count) => Wait.UntilAsync(
-        async () => (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["statusCount"]!,
-        found => (int?)found[status] == count,
-        expected: $"{count} nodes are {status}");
+    private static async Task<JsonObject> NodesAsync(SqlInTest sql) => (await sql.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject();
+
+    private static Task<JsonObject> WhenBothHavePartitionsAsync(SqlInTest sql) =>
+        sql.WhenAsync(() => NodesAsync(sql), nodes => nodes.Count(node => node.Value!["activeStandbyPerQuery"]!.AsObject().Count == 1) == 2);
+
+    private static Task<JsonNode> WhenCountAsync(SqlInTest sql, string status, int count, params SqlInTest[] others) => sql.WhenAsync(
+        async () => (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!,
+        queries => queries.AsArray().Any(query => (int?)query!["statusCount"]![status] == count),
+        others);
 }

@@ -7,15 +7,14 @@ using Milena.Schemas;
 using Milena.Sql.Server;
 using Milena.Sql.Tests.Extensions;
 using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>A node that lacks memory, a registry or a function, or that is slow, neither leaves anything out nor does anything twice.</summary>
 [Trait("Set", "Full")]
-public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
-    private static readonly SqlOptions Eager = SqlInTest.Patient with { FirstRetryPause = TimeSpan.FromMilliseconds(50) };
+    private static readonly SqlOptions Eager = SqlInTest.Defaults with { FirstRetryPause = TimeSpan.FromMilliseconds(50) };
 
     /// <remarks>What is loaded stays so until the end of the tests, and Windows deletes no such file.</remarks>
     private static readonly Lazy<SqlOptions> WithFunctions = new(() =>
@@ -36,7 +35,7 @@ public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task A_record_that_finds_no_memory_fails_its_query_and_is_read_later()
     {
         var failures = 0;
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "memory_", Eager, onLookUp: () =>
+        await using var sql = await SqlInTest.StartAsync(broker, "memory_", Eager, onLookUp: () =>
         {
             if (Interlocked.Exchange(ref failures, 0) > 0)
             {
@@ -49,7 +48,7 @@ public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<Milen
             """);
         Volatile.Write(ref failures, 1);
         await sql.RunAsync("INSERT INTO numbers VALUES (1); INSERT INTO numbers VALUES (2);");
-        Assert.Equal(["[1]", "[2]"], await sql.AskUntilAsync("SELECT * FROM copies;", "[2]"));
+        Assert.Equal(["[1]", "[2]"], await sql.WhenHasRowAsync("SELECT * FROM copies;", "[2]"));
         Assert.Equal(0, failures);
 
         Volatile.Write(ref failures, 1);
@@ -60,7 +59,7 @@ public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<Milen
     [Fact]
     public async Task A_function_that_finds_no_memory_makes_no_null()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "greedy_", WithFunctions.Value);
+        await using var sql = await SqlInTest.StartAsync(broker, "greedy_", WithFunctions.Value);
         await sql.RunAsync("""
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='greedy_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
             INSERT INTO numbers VALUES (1);
@@ -74,7 +73,7 @@ public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task A_statement_is_carried_out_when_the_trouble_has_passed(string trouble)
     {
         var failures = 1;
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, $"{trouble}-replay_", onLookUp: () =>
+        await using var sql = await SqlInTest.StartAsync(broker, $"{trouble}-replay_", onLookUp: () =>
         {
             if (Interlocked.Exchange(ref failures, 0) > 0)
             {
@@ -95,7 +94,7 @@ public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task A_schema_that_no_node_can_read_holds_no_later_statement_up()
     {
         var lookUps = 0;
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "unreadable_", onLookUp: () =>
+        await using var sql = await SqlInTest.StartAsync(broker, "unreadable_", onLookUp: () =>
         {
             // A second try would succeed, where the node would wait for ever on a real registry.
             if (Interlocked.Increment(ref lookUps) == 1)
@@ -113,34 +112,32 @@ public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<Milen
     [Fact]
     public async Task A_node_without_a_function_knows_the_query_and_leaves_its_work_to_others()
     {
-        await using var able = await SqlInTest.StartAsync(milena.Broker, "function_", WithFunctions.Value);
+        await using var able = await SqlInTest.StartAsync(broker, "function_", WithFunctions.Value);
         await able.RunAsync("""
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='function_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE STREAM doubled WITH (KAFKA_TOPIC='function_doubled') AS SELECT TWICE(n) AS n FROM numbers;
             INSERT INTO numbers VALUES (2);
             """);
-        await using var unable = await SqlInTest.StartAsync(milena.Broker, "function_");
-        await unable.AssertRowsAsync("SELECT * FROM doubled;", "[4]");
-        await Wait.UntilAsync(
-            async () => (await unable.RunAsync("EXPLAIN CSAS_DOUBLED_1;"))[0]!["queryDescription"]!["queryErrors"]!.ToJsonString().Contains("TWICE"),
-            expected: "the query has failed for lack of TWICE");
+        await using var unable = await SqlInTest.StartAsync(broker, "function_");
+        await unable.WhenRowsAsync("SELECT * FROM doubled;", "[4]");
+        await unable.WhenAsync(
+            async () => (await unable.RunAsync("EXPLAIN CSAS_DOUBLED_1;"))[0]!["queryDescription"]!["queryErrors"]!.ToJsonString(),
+            errors => errors.Contains("TWICE", StringComparison.Ordinal));
     }
 
     [Fact]
     public async Task A_node_does_not_go_past_a_statement_of_a_later_version()
     {
         using var logs = new KeptLogs();
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "later_", logs: logs);
+        await using var sql = await SqlInTest.StartAsync(broker, "later_", logs: logs);
         await sql.RunAsync("SHOW STREAMS;");
         const string Topic = "_confluent-ksql-later__command_topic";
         var plan = KeyValuePair.Create<string, byte[]?>("milena.plan", Encoding.UTF8.GetBytes("""{"change":"of-tomorrow"}"""));
         await sql.Client.SendAsync(Topic, "first", """{"statement":"CREATE TYPE one AS INT;"}""", [plan]);
         await sql.Client.SendAsync(Topic, "second", """{"statement":"CREATE TYPE two AS INT;"}""");
-        async Task<JsonObject> TypesAsync() => (await sql.RunAsync("SHOW TYPES;"))[0]!["types"]!.AsObject();
-        await Wait.UntilAsync(
-            async () => logs.Messages.Count(line => line.Contains("Update this node")) > 1 || (await TypesAsync()).Count > 0,
-            expected: "the node has tried twice");
-        Assert.Empty(await TypesAsync());
+        await logs.Messages.WhenAsync(lines => lines.Count(line => line.Contains("Update this node", StringComparison.Ordinal)) > 1);
+
+        Assert.Empty((await sql.RunAsync("SHOW TYPES;"))[0]!["types"]!.AsObject());
     }
 
     [Fact]
@@ -155,29 +152,49 @@ public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<Milen
                     ? released.Task
                     : Task.CompletedTask,
         };
-        await using var slow = await SqlInTest.StartAsync(milena.Broker, "slow_", carrier: carrier);
+        await using var slow = await SqlInTest.StartAsync(broker, "slow_", carrier: carrier);
         await slow.RunAsync("""
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='slow_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
             INSERT INTO numbers VALUES (0);
             CREATE STREAM copies WITH (KAFKA_TOPIC='slow_copies') AS SELECT * FROM numbers;
             INSERT INTO numbers VALUES (1);
             """);
-        await arrived.Task;
-        await using (var quick = await SqlInTest.StartAsync(milena.Broker, "slow_"))
+        await arrived.Task.InTime();
+        await using (var quick = await SqlInTest.StartAsync(broker, "slow_"))
         {
-            await quick.AskUntilAsync("SELECT * FROM copies;", "[1]");
+            await quick.WhenHasRowAsync("SELECT * FROM copies;", "[1]");
+            await quick.WhenCommittedAsync();
         }
 
         released.SetResult();
         await slow.RunAsync("INSERT INTO numbers VALUES (2);");
-        Assert.Equal(["[1]", "[2]"], await slow.AskUntilAsync("SELECT * FROM copies;", "[2]"));
+        Assert.Equal(["[1]", "[2]"], await slow.WhenHasRowAsync("SELECT * FROM copies;", "[2]"));
+    }
+
+    [Fact]
+    public async Task An_aborted_node_ends_without_a_word_to_its_cluster()
+    {
+        await using (var sql = await SqlInTest.StartAsync(broker, "aborted_"))
+        {
+            await sql.RunAsync("""
+                CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='aborted_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
+                SET 'commit.interval.ms' = '3600000';
+                CREATE STREAM copies WITH (KAFKA_TOPIC='aborted_copies') AS SELECT * FROM numbers;
+                INSERT INTO numbers VALUES (1);
+                """);
+            await sql.WhenRowsAsync("SELECT * FROM copies;", "[1]");
+            await sql.AbortAsync();
+        }
+
+        Assert.Empty(await broker.Client.Admin.ListGroupOffsetsAsync("_confluent-ksql-aborted_query_CSAS_COPIES_1"));
+        Assert.Single((await broker.Client.Admin.DescribeGroupAsync("_confluent-ksql-aborted_query_CSAS_COPIES_1")).Members);
     }
 
     [Fact]
     public async Task A_node_that_comes_back_waits_neither_for_its_old_member_nor_for_its_open_transaction()
     {
         const string Group = "_confluent-ksql-back_query_CTAS_COUNTS_1";
-        var options = SqlInTest.Patient with { NodeName = "node-1" };
+        var options = SqlInTest.Defaults with { NodeName = "node-1" };
         var isOpen = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         // As with a node that is killed, the cluster hears neither of the transaction's end nor of the member's.
         var carrier = new WatchedCarrier
@@ -191,7 +208,7 @@ public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<Milen
                 }
             },
         };
-        await using (var before = await SqlInTest.StartAsync(milena.Broker, "back_", options, carrier))
+        await using (var before = await SqlInTest.StartAsync(broker, "back_", options, carrier))
         {
             await before.RunAsync("""
                 CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='back_parts', VALUE_FORMAT='JSON', PARTITIONS=1);
@@ -200,17 +217,16 @@ public sealed class NodeFailureTests(MilenaFixture milena) : IClassFixture<Milen
                 CREATE TABLE counts WITH (KAFKA_TOPIC='back_counts') AS SELECT colour, COUNT(*) AS n FROM parts GROUP BY colour;
                 INSERT INTO parts VALUES ('RED');
                 """);
-            await isOpen.Task;
+            await isOpen.Task.InTime();
         }
 
         async Task<List<string>> MembersAsync() =>
-            [.. (await milena.Broker.Client.Admin.DescribeGroupAsync(Group)).Members.Select(member => member.Id)];
+            [.. (await broker.Client.Admin.DescribeGroupAsync(Group)).Members.Select(member => member.Id)];
         var old = Assert.Single(await MembersAsync());
-        await using (var after = await SqlInTest.StartAsync(milena.Broker, "back_", options))
+        await using (var after = await SqlInTest.StartAsync(broker, "back_", options))
         {
-            await Wait.UntilAsync(async () => (await MembersAsync()).Exists(member => member != old), expected: "the node is a member again");
-            Assert.DoesNotContain(old, await MembersAsync());
-            await after.AssertRowsAsync("SELECT * FROM counts;", """["RED",1]""");
+            Assert.DoesNotContain(old, await after.WhenAsync(MembersAsync, members => members.Exists(member => member != old)));
+            await after.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
         }
 
         // Other nodes need not wait for a node that stops in order.

@@ -2,13 +2,12 @@ using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Sql.Server;
 using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>What queries tell about the records that they read and leave out.</summary>
 [Trait("Set", "Full")]
-public sealed class ProcessingLogTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class ProcessingLogTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Theory]
     [InlineData(true)]
@@ -22,7 +21,7 @@ public sealed class ProcessingLogTests(MilenaFixture milena) : IClassFixture<Mil
             ["ksql.logging.processing.stream.auto.create"] = "true",
             ["ksql.logging.processing.rows.include"] = $"{hasRows}",
         };
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, service, SqlInTest.Patient with { Settings = settings });
+        await using var sql = await SqlInTest.StartAsync(broker, service, SqlInTest.Defaults with { Settings = settings });
         await sql.RunAsync($"""
             CREATE STREAM parts (id INT KEY, colour STRING, n INT) WITH (KAFKA_TOPIC='{service}parts', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE TABLE sums WITH (KAFKA_TOPIC='{service}sums') AS SELECT colour, SUM(6 / n) AS total FROM parts
@@ -31,12 +30,12 @@ public sealed class ProcessingLogTests(MilenaFixture milena) : IClassFixture<Mil
         await sql.Client.SendAsync($"{service}parts", "no int", "{}");
         await sql.Client.SendAsync($"{service}parts", 1, "no json");
         await sql.RunAsync("INSERT INTO parts VALUES (2, NULL, 1); INSERT INTO parts VALUES (3, 'RED', 0);");
-        await sql.AssertRowsAsync(
+        await sql.WhenRowsAsync(
             "SELECT message->deserializationError->target, message->deserializationError->`topic`, message->deserializationError->recordB64, "
                 + "message->deserializationError->errorMessage FROM ksql_processing_log WHERE message->type = 0;",
             Unreadable("key", "bm8gaW50", 0),
             Unreadable("value", "bm8ganNvbg==", 1));
-        await sql.AssertRowsAsync(
+        await sql.WhenRowsAsync(
             "SELECT logger LIKE 'processing.CTAS_SUMS%', message->recordProcessingError->errorMessage, "
                 + "ARRAY_LENGTH(message->recordProcessingError->cause), message->recordProcessingError->record IS NOT NULL "
                 + "FROM ksql_processing_log WHERE message->type = 1;",
@@ -45,7 +44,7 @@ public sealed class ProcessingLogTests(MilenaFixture milena) : IClassFixture<Mil
 
         var late = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds();
         await sql.RunAsync($"INSERT INTO parts (ROWTIME, id, colour, n) VALUES ({late}, 4, 'RED', 1);");
-        await sql.AssertRowsAsync(
+        await sql.WhenRowsAsync(
             "SELECT level FROM ksql_processing_log WHERE message->recordProcessingError->errorMessage LIKE '%is left out: its window is closed.';",
             """["ERROR"]""");
 
@@ -57,9 +56,9 @@ public sealed class ProcessingLogTests(MilenaFixture milena) : IClassFixture<Mil
     [Fact]
     public async Task Push_queries_and_failures_are_logged_to_a_named_topic()
     {
-        await milena.Broker.Client.Admin.CreateTopicAsync("named_log", 1);
+        await broker.Client.Admin.CreateTopicAsync("named_log", 1);
         var settings = new Dictionary<string, string> { ["ksql.logging.processing.topic.name"] = "named_log" };
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "named_", SqlInTest.Patient with { Settings = settings });
+        await using var sql = await SqlInTest.StartAsync(broker, "named_", SqlInTest.Defaults with { Settings = settings });
         await sql.RunAsync("""
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='named_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
             INSERT INTO numbers VALUES (1);

@@ -1,15 +1,14 @@
 using System.Text.Json.Nodes;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>What analysts ask a running server.</summary>
-public sealed class PullQueryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class PullQueryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
     public async Task Streams_and_tables_of_a_cluster_are_grouped_joined_and_sorted()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "ending_");
+        await using var sql = await SqlInTest.StartAsync(broker, "ending_");
         await sql.RunAsync("""
             CREATE STREAM widgets (id INT KEY, colour STRING, weight_g INT, line STRING) WITH (KAFKA_TOPIC='widgets-e', VALUE_FORMAT='JSON', PARTITIONS=3);
             CREATE TABLE totals AS SELECT line, SUM(weight_g) AS total FROM widgets GROUP BY line;
@@ -18,7 +17,7 @@ public sealed class PullQueryTests(MilenaFixture milena) : IClassFixture<MilenaF
             INSERT INTO widgets VALUES (3, 'RED', 150, 'B');
             INSERT INTO widgets VALUES (4, 'GREEN', 90, 'B');
             """);
-        await sql.AssertRowsAsync("SELECT * FROM totals ORDER BY total;", """["A",230]""", """["B",240]""");
+        await sql.WhenRowsAsync("SELECT * FROM totals ORDER BY total;", """["A",230]""", """["B",240]""");
         Assert.Equal(["[2]", "[2]"], await sql.AskAsync("SELECT COUNT(*) FROM WIDGETS GROUP BY LINE;"));
         Assert.Equal(
             ["""["RED",2]""", """["BLUE",1]"""],
@@ -38,7 +37,7 @@ public sealed class PullQueryTests(MilenaFixture milena) : IClassFixture<MilenaF
     [Fact]
     public async Task Each_path_takes_the_names_of_the_others_for_a_query_and_its_settings()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "names_");
+        await using var sql = await SqlInTest.StartAsync(broker, "names_");
         await sql.RunAsync("CREATE STREAM names (id INT KEY, n INT) WITH (KAFKA_TOPIC='names', VALUE_FORMAT='JSON', PARTITIONS=1); INSERT INTO names VALUES (1, 5);");
         foreach (var path in new[] { "/query", "/query-stream" })
         {

@@ -4,13 +4,12 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Milena.Sql.Server;
 using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>Queries with EMIT CHANGES, which go on for their reader alone.</summary>
 [Trait("Set", "Full")]
-public sealed class PushQueryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
     public async Task Rows_come_in_an_array_as_they_are_written_and_end_with_the_limit()
@@ -70,7 +69,7 @@ public sealed class PushQueryTests(MilenaFixture milena) : IClassFixture<MilenaF
     [Fact]
     public async Task A_node_refuses_more_readers_than_it_may_have()
     {
-        await using var sql = await StartAsync("many", new SqlOptions { ResponseTimeout = Wait.Timeout, MaxReaders = 1 });
+        await using var sql = await StartAsync("many", SqlInTest.Defaults with { MaxReaders = 1 });
         using var reader = await OpenAsync(sql, "/query", new JsonObject { ["ksql"] = "SELECT * FROM sales EMIT CHANGES;" });
         await NextAsync(reader);
         var refused = await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT * FROM sales EMIT CHANGES;" });
@@ -125,7 +124,7 @@ public sealed class PushQueryTests(MilenaFixture milena) : IClassFixture<MilenaF
             """{"status":"error","seq":2,"error_code":40000,"message":"Can't coerce the value \"three\" of column `ID` to INTEGER""",
             lines[2],
             StringComparison.Ordinal);
-        await sql.AssertRowsAsync("SELECT name, amount FROM sales WHERE id < 4;", """["tea",5]""", """["milk",null]""");
+        await sql.WhenRowsAsync("SELECT name, amount FROM sales WHERE id < 4;", """["tea",5]""", """["milk",null]""");
     }
 
     [Fact]
@@ -147,7 +146,7 @@ public sealed class PushQueryTests(MilenaFixture milena) : IClassFixture<MilenaF
 
     private async Task<SqlInTest> StartAsync(string name, SqlOptions? options = null)
     {
-        var sql = await SqlInTest.StartAsync(milena.Broker, $"readers-{name}_", options);
+        var sql = await SqlInTest.StartAsync(broker, $"readers-{name}_", options);
         await sql.RunAsync(
             $"CREATE STREAM sales (id INT KEY, name STRING, amount INT) WITH (KAFKA_TOPIC='sales-{name}', VALUE_FORMAT='JSON', PARTITIONS=1);");
         return sql;

@@ -1,10 +1,9 @@
 using Milena.Schemas;
 using Milena.Sql.Server;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-public sealed class QueriesFileTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IDisposable
+public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<BrokerFixture>, IDisposable
 {
     private const string Statements = """
         -- Settings and variables are for the statements behind them.
@@ -26,14 +25,15 @@ public sealed class QueriesFileTests(MilenaFixture milena) : IClassFixture<Milen
         await using (var other = await StartAsync())
         {
             await one.RunAsync("INSERT INTO parts VALUES ('RED'); INSERT INTO parts VALUES ('BLUE');");
-            await other.AssertRowsAsync("SELECT * FROM counts;", """["RED",1]""");
+            await other.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
             Assert.Contains("takes no others", (string?)(await one.RefuseAsync("DROP TABLE counts;", 40001))["message"], StringComparison.Ordinal);
             Assert.Equal(200, (await one.GetAsync("/healthcheck")).Status);
+            await one.WhenCommittedAsync();
         }
 
         await using var next = await StartAsync();
         await next.RunAsync("INSERT INTO parts VALUES ('RED');");
-        await next.AssertRowsAsync("SELECT * FROM counts;", """["RED",2]""");
+        await next.WhenRowsAsync("SELECT * FROM counts;", """["RED",2]""");
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class QueriesFileTests(MilenaFixture milena) : IClassFixture<Milen
     {
         await File.WriteAllTextAsync(_file, "CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='file_numbers', VALUE_FORMAT='AVRO', PARTITIONS=1);");
         var failures = 1;
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "patient_", SqlInTest.Patient with { QueriesFile = _file }, onLookUp: () =>
+        await using var sql = await SqlInTest.StartAsync(broker, "patient_", SqlInTest.Defaults with { QueriesFile = _file }, onLookUp: () =>
         {
             if (Interlocked.Exchange(ref failures, 0) > 0)
             {
@@ -66,5 +66,5 @@ public sealed class QueriesFileTests(MilenaFixture milena) : IClassFixture<Milen
         Assert.Equal(0, failures);
     }
 
-    private Task<SqlInTest> StartAsync() => SqlInTest.StartAsync(milena.Broker, "file_", SqlInTest.Patient with { QueriesFile = _file });
+    private Task<SqlInTest> StartAsync() => SqlInTest.StartAsync(broker, "file_", SqlInTest.Defaults with { QueriesFile = _file });
 }

@@ -5,14 +5,12 @@ using Milena.Schemas;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Running;
-using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>Queries and topics that are gone leave nothing in the cluster.</summary>
 [Trait("Set", "Full")]
-public sealed class QueryCleanupTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
     public async Task A_query_that_has_ended_takes_its_group_and_topics_with_it()
@@ -21,17 +19,17 @@ public sealed class QueryCleanupTests(MilenaFixture milena) : IClassFixture<Mile
         await using var sql = await StartAsync(Service);
         await sql.RunAsync(Counting(Service) + $"CREATE STREAM red WITH (KAFKA_TOPIC='{Service}red') AS SELECT * FROM parts WHERE colour = 'RED';");
         await sql.RunAsync("INSERT INTO parts VALUES ('RED');");
-        await sql.AssertRowsAsync("SELECT * FROM counts;", """["RED",1]""");
-        await sql.AssertRowsAsync("SELECT * FROM red;", """["RED"]""");
+        await sql.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
+        await sql.WhenRowsAsync("SELECT * FROM red;", """["RED"]""");
         Assert.Equal(2, (await GroupsAsync(sql, Service)).Count);
         var topics = await TopicsAsync(sql, Service);
         Assert.Contains(topics, topic => topic.EndsWith("-repartition", StringComparison.Ordinal));
         Assert.Contains(topics, topic => topic.EndsWith("-changelog", StringComparison.Ordinal));
 
         await sql.RunAsync("TERMINATE ALL;");
-        await AssertGoneAsync(async () => [.. await GroupsAsync(sql, Service), .. await TopicsAsync(sql, Service)]);
+        await WhenGoneAsync(sql, async () => [.. await GroupsAsync(sql, Service), .. await TopicsAsync(sql, Service)]);
         // The results stay.
-        await sql.AssertRowsAsync("SELECT * FROM counts ORDER BY colour;", """["RED",1]""");
+        await sql.WhenRowsAsync("SELECT * FROM counts ORDER BY colour;", """["RED",1]""");
     }
 
     [Fact]
@@ -44,10 +42,10 @@ public sealed class QueryCleanupTests(MilenaFixture milena) : IClassFixture<Mile
             await sql.RunAsync(
                 Counting(Service) + $"CREATE STREAM doomed (n INT) WITH (KAFKA_TOPIC='{Service}doomed', VALUE_FORMAT='AVRO', PARTITIONS=1);");
             await sql.RunAsync("INSERT INTO parts VALUES ('RED');");
-            await sql.AssertRowsAsync("SELECT * FROM counts;", """["RED",1]""");
+            await sql.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
             own = await TopicsAsync(sql, Service);
             await sql.RunAsync("TERMINATE ALL;");
-            await AssertGoneAsync(() => TopicsAsync(sql, Service));
+            await WhenGoneAsync(sql, () => TopicsAsync(sql, Service));
 
             // A node writes its statement first, and then deletes: so a topic stays of one that was killed in between.
             var topic = await sql.Client.Admin.DescribeTopicAsync($"{Service}doomed");
@@ -59,7 +57,8 @@ public sealed class QueryCleanupTests(MilenaFixture milena) : IClassFixture<Mile
                 JsonSerializer.SerializeToUtf8Bytes(command, CommandJson.Default.Command),
                 [new(SavedPlan.Header, plan)],
                 partition: 0);
-            await AssertGoneAsync(
+            await WhenGoneAsync(
+                sql,
                 async () =>
                 [
                     .. (await sql.RunAsync("SHOW STREAMS;"))[0]!["streams"]!.AsArray().Select(stream => (string)stream!["name"]!)
@@ -69,21 +68,22 @@ public sealed class QueryCleanupTests(MilenaFixture milena) : IClassFixture<Mile
             Assert.NotNull(await sql.Schemas.GetVersionAsync($"{topic.Name}-value"));
         }
 
-        await using var client = milena.Broker.CreateClient();
+        await using var client = broker.CreateClient();
         foreach (var topic in own)
         {
             await client.Admin.CreateTopicAsync(topic, 1);
         }
 
         await using var next = await StartAsync(Service);
-        await AssertGoneAsync(
+        await WhenGoneAsync(
+            next,
             async () =>
             [
                 .. (await next.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
                     .Where(name => name == $"{Service}doomed" || own.Contains(name))
             ]);
         await Assert.ThrowsAsync<RegistryException>(async () => await next.Schemas.GetVersionAsync($"{Service}doomed-value"));
-        await next.AssertRowsAsync("SELECT * FROM counts ORDER BY colour;", """["RED",1]""");
+        await next.WhenRowsAsync("SELECT * FROM counts ORDER BY colour;", """["RED",1]""");
     }
 
     [Fact]
@@ -125,7 +125,8 @@ public sealed class QueryCleanupTests(MilenaFixture milena) : IClassFixture<Mile
         await leftovers.DeleteTopicAsync("meanwhile", dropped.Id);
         Assert.Equal(anew.Id, (await sql.Client.Admin.DescribeTopicAsync("meanwhile")).Id);
         await leftovers.DeleteTopicAsync("meanwhile", anew.Id);
-        await AssertGoneAsync(
+        await WhenGoneAsync(
+            sql,
             async () => [.. (await sql.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name).Where(name => name == "meanwhile")]);
     }
 
@@ -147,8 +148,7 @@ public sealed class QueryCleanupTests(MilenaFixture milena) : IClassFixture<Mile
                 .Where(name => name.StartsWith($"_confluent-ksql-{service}query_", StringComparison.Ordinal))
         ];
 
-    private static Task AssertGoneAsync(Func<Task<List<string>>> find) =>
-        Wait.UntilAsync(find, left => left.Count == 0, left => string.Join(", ", left));
+    private static Task<List<string>> WhenGoneAsync(SqlInTest sql, Func<Task<List<string>>> find) => sql.WhenAsync(find, left => left.Count == 0);
 
-    private Task<SqlInTest> StartAsync(string service) => SqlInTest.StartAsync(milena.Broker, service);
+    private Task<SqlInTest> StartAsync(string service) => SqlInTest.StartAsync(broker, service);
 }

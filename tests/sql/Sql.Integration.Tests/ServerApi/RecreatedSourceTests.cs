@@ -1,22 +1,21 @@
 using Milena.Client;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>What had a name before leaves nothing to what has it now.</summary>
-public sealed class RecreatedSourceTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class RecreatedSourceTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
     public async Task A_new_table_has_no_rows_of_the_dropped_one()
     {
         const string create = "CREATE TABLE prices AS SELECT id, MAX(price) AS price FROM bids GROUP BY id;";
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "new-table_");
+        await using var sql = await SqlInTest.StartAsync(broker, "new-table_");
         await sql.RunAsync(
             "CREATE STREAM bids (id INT KEY, price INT) WITH (KAFKA_TOPIC='bids', VALUE_FORMAT='JSON', PARTITIONS=1);" + create
                 + "INSERT INTO bids VALUES (1, 100);");
-        await sql.AssertRowsAsync("SELECT * FROM prices;", "[1,100]");
+        await sql.WhenRowsAsync("SELECT * FROM prices;", "[1,100]");
         await sql.RunAsync("DROP TABLE prices DELETE TOPIC;" + create + "INSERT INTO bids VALUES (2, 200);");
-        await sql.AssertRowsAsync("SELECT * FROM prices;", "[2,200]");
+        await sql.WhenRowsAsync("SELECT * FROM prices;", "[2,200]");
     }
 
     [Theory]
@@ -25,7 +24,7 @@ public sealed class RecreatedSourceTests(MilenaFixture milena) : IClassFixture<M
     public async Task Rows_go_to_the_partitions_that_the_new_topic_has(int before, int after)
     {
         var name = $"shelves_{after}";
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, $"{name}_");
+        await using var sql = await SqlInTest.StartAsync(broker, $"{name}_");
         string Fill(int partitions) =>
             $"CREATE STREAM {name} (id INT KEY, n INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS={partitions});"
                 + $"INSERT INTO {name} VALUES (2, {partitions});";
@@ -33,7 +32,7 @@ public sealed class RecreatedSourceTests(MilenaFixture milena) : IClassFixture<M
         await sql.RunAsync(Fill(after));
 
         // The key belongs in the last of 12 partitions. A new client writes it behind the inserted row.
-        await using var client = milena.Broker.CreateClient();
+        await using var client = broker.CreateClient();
         Assert.Equal(1, (await client.SendAsync(name, 2, "{}")).Offset);
     }
 
@@ -41,10 +40,10 @@ public sealed class RecreatedSourceTests(MilenaFixture milena) : IClassFixture<M
     public async Task A_statement_in_a_new_command_topic_gets_its_own_answer()
     {
         const string Topic = "_confluent-ksql-new-commands__command_topic";
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "new-commands_");
+        await using var sql = await SqlInTest.StartAsync(broker, "new-commands_");
         await sql.RunAsync("CREATE TYPE one AS INT;");
-        await milena.Broker.Client.Admin.DeleteTopicAsync(Topic);
-        await milena.Broker.Client.Admin.CreateTopicAsync(Topic, partitions: 1);
+        await broker.Client.Admin.DeleteTopicAsync(Topic);
+        await broker.Client.Admin.CreateTopicAsync(Topic, partitions: 1);
 
         var answer = await sql.RunAsync("CREATE TYPE two AS INT;");
 
@@ -54,32 +53,32 @@ public sealed class RecreatedSourceTests(MilenaFixture milena) : IClassFixture<M
     [Fact]
     public async Task A_table_is_asked_in_partitions_that_its_topic_got_later()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "grown_");
+        await using var sql = await SqlInTest.StartAsync(broker, "grown_");
         await sql.RunAsync("CREATE STREAM sales (id INT KEY, price INT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='JSON', PARTITIONS=1);");
         await sql.RunAsync("CREATE TABLE grown WITH (KAFKA_TOPIC='grown') AS SELECT id, MAX(price) AS price FROM sales GROUP BY id;");
         Assert.Empty(await sql.AskAsync("SELECT * FROM grown;"));
-        await milena.Broker.Client.Admin.CreatePartitionsAsync("grown", 2);
-        await using (var client = milena.Broker.CreateClient())
+        await broker.Client.Admin.CreatePartitionsAsync("grown", 2);
+        await using (var client = broker.CreateClient())
         {
             await client.SendAsync("grown", 1, """{"PRICE":100}""", partition: 1);
         }
 
-        await sql.AssertRowsAsync("SELECT * FROM grown;", "[1,100]");
+        await sql.WhenRowsAsync("SELECT * FROM grown;", "[1,100]");
     }
 
     [Fact]
     public async Task A_query_reads_all_of_a_topic_that_was_made_anew()
     {
-        await using (var sql = await SqlInTest.StartAsync(milena.Broker, "new-topic_"))
+        await using (var sql = await SqlInTest.StartAsync(broker, "new-topic_"))
         {
             await sql.RunAsync("CREATE STREAM events (id INT KEY, n INT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON', PARTITIONS=1);");
             await sql.RunAsync("INSERT INTO events VALUES (1, 1); INSERT INTO events VALUES (2, 1); CREATE STREAM copies AS SELECT * FROM events; INSERT INTO events VALUES (3, 1);");
-            await sql.AssertRowsAsync("SELECT id FROM copies;", "[3]");
+            await sql.WhenRowsAsync("SELECT id FROM copies;", "[3]");
         }
 
-        await milena.Broker.Client.Admin.DeleteTopicAsync("events");
-        await milena.Broker.Client.Admin.CreateTopicAsync("events", partitions: 1);
-        await using (var client = milena.Broker.CreateClient())
+        await broker.Client.Admin.DeleteTopicAsync("events");
+        await broker.Client.Admin.CreateTopicAsync("events", partitions: 1);
+        await using (var client = broker.CreateClient())
         {
             for (var id = 4; id < 8; id++)
             {
@@ -87,9 +86,9 @@ public sealed class RecreatedSourceTests(MilenaFixture milena) : IClassFixture<M
             }
         }
 
-        await using (var sql = await SqlInTest.StartAsync(milena.Broker, "new-topic_"))
+        await using (var sql = await SqlInTest.StartAsync(broker, "new-topic_"))
         {
-            await sql.AssertRowsAsync("SELECT id FROM copies;", "[3]", "[4]", "[5]", "[6]", "[7]");
+            await sql.WhenRowsAsync("SELECT id FROM copies;", "[3]", "[4]", "[5]", "[6]", "[7]");
         }
     }
 
@@ -97,15 +96,15 @@ public sealed class RecreatedSourceTests(MilenaFixture milena) : IClassFixture<M
     public async Task A_query_with_the_name_of_an_ended_one_begins_anew()
     {
         const string insert = "INSERT INTO chosen WITH (QUERY_ID='choice') SELECT * FROM offers;";
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "names_");
+        await using var sql = await SqlInTest.StartAsync(broker, "names_");
         foreach (var name in new[] { "offers", "chosen" })
         {
             await sql.RunAsync($"CREATE STREAM {name} (id INT KEY, n INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=1);");
         }
 
         await sql.RunAsync(insert + "INSERT INTO offers VALUES (1, 1);");
-        await sql.AssertRowsAsync("SELECT id FROM chosen;", "[1]");
+        await sql.WhenRowsAsync("SELECT id FROM chosen;", "[1]");
         await sql.RunAsync("TERMINATE choice; INSERT INTO offers VALUES (2, 1);" + insert + "INSERT INTO offers VALUES (3, 1);");
-        await sql.AssertRowsAsync("SELECT id FROM chosen;", "[1]", "[3]");
+        await sql.WhenRowsAsync("SELECT id FROM chosen;", "[1]", "[3]");
     }
 }

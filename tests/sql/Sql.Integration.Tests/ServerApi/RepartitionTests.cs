@@ -1,10 +1,8 @@
-using Milena.Testing;
-
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>Records with equal keys have to meet, whatever partitions they lie in.</summary>
 [Trait("Set", "Full")]
-public sealed class RepartitionTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class RepartitionTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     private const int Count = 20;
 
@@ -16,7 +14,7 @@ public sealed class RepartitionTests(MilenaFixture milena) : IClassFixture<Milen
     [InlineData("DELIMITED", "AVRO")]
     public async Task Keys_in_different_formats_join(string left, string right)
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, $"join_{left}_{right}");
+        await using var sql = await SqlInTest.StartAsync(broker, $"join_{left}_{right}");
         string Create(string kind, string name, string format) =>
             $"CREATE {kind} {name} (id INT {(kind == "TABLE" ? "PRIMARY " : "")}KEY, v{name} INT) WITH (KAFKA_TOPIC='{name}_{left}_{right}', KEY_FORMAT='{format}', VALUE_FORMAT='JSON', PARTITIONS=4);";
         await sql.RunAsync(Create("TABLE", "a", left) + Create("TABLE", "b", right) + Create("STREAM", "s", left));
@@ -33,12 +31,22 @@ public sealed class RepartitionTests(MilenaFixture milena) : IClassFixture<Milen
             SET 'ksql.output.topic.name.prefix' = '{left}_{right}_';
             CREATE TABLE by_key AS SELECT a.id AS id, va, vb FROM a JOIN b ON a.id = b.id;
             CREATE TABLE by_value AS SELECT a.id AS id, va, vb FROM a JOIN b ON va = b.id;
-            {(right == "AVRO" ? "SET 'max.task.idle.ms' = '5000';" : "")}
+            {(right == "AVRO" ? "SET 'max.task.idle.ms' = '3600000';" : "")}
             CREATE STREAM seen AS SELECT s.id AS id, vs, vb FROM s JOIN b ON s.id = b.id;
             """);
-        await sql.AssertRowsAsync("SELECT COUNT(*) AS n, SUM(vb) AS total FROM by_key;", $"[{Count},1900]");
-        await sql.AssertRowsAsync("SELECT COUNT(*) AS n, SUM(vb - va * 10) AS difference FROM by_value;", $"[{Count},0]");
+        await sql.WhenRowsAsync("SELECT COUNT(*) AS n, SUM(vb) AS total FROM by_key;", $"[{Count},1900]");
+        await sql.WhenRowsAsync("SELECT COUNT(*) AS n, SUM(vb - va * 10) AS difference FROM by_value;", $"[{Count},0]");
         await sql.RunAsync(Insert(Count / 2));
-        await sql.AssertRowsAsync("SELECT COUNT(*) AS n, SUM(vb) AS total FROM seen;", $"[{Count},1900]");
+        if (right == "AVRO")
+        {
+            // This table comes through a topic of the query, so the stream waits for it: until the table has later records in each partition.
+            // They must not pass the first ones on the way.
+            await sql.WhenCommittedAsync($"_confluent-ksql-join_{left}_{right}query_CSAS_SEEN_5", $"b_{left}_{right}");
+            var later = DateTimeOffset.UtcNow.AddMinutes(1).ToUnixTimeMilliseconds();
+            await sql.RunAsync(
+                string.Concat(Enumerable.Range(0, Count).Select(i => $"INSERT INTO b (ROWTIME, id, vb) VALUES ({later}, {i}, {i * 10});")));
+        }
+
+        await sql.WhenRowsAsync("SELECT COUNT(*) AS n, SUM(vb) AS total FROM seen;", $"[{Count},1900]");
     }
 }

@@ -1,32 +1,40 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Model;
 using Milena.SchemaRegistry;
 using Milena.Schemas;
 using Milena.Sql.Server;
 using Milena.Sql.Server.Postgres;
+using Milena.Sql.Server.Running;
 using Milena.Support;
-using Milena.Testing;
 using Milena.Wire;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>A SQL server on a test's broker, and a client that speaks plain HTTP with it.</summary>
-internal sealed class SqlInTest : IAsyncDisposable
+internal sealed partial class SqlInTest : IAsyncDisposable
 {
     private readonly LocalRegistry _schemas = new();
     private readonly SqlServer _server;
+    private readonly BrokerFixture _broker;
 
-    private SqlInTest(MilenaClient client, SqlServer server)
+    private SqlInTest(BrokerFixture broker, MilenaClient client, SqlServer server)
     {
-        (Client, _server) = (client, server);
+        (_broker, Client, _server) = (broker, client, server);
         Http = new HttpClient { BaseAddress = server.Address, Timeout = Wait.Timeout };
     }
 
-    /// <summary>For a machine that has much else to do.</summary>
-    public static SqlOptions Patient { get; } = new() { ResponseTimeout = Wait.Timeout };
+    /// <summary>No timeout that a stall of the machine could reach, and short waits for rebalances.</summary>
+    public static SqlOptions Defaults { get; } = new()
+    {
+        ResponseTimeout = Wait.Timeout,
+        NodeRequestTimeout = Wait.Timeout,
+        Settings = new Dictionary<string, string> { ["ksql.streams.heartbeat.interval.ms"] = "300" },
+    };
 
     /// <summary>The way around the server: the test looks there what SQL has done, and prepares what it is to find.</summary>
     public MilenaClient Client { get; }
@@ -41,15 +49,16 @@ internal sealed class SqlInTest : IAsyncDisposable
     /// <param name="carrier">The server's way to the broker; null for one without sockets.</param>
     /// <param name="onLookUp">Called before the server reads a schema.</param>
     public static async Task<SqlInTest> StartAsync(
-        MilenaTestBroker broker,
+        BrokerFixture broker,
         string service,
         SqlOptions? options = null,
         ICarrier? carrier = null,
         Action? onLookUp = null,
         ILoggerFactory? logs = null)
     {
-        var server = await SqlServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), (options ?? Patient) with { ServiceId = service }, logs);
-        var sql = new SqlInTest(carrier is null ? broker.CreateClient() : MilenaClient.Connect(carrier, broker.BootstrapServers), server);
+        var server = await SqlServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), (options ?? Defaults) with { ServiceId = service }, logs);
+        var client = carrier is null ? broker.CreateClient() : MilenaClient.Connect(carrier, broker.BootstrapServers);
+        var sql = new SqlInTest(broker, client, server);
         sql._schemas.Open(sql.Client);
         server.Open(sql.Client, onLookUp is null ? sql._schemas : new WatchedRegistry(sql._schemas, onLookUp));
         return sql;
@@ -85,16 +94,57 @@ internal sealed class SqlInTest : IAsyncDisposable
         return [.. answer.Json.AsArray().Select(part => part!["row"]?["columns"]?.ToJsonString()).OfType<string>()];
     }
 
-    /// <summary>Asks until the answer is the expected one: queries that go on take their time.</summary>
-    public Task AssertRowsAsync(string query, params string[] rows) => Wait.UntilAsync(
-        () => AskAsync(query), found => found.SequenceEqual(rows), found => string.Join(' ', found), $"{query} gives {string.Join(' ', rows)}");
+    /// <summary>Completes when a query of one stream or table gives these rows.</summary>
+    public Task WhenRowsAsync(string query, params string[] rows) =>
+        WhenResultAsync(query, found => found.SequenceEqual(rows), string.Join(' ', rows));
 
-    /// <summary>Asks until the answer has a row, which shows that all records before that row's are processed.</summary>
-    public async Task<IReadOnlyList<string>> AskUntilAsync(string query, string row)
+    /// <summary>Completes with all rows when a query gives this one, which shows that all records before that row's are processed.</summary>
+    public async Task<IReadOnlyList<string>> WhenHasRowAsync(string query, string row)
     {
-        await Wait.UntilAsync(async () => (await AskAsync(query)).Contains(row), expected: $"{query} has {row}");
+        await WhenResultAsync(query, found => found.Contains(row), row);
         return await AskAsync(query);
     }
+
+    /// <summary>Reads a value after each change of this server, of the others and of the broker, until it is the expected one.</summary>
+    /// <remarks>For statements, the states of queries, groups, commits and topics. New records are no such change.</remarks>
+    public async Task<T> WhenAsync<T>(Func<Task<T>> read, Func<T, bool> isExpected, params SqlInTest[] others)
+    {
+        var nodes = await Task.WhenAll(others.Append(this).Select(sql => sql.NodeAsync()));
+        return await Wait.WhenAsync(() => Task.WhenAny([_broker.NextChange(), .. nodes.Select(node => node.NextChange())]), read, isExpected);
+    }
+
+    /// <summary>Completes when all queries have processed and committed their input.</summary>
+    /// <remarks>A server that stops during a rebalance may fail to commit, and its successor then counts records again.</remarks>
+    public async Task WhenCommittedAsync()
+    {
+        var node = await NodeAsync();
+        foreach (var plan in node.Engine.Queries)
+        {
+            var group = node.Options.GroupOf(plan);
+            await WhenCommittedAsync(group, plan.Sources.Select(source => source.Topic));
+            var own = (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
+                .Where(name => name.StartsWith($"{group}-", StringComparison.Ordinal) && name.EndsWith("-repartition", StringComparison.Ordinal));
+            await WhenCommittedAsync(group, own);
+        }
+    }
+
+    /// <summary>Completes when a query's group has committed all records that the topics have now.</summary>
+    public async Task WhenCommittedAsync(string group, params IEnumerable<string> topics)
+    {
+        foreach (var topic in topics)
+        {
+            var ends = (await Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest)).Where(end => end.Value.Offset > 0).ToList();
+            await Wait.WhenAsync(
+                _broker.NextChange,
+                () => Client.Admin.ListGroupOffsetsAsync(group),
+                committed => ends.TrueForAll(
+                    end => committed.TryGetValue(new TopicPartition(topic, end.Key), out var position) && position.Offset >= end.Value.Offset),
+                expected: $"{group} has committed all of {topic}");
+        }
+    }
+
+    /// <inheritdoc cref="SqlServer.AbortAsync"/>
+    public Task AbortAsync() => _server.AbortAsync();
 
     public Task<Answer> GetAsync(string path) => SendAsync(HttpMethod.Get, path, null);
 
@@ -119,6 +169,31 @@ internal sealed class SqlInTest : IAsyncDisposable
         await _server.DisposeAsync();
         await _schemas.DisposeAsync();
         await Client.DisposeAsync();
+    }
+
+    [GeneratedRegex(@"FROM (\w+)")]
+    private static partial Regex Source();
+
+    private Task<SqlNode> NodeAsync() => _server.NodeAsync(CancellationToken.None);
+
+    /// <summary>Runs the query again whenever the topic that it reads has further records.</summary>
+    private async Task WhenResultAsync(string query, Func<IReadOnlyList<string>, bool> isExpected, string expected)
+    {
+        var topic = (await NodeAsync()).Engine.Find(Source().Match(query).Groups[1].Value.ToUpperInvariant()).Topic;
+        var options = new ConsumerOptions { ReadCommitted = true, MaxBatchRecords = 100_000 };
+        await using var records = Client.CreateConsumer<byte[], byte[]>([topic], group: null, options);
+        var timeout = Wait.Token();
+        for (var rows = await AskAsync(query); !isExpected(rows); rows = await AskAsync(query))
+        {
+            try
+            {
+                await records.NextBatchAsync(timeout);
+            }
+            catch (OperationCanceledException)
+            {
+                throw new TimeoutException($"Not within {Wait.Timeout}: {query} gives {expected}\n{string.Join(' ', rows)}");
+            }
+        }
     }
 }
 

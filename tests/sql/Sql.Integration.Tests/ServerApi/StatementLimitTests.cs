@@ -2,12 +2,11 @@ using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Protocol;
 using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 [Trait("Set", "Full")]
-public sealed class StatementLimitTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     private const string Answers = "SHOW STREAMS EXTENDED; DESCRIBE deep; SHOW QUERIES EXTENDED; SHOW TYPES;";
 
@@ -16,7 +15,7 @@ public sealed class StatementLimitTests(MilenaFixture milena) : IClassFixture<Mi
     [InlineData("STRUCT<a ", 19)]
     public async Task The_deepest_type_fits_into_all_answers_and_a_deeper_one_is_refused(string level, int most)
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, $"deep{most}_");
+        await using var sql = await SqlInTest.StartAsync(broker, $"deep{most}_");
         await sql.RunAsync($"""
             CREATE TYPE deepest AS {Nested(level, most)};
             CREATE STREAM deep (a deepest) WITH (KAFKA_TOPIC='deep{most}', VALUE_FORMAT='JSON', PARTITIONS=1);
@@ -45,8 +44,8 @@ public sealed class StatementLimitTests(MilenaFixture milena) : IClassFixture<Mi
     {
         var statement = $"CREATE STREAM deep (a {Nested(level, count)}) WITH (KAFKA_TOPIC='earlier{count}', VALUE_FORMAT='JSON', PARTITIONS=1);";
         var command = new JsonObject { ["statement"] = statement };
-        await milena.Broker.Client.SendAsync($"_confluent-ksql-earlier{count}__command_topic", "key", command.ToJsonString());
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, $"earlier{count}_");
+        await broker.Client.SendAsync($"_confluent-ksql-earlier{count}__command_topic", "key", command.ToJsonString());
+        await using var sql = await SqlInTest.StartAsync(broker, $"earlier{count}_");
         Assert.Equal("DEEP", (string?)(await sql.RunAsync(Answers))[0]!["sourceDescriptions"]![0]!["name"]);
     }
 
@@ -56,7 +55,7 @@ public sealed class StatementLimitTests(MilenaFixture milena) : IClassFixture<Mi
         const int Rows = 1000;
         var requests = 0;
         var carrier = new WatchedCarrier { Asking = (key, _) => Interlocked.Add(ref requests, key == ApiKey.Produce ? 1 : 0) };
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "batch_", carrier: carrier);
+        await using var sql = await SqlInTest.StartAsync(broker, "batch_", carrier: carrier);
         await sql.RunAsync($"""
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='batch_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
             {string.Concat(Enumerable.Range(0, Rows).Select(n => $"INSERT INTO numbers VALUES ({n});"))}
@@ -65,13 +64,13 @@ public sealed class StatementLimitTests(MilenaFixture milena) : IClassFixture<Mi
         Assert.InRange(requests, 1, Rows / 2);
         await sql.RefuseAsync($"INSERT INTO numbers VALUES ({Rows}); INSERT INTO numbers VALUES ('x'); INSERT INTO numbers VALUES (-1);", 40001);
         Assert.Equal(Enumerable.Range(0, Rows + 1).Select(n => $"[{n}]"), await sql.AskAsync("SELECT * FROM numbers;"));
-        await sql.AssertRowsAsync("SELECT * FROM later;", $"[{Rows}]");
+        await sql.WhenRowsAsync("SELECT * FROM later;", $"[{Rows}]");
     }
 
     [Fact]
     public async Task What_is_too_large_is_refused_with_the_name_of_its_limit()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "large_");
+        await using var sql = await SqlInTest.StartAsync(broker, "large_");
         await sql.Client.Admin.CreateTopicAsync("large_texts", 1, null, new Dictionary<string, string> { ["max.message.bytes"] = "2000" });
         await sql.RunAsync("CREATE STREAM texts (t STRING) WITH (KAFKA_TOPIC='large_texts', VALUE_FORMAT='JSON');");
         var large = new string('x', 1 << 20);

@@ -3,20 +3,18 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Sql.Server;
 using Milena.Sql.Server.Mirroring;
-using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>The source is a command topic in ksqlDB's form on the same broker, so both sides have the same records at the same offsets.</summary>
-public sealed class StatementMirrorTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
-    private MilenaClient Client => milena.Broker.Client;
+    private MilenaClient Client => broker.Client;
 
     [Fact]
     public async Task A_filter_continues_at_the_offsets_of_the_source_after_the_switch_and_a_count_stays_paused()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "moved_");
+        await using var sql = await SqlInTest.StartAsync(broker, "moved_");
         var mirror = await OpenAsync(sql, "moved_", "old_");
         foreach (var topic in new[] { "things", "BIG", "COUNTS" })
         {
@@ -40,7 +38,7 @@ public sealed class StatementMirrorTests(MilenaFixture milena) : IClassFixture<M
 
         var notes = await mirror.CopyAsync(Topics(switched: false, "things", "BIG", "COUNTS"), default);
         Assert.Equal([("ODD", true), ("CSAS_BIG_17", false), ("CTAS_COUNTS_19", false)], notes.Select(note => (note.Subject, note.NeedsUser)));
-        await UntilQueriesAsync(sql, "CSAS_BIG_17 PAUSED", "CTAS_COUNTS_19 PAUSED");
+        await WhenQueriesAsync(sql, "CSAS_BIG_17 PAUSED", "CTAS_COUNTS_19 PAUSED");
         Assert.Empty(await sql.AskAsync("SELECT * FROM big;"));
         Assert.DoesNotContain("GONE", (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name));
 
@@ -48,21 +46,21 @@ public sealed class StatementMirrorTests(MilenaFixture milena) : IClassFixture<M
         mirror = new StatementMirror(Client, Client, sql.Schemas, new SqlOptions { ServiceId = "moved_" }, "old_");
         notes = await mirror.CopyAsync(Topics(switched: true, "things", "BIG", "COUNTS"), default);
         Assert.Equal([("ODD", true), ("CTAS_COUNTS_19", true)], notes.Select(note => (note.Subject, note.NeedsUser)));
-        await sql.AssertRowsAsync("SELECT * FROM big;", "[3]", "[4]");
+        await sql.WhenRowsAsync("SELECT * FROM big;", "[3]", "[4]");
 
         // The source is taken down.
         await WriteAsync("old_", "terminate/ALL/execute", "TERMINATE ALL;");
         await WriteAsync("old_", "stream/BIG/drop", "DROP STREAM big DELETE TOPIC;");
         Assert.Contains(await mirror.CopyAsync(Topics(switched: true, "things", "BIG", "COUNTS"), default), note => note.Subject == "BIG");
         await sql.RunAsync("RESUME CTAS_COUNTS_19; INSERT INTO things VALUES (5);");
-        await sql.AssertRowsAsync("SELECT * FROM big;", "[3]", "[4]", "[5]");
-        await sql.AssertRowsAsync("SELECT * FROM counts WHERE n = 1;", "[1,1]");
+        await sql.WhenRowsAsync("SELECT * FROM big;", "[3]", "[4]", "[5]");
+        await sql.WhenRowsAsync("SELECT * FROM counts WHERE n = 1;", "[1,1]");
     }
 
     [Fact]
     public async Task What_this_cluster_has_made_stays_and_a_statement_that_is_copied_twice_counts_once()
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "own_");
+        await using var sql = await SqlInTest.StartAsync(broker, "own_");
         var mirror = await OpenAsync(sql, "own_", "other_");
         await sql.RunAsync("CREATE STREAM a (mine INT) WITH (KAFKA_TOPIC='mine', VALUE_FORMAT='JSON', PARTITIONS=1);");
         foreach (var name in new[] { "A", "B", "C" })
@@ -84,16 +82,16 @@ public sealed class StatementMirrorTests(MilenaFixture milena) : IClassFixture<M
         var last = (await consumer.NextBatchAsync())[0];
         await Client.SendAsync(Own, last.Key, last.Value, last.Headers);
         await sql.RunAsync("INSERT INTO a (mine) VALUES (1); CREATE TYPE later AS INT;");
-        await UntilQueriesAsync(sql, "INSERTQUERY_3 PAUSED");
+        await WhenQueriesAsync(sql, "INSERTQUERY_3 PAUSED");
     }
 
     private static Dictionary<string, MirroredSqlTopic> Topics(bool switched, params string[] names) =>
         names.ToDictionary(name => name, _ => new MirroredSqlTopic(switched));
 
-    private static Task UntilQueriesAsync(SqlInTest sql, params string[] queries) => Wait.UntilAsync(
-        async () => (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray()
-            .Select(query => $"{query!["id"]} {query["statusCount"]!.AsObject().First().Key}").Order().SequenceEqual(queries),
-        expected: string.Join(", ", queries));
+    private static Task<string> WhenQueriesAsync(SqlInTest sql, params string[] queries) => sql.WhenAsync(
+        async () => string.Join(", ", (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray()
+            .Select(query => $"{query!["id"]} {query["statusCount"]!.AsObject().First().Key}").Order()),
+        found => found == string.Join(", ", queries));
 
     private async Task<StatementMirror> OpenAsync(SqlInTest sql, string service, string source)
     {

@@ -2,13 +2,12 @@ using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Model;
 using Milena.Sql.Server;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>Statements that come over HTTP, and the queries that they begin.</summary>
 [Trait("Set", "Full")]
-public sealed class StatementTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
     public async Task A_query_fills_its_stream_and_goes_on_after_a_restart()
@@ -19,13 +18,13 @@ public sealed class StatementTests(MilenaFixture milena) : IClassFixture<MilenaF
                 Widgets("restart") + "CREATE STREAM widgets_red WITH (KAFKA_TOPIC='red') AS SELECT * FROM widgets WHERE colour='RED';");
             Assert.Equal(["Stream created", "Created query with ID CSAS_WIDGETS_RED_1"], entities.Select(MessageOf));
             await sql.RunAsync("INSERT INTO widgets VALUES (1, 'RED', 100); INSERT INTO widgets VALUES (2, 'BLUE', 130); INSERT INTO widgets VALUES (3, 'RED', 140);");
-            await sql.AssertRowsAsync("SELECT id, weight_g FROM widgets_red WHERE weight_g > 100;", "[3,140]");
+            await sql.WhenRowsAsync("SELECT id, weight_g FROM widgets_red WHERE weight_g > 100;", "[3,140]");
         }
 
         await using (var sql = await StartAsync("restart"))
         {
             await sql.RunAsync("INSERT INTO widgets VALUES (4, 'RED', 150);");
-            await sql.AssertRowsAsync("SELECT id FROM widgets_red WHERE weight_g > 140;", "[4]");
+            await sql.WhenRowsAsync("SELECT id FROM widgets_red WHERE weight_g > 140;", "[4]");
         }
     }
 
@@ -69,15 +68,15 @@ public sealed class StatementTests(MilenaFixture milena) : IClassFixture<MilenaF
 
         await one.RunAsync(
             "INSERT INTO widgets VALUES (1, 'RED', 1); INSERT INTO widgets VALUES (2, 'RED', 1); INSERT INTO widgets VALUES (3, 'BLUE', 1);");
-        await one.AssertRowsAsync("SELECT n FROM counts WHERE colour = 'RED';", "[2]");
-        await other.AssertRowsAsync("SELECT n FROM counts WHERE colour = 'BLUE';", "[1]");
+        await one.WhenRowsAsync("SELECT n FROM counts WHERE colour = 'RED';", "[2]");
+        await other.WhenRowsAsync("SELECT n FROM counts WHERE colour = 'BLUE';", "[1]");
     }
 
     [Fact]
     public async Task The_topic_of_a_ksqldb_cluster_is_taken_over()
     {
         // As its servers write it: settings are numbers and booleans too, and the plan is their own.
-        await milena.Broker.Client.Admin.CreateTopicAsync("taken-over", partitions: 1);
+        await broker.Client.Admin.CreateTopicAsync("taken-over", partitions: 1);
         foreach (var (key, statement) in new[]
         {
             ("\"stream/`ORDERS`/create\"",
@@ -88,12 +87,12 @@ public sealed class StatementTests(MilenaFixture milena) : IClassFixture<MilenaF
         })
         {
             var value = $$"""{"statement":"{{statement}}","streamsProperties":{"auto.offset.reset":"earliest","ksql.test":true},"originalProperties":{"ksql.service.id":"old_"},"plan":{"@type":"ksqlPlanV1","statementText":"…"},"version":15}""";
-            await milena.Broker.Client.SendAsync("_confluent-ksql-old__command_topic", key, value);
+            await broker.Client.SendAsync("_confluent-ksql-old__command_topic", key, value);
         }
 
-        await milena.Broker.Client.SendAsync("taken-over", 7, """{"ITEM":"tea"}""");
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "old_");
-        await sql.AssertRowsAsync("SELECT * FROM tea;", """[7,"tea"]""");
+        await broker.Client.SendAsync("taken-over", 7, """{"ITEM":"tea"}""");
+        await using var sql = await SqlInTest.StartAsync(broker, "old_");
+        await sql.WhenRowsAsync("SELECT * FROM tea;", """[7,"tea"]""");
         Assert.Equal("SUCCESS", (string?)(await sql.GetAsync("/status/stream/WEIGHTS/create")).Json["status"]);
         Assert.Equal("ERROR", (string?)(await sql.GetAsync("/status/stream/LATER/create")).Json["status"]);
     }
@@ -110,11 +109,11 @@ public sealed class StatementTests(MilenaFixture milena) : IClassFixture<MilenaF
                 "DROP STREAM PAST DELETE TOPIC;"
             })
         {
-            await milena.Broker.Client.SendAsync(
+            await broker.Client.SendAsync(
                 "_confluent-ksql-past__command_topic", "key", new JsonObject { ["statement"] = statement }.ToJsonString());
         }
 
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "past_");
+        await using var sql = await SqlInTest.StartAsync(broker, "past_");
         Assert.Empty((await sql.RunAsync("SHOW STREAMS;"))[0]!["streams"]!.AsArray());
         Assert.Empty((await sql.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name).Intersect(["past", "COPY"]));
     }
@@ -140,13 +139,13 @@ public sealed class StatementTests(MilenaFixture milena) : IClassFixture<MilenaF
             await InsertAsync(sql);
             await sql.RunAsync("CREATE OR REPLACE TABLE counted AS SELECT colour, COUNT(*) AS n FROM widgets WHERE id >= 0 GROUP BY colour;");
             await InsertAsync(sql);
-            await sql.AssertRowsAsync("SELECT n FROM counted;", "[50]");
+            await sql.WhenRowsAsync("SELECT n FROM counted;", "[50]");
         }
 
         await using (var sql = await StartAsync("counted"))
         {
             await InsertAsync(sql);
-            await sql.AssertRowsAsync("SELECT n FROM counted;", "[60]");
+            await sql.WhenRowsAsync("SELECT n FROM counted;", "[60]");
         }
     }
 
@@ -155,10 +154,10 @@ public sealed class StatementTests(MilenaFixture milena) : IClassFixture<MilenaF
     {
         // ksqlDB writes in transactions, whose marks are such offsets.
         const string topic = "_confluent-ksql-marked__command_topic";
-        await milena.Broker.Client.Admin.CreateTopicAsync(topic, partitions: 1);
-        await milena.Broker.Client.SendAsync(topic, "one", "{}");
-        await milena.Broker.Client.Admin.DeleteRecordsAsync(new TopicPartition(topic, 0), null);
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, "marked_");
+        await broker.Client.Admin.CreateTopicAsync(topic, partitions: 1);
+        await broker.Client.SendAsync(topic, "one", "{}");
+        await broker.Client.Admin.DeleteRecordsAsync(new TopicPartition(topic, 0), null);
+        await using var sql = await SqlInTest.StartAsync(broker, "marked_");
         await sql.RunAsync(Widgets("marked"));
     }
 
@@ -166,15 +165,15 @@ public sealed class StatementTests(MilenaFixture milena) : IClassFixture<MilenaF
     public async Task A_query_whose_topic_is_gone_says_so_and_others_go_on()
     {
         await using var sql = await StartAsync(
-            "gone", SqlInTest.Patient with { FirstRetryPause = TimeSpan.FromMilliseconds(100), LongestRetryPause = TimeSpan.FromSeconds(1) });
+            "gone", SqlInTest.Defaults with { FirstRetryPause = TimeSpan.FromMilliseconds(100), LongestRetryPause = TimeSpan.FromSeconds(1) });
         await sql.RunAsync(
             Widgets("gone") + Widgets("stays", "others")
                 + "CREATE STREAM copies AS SELECT * FROM widgets; CREATE STREAM heavy AS SELECT * FROM others WHERE weight_g > 1;");
         await sql.RunAsync("INSERT INTO widgets VALUES (1, 'RED', 1);");
-        await sql.AssertRowsAsync("SELECT id FROM copies;", "[1]");
-        await milena.Broker.Client.Admin.DeleteTopicAsync("widgets-gone");
+        await sql.WhenRowsAsync("SELECT id FROM copies;", "[1]");
+        await broker.Client.Admin.DeleteTopicAsync("widgets-gone");
         await sql.RunAsync("INSERT INTO others VALUES (2, 'RED', 2);");
-        await sql.AssertRowsAsync("SELECT id FROM heavy;", "[2]");
+        await sql.WhenRowsAsync("SELECT id FROM heavy;", "[2]");
         Assert.Equal(2, (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray().Count);
     }
 
@@ -185,7 +184,7 @@ public sealed class StatementTests(MilenaFixture milena) : IClassFixture<MilenaF
         await sql.RunAsync(Widgets("broken") + "CREATE STREAM whole AS SELECT * FROM widgets;");
         await sql.Client.SendAsync("widgets-broken", 1, "{ this is no JSON");
         await sql.RunAsync("INSERT INTO widgets VALUES (2, 'RED', 5);");
-        await sql.AssertRowsAsync("SELECT id FROM whole;", "[2]");
+        await sql.WhenRowsAsync("SELECT id FROM whole;", "[2]");
     }
 
     [Fact]
@@ -193,11 +192,11 @@ public sealed class StatementTests(MilenaFixture milena) : IClassFixture<MilenaF
     {
         await using var sql = await StartAsync("paused");
         await sql.RunAsync(Widgets("paused") + "CREATE STREAM seen AS SELECT * FROM widgets; INSERT INTO widgets VALUES (1, 'RED', 5);");
-        await sql.AssertRowsAsync("SELECT id FROM seen;", "[1]");
+        await sql.WhenRowsAsync("SELECT id FROM seen;", "[1]");
         await sql.RunAsync("PAUSE CSAS_SEEN_1; INSERT INTO widgets VALUES (2, 'RED', 5);");
         Assert.Equal("PAUSED", (string?)(await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["statusCount"]!.AsObject().Single().Key);
         await sql.RunAsync("RESUME CSAS_SEEN_1;");
-        await sql.AssertRowsAsync("SELECT id FROM seen;", "[1]", "[2]");
+        await sql.WhenRowsAsync("SELECT id FROM seen;", "[1]", "[2]");
     }
 
     [Fact]
@@ -228,7 +227,7 @@ public sealed class StatementTests(MilenaFixture milena) : IClassFixture<MilenaF
     }
 
     private Task<SqlInTest> StartAsync(string name, SqlOptions? options = null) =>
-        SqlInTest.StartAsync(milena.Broker, $"statements-{name}_", options);
+        SqlInTest.StartAsync(broker, $"statements-{name}_", options);
 
     private static string Widgets(string topic, string name = "widgets") =>
         $"CREATE STREAM {name} (id INT KEY, colour STRING, weight_g INT) WITH (KAFKA_TOPIC='widgets-{topic}', VALUE_FORMAT='JSON', PARTITIONS=1);";

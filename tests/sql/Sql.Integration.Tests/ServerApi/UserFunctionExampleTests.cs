@@ -1,13 +1,12 @@
 using System.Text.RegularExpressions;
 using Milena.Sql.Tests.Extensions;
 using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>Does what <c>src/sql/Sql.Api/Package.md</c> tells its reader to do, with a server in place of the program.</summary>
 [Trait("Set", "Full")]
-public sealed partial class UserFunctionExampleTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed partial class UserFunctionExampleTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
     public async Task The_functions_of_the_page_work_as_it_says()
@@ -18,13 +17,13 @@ public sealed partial class UserFunctionExampleTests(MilenaFixture milena) : ICl
         var folder = Path.Combine(AppContext.BaseDirectory, "functions-of-the-page");
         FunctionBuild.Compile(folder, "Shop.Functions", blocks["csharp"].Single());
         await using var sql = await SqlInTest.StartAsync(
-            milena.Broker, nameof(UserFunctionExampleTests), SqlInTest.Patient with { ExtensionFolder = folder });
+            broker, nameof(UserFunctionExampleTests), SqlInTest.Defaults with { ExtensionFolder = folder });
         await sql.RunAsync(blocks["sql"].Single());
         await sql.RunAsync("INSERT INTO people VALUES ('ada lovelace', 1.5); INSERT INTO people VALUES ('ada lovelace', 4.0);");
-        await sql.AssertRowsAsync("SELECT * FROM short;", """["al"]""", """["al"]""");
-        await sql.AssertRowsAsync("SELECT * FROM words LIMIT 2;", """["ada"]""", """["lovelace"]""");
-        await sql.AssertRowsAsync("SELECT * FROM growths;", """["ada lovelace",6.0]""");
-        await sql.AssertRowsAsync("SELECT PRODUCT(growth) AS p FROM people;", "[6.0]");
+        await sql.WhenRowsAsync("SELECT * FROM short;", """["al"]""", """["al"]""");
+        await sql.WhenRowsAsync("SELECT * FROM words LIMIT 2;", """["ada"]""", """["lovelace"]""");
+        await sql.WhenRowsAsync("SELECT * FROM growths;", """["ada lovelace",6.0]""");
+        await sql.WhenRowsAsync("SELECT PRODUCT(growth) AS p FROM people;", "[6.0]");
 
         var told = await sql.RunAsync("SHOW FUNCTIONS; DESCRIBE FUNCTION initials;");
         Assert.Contains(

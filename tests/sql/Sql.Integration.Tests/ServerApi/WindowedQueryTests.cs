@@ -1,11 +1,10 @@
 using System.Text.Json.Nodes;
 using Milena.Sql.Tests.Windows;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>The same records as in the tests without a broker, through the topics and stores of a real query.</summary>
-public sealed class WindowedQueryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+public sealed class WindowedQueryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Theory]
     [InlineData(3, "TUMBLING")]
@@ -13,7 +12,7 @@ public sealed class WindowedQueryTests(MilenaFixture milena) : IClassFixture<Mil
     [InlineData(6, "SESSION")]
     public async Task Groups_with_windows_are_those_of_a_plain_loop(int seed, string kind)
     {
-        await using var sql = await SqlInTest.StartAsync(milena.Broker, $"windows_{kind}");
+        await using var sql = await SqlInTest.StartAsync(broker, $"windows_{kind}");
         var plain = new PlainWindows(seed, kind, isFinal: false);
         await sql.RunAsync($"""
             CREATE STREAM readings (sensor STRING, val INT) WITH (KAFKA_TOPIC='readings_{kind}', VALUE_FORMAT='JSON', PARTITIONS=1);
@@ -30,7 +29,7 @@ public sealed class WindowedQueryTests(MilenaFixture milena) : IClassFixture<Mil
             .Where(told => told.Results is not null)
             .OrderBy(told => told.Sensor, StringComparer.Ordinal).ThenBy(told => told.Start)
             .Select(told => $"""["{told.Sensor}",{told.Start},{told.End},{told.Results!.Replace(' ', ',')}]""");
-        await sql.AssertRowsAsync(
+        await sql.WhenRowsAsync(
             "SELECT sensor, WINDOWSTART AS s, WINDOWEND AS e, a, b, c, d, e AS m, f FROM groups ORDER BY sensor, s;", [.. rows]);
     }
 }

@@ -6,7 +6,6 @@ using Milena.Sql.Execution;
 using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Server.Postgres.Catalogs;
 using Milena.Sql.Server.Running;
-using Milena.Support;
 using Npgsql;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Catalogs;
@@ -21,7 +20,7 @@ public sealed class TopicSchemaTests(CatalogInTest catalog)
     [Fact]
     public async Task Every_record_is_a_row_and_new_fields_become_columns()
     {
-        await CreateAsync("web.clicks", partitions: 2);
+        await Client.Admin.CreateTopicAsync("web.clicks", partitions: 2);
         Assert.Empty(await catalog.AskAsync("""SELECT * FROM topics."web.clicks" """));
         await WriteAsync("web.clicks", 0, """{"page": "/", "ms": 12, "by": {"name": "Ann"}}""", null, "not JSON");
         await WriteAsync("web.clicks", 1, """{"page": "/cart", "ms": 0.25}""");
@@ -35,7 +34,7 @@ public sealed class TopicSchemaTests(CatalogInTest catalog)
     [Fact]
     public async Task A_value_outside_of_the_sample_fails_one_query_and_is_counted_by_the_next()
     {
-        await CreateAsync("prices", partitions: 1);
+        await Client.Admin.CreateTopicAsync("prices", partitions: 1);
         var whole = Enumerable.Repeat("""{"price": 1}""", TopicSampler.Records).ToList();
         await WriteAsync("prices", 0, [.. whole, """{"price": 0.5}""", .. whole]);
         Assert.Equal(["201"], await catalog.AskAsync("SELECT count(*) FROM topics.prices"));
@@ -75,13 +74,6 @@ public sealed class TopicSchemaTests(CatalogInTest catalog)
         Assert.Null(await FirstColumnAsync(TopicsOf()));
         Assert.Equal(["users"], await TopicsOf(Operation.Describe).ListTopicsAsync());
         Assert.Empty(await TopicsOf().ListTopicsAsync());
-    }
-
-    private async Task CreateAsync(string topic, int partitions)
-    {
-        await Client.Admin.CreateTopicAsync(topic, partitions);
-        await Wait.UntilAsync(
-            async () => (await Client.Admin.ListTopicsAsync()).Any(listed => listed.Name == topic), expected: $"the broker lists {topic}");
     }
 
     private async Task WriteAsync(string topic, int partition, params string?[] values)

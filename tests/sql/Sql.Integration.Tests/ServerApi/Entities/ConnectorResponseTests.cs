@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Milena.Http;
 using Milena.Sql.Server.Entities;
+using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Entities;
 
@@ -22,7 +23,7 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
             new IPEndPoint(IPAddress.Loopback, 0),
             new HttpApi("connect", [], Map),
             Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance);
-        _client = new ConnectWorker(_worker.Address);
+        _client = new ConnectWorker(_worker.Address, Wait.Timeout);
         _asking = new Asking(_client);
     }
 
@@ -90,9 +91,9 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
     [Fact]
     public async Task Say_that_no_worker_answers()
     {
-        var address = _worker.Address;
-        await _worker.DisposeAsync();
-        var error = await Assert.ThrowsAsync<RefusedException>(() => _asking.EntityAsync("SHOW CONNECTORS"));
+        var address = new Uri($"http://127.0.0.1:{FreePorts.One()}");
+        using var absent = new ConnectWorker(address, Wait.Timeout);
+        var error = await Assert.ThrowsAsync<RefusedException>(() => new Asking(absent).EntityAsync("SHOW CONNECTORS"));
         Assert.Equal(50300, error.ErrorCode);
         Assert.StartsWith($"Failed to list connectors: Kafka Connect does not answer at {address}", error.Message, StringComparison.Ordinal);
     }

@@ -119,16 +119,13 @@ public sealed class ListingResponseTests
         var time = new FakeTimeProvider();
         var asking = new Asking(time: time);
         var answer = asking.EntityAsync("ASSERT TOPIC late TIMEOUT 3600 SECONDS");
-        time.Advance(TimeSpan.FromSeconds(1));
         Assert.False(answer.IsCompleted);
+
+        // The views in memory never yield, so the statement has set its timer by now.
         asking.Memory.Partitions["late"] = 1;
-        await Wait.UntilAsync(() =>
-        {
-            // Its next look may not be planned yet.
-            time.Advance(TimeSpan.FromSeconds(1));
-            return answer.IsCompleted;
-        });
-        Assert.IsType<AssertedTopic>(await answer);
+        time.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.IsType<AssertedTopic>(await answer.InTime());
     }
 
     private async Task FailsAsync(string statement, string message)

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Milena.Support;
-using Milena.Testing;
 using Npgsql;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
@@ -10,7 +9,7 @@ public sealed class PostgresInTest : IAsyncLifetime
 {
     public const string Collection = "PostgreSQL's clients";
 
-    private readonly MilenaFixture _milena = new();
+    private readonly BrokerFixture _broker = new();
 
     public int Port { get; private set; }
 
@@ -53,7 +52,8 @@ public sealed class PostgresInTest : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        Sql = await SqlInTest.StartAsync(_milena.Broker, "postgres");
+        await _broker.InitializeAsync();
+        Sql = await SqlInTest.StartAsync(_broker, "postgres");
         Port = Sql.ListenForPostgres();
         await CreateAsync("orders", "id INT KEY, city STRING, amount DECIMAL(9, 2), ordered_at TIMESTAMP");
         await Sql.RunAsync(
@@ -69,7 +69,7 @@ public sealed class PostgresInTest : IAsyncLifetime
     {
         await Source.DisposeAsync();
         await Sql.DisposeAsync();
-        await _milena.DisposeAsync();
+        await _broker.DisposeAsync();
     }
 }
 

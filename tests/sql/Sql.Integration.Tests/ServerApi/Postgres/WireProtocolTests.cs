@@ -53,10 +53,10 @@ public sealed class WireProtocolTests(PostgresInTest server)
         {
             client.Out.Begin('Q').Text("SELECT id FROM orders EMIT CHANGES").End();
             await client.Out.FlushAsync();
-            await Wait.UntilAsync(async () => await CountAsync() == 1, expected: "the query runs");
+            await server.Sql.WhenAsync(CountAsync, queries => queries == 1);
         }
 
-        await Wait.UntilAsync(async () => await CountAsync() == 0, expected: "the query has ended");
+        await server.Sql.WhenAsync(CountAsync, queries => queries == 0);
 
         async Task<int> CountAsync() => (await server.Sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray().Count;
     }
