@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Milena.Metadata.Image;
 using Milena.Metadata.Snapshots;
 using Milena.Model;
@@ -16,12 +15,15 @@ public sealed class LocalMetadataLog : IMetadataLog
     private readonly Storage.Log _log;
     private readonly LogEnvironment _environment;
     private readonly MetadataHistory _history;
-    private readonly BlockingCollection<Appended> _appended = [];
+    private readonly List<Appended> _appended = [];
 
     // The log allows one writer at a time, but a snapshot rolls and trims it while the controller appends.
     private readonly Lock _writing = new();
-    private readonly Lock _ending = new();
 
+    // Guards the queue of appends. A monitor, because a BlockingCollection yields many time slices on a busy machine before it sleeps.
+    private readonly object _gate = new();
+
+    private volatile bool _hasEnded;
     private int _epoch;
     private long _bytesSinceSnapshot;
     private LogIOException? _failure;
@@ -73,7 +75,7 @@ public sealed class LocalMetadataLog : IMetadataLog
 
     public long Append(int epoch, IReadOnlyList<IMessage> records)
     {
-        if (epoch != _epoch || _appended.IsAddingCompleted)
+        if (epoch != _epoch || _hasEnded)
         {
             throw new NotControllerException(epoch == _epoch ? "The metadata log is closed." : $"The quorum is in epoch {_epoch}, not {epoch}.");
         }
@@ -112,14 +114,15 @@ public sealed class LocalMetadataLog : IMetadataLog
 
     private bool TryQueue(Appended appended)
     {
-        lock (_ending)
+        lock (_gate)
         {
-            if (_appended.IsAddingCompleted)
+            if (_hasEnded)
             {
                 return false;
             }
 
             _appended.Add(appended);
+            Monitor.Pulse(_gate);
             return true;
         }
     }
@@ -127,9 +130,10 @@ public sealed class LocalMetadataLog : IMetadataLog
     /// <summary>Stops accepting appends. Queued ones are still committed if the disk allows it.</summary>
     private void End()
     {
-        lock (_ending)
+        lock (_gate)
         {
-            _appended.CompleteAdding();
+            _hasEnded = true;
+            Monitor.Pulse(_gate);
         }
     }
 
@@ -174,16 +178,8 @@ public sealed class LocalMetadataLog : IMetadataLog
     /// <summary>One flush commits all that was appended before it. On a thread of its own, because it waits for the disk.</summary>
     private void Commit(IMetadataLogListener listener)
     {
-        var batch = new List<Appended>();
-        foreach (var first in _appended.GetConsumingEnumerable())
+        while (TakeAppended() is { Length: > 0 } batch)
         {
-            batch.Clear();
-            batch.Add(first);
-            while (_appended.TryTake(out var next))
-            {
-                batch.Add(next);
-            }
-
             _log.Flush();
             foreach (var (records, lastOffset, bytes) in batch)
             {
@@ -199,6 +195,23 @@ public sealed class LocalMetadataLog : IMetadataLog
     }
 
     /// <summary>Passes the records to the listener in their original batches.</summary>
+    /// <summary>Waits for appends, and takes all of them.</summary>
+    /// <returns>None when the log has ended.</returns>
+    private Appended[] TakeAppended()
+    {
+        lock (_gate)
+        {
+            while (_appended.Count == 0 && !_hasEnded)
+            {
+                Monitor.Wait(_gate);
+            }
+
+            var taken = _appended.ToArray();
+            _appended.Clear();
+            return taken;
+        }
+    }
+
     private void Replay(IMetadataLogListener listener, long from)
     {
         var decided = new List<IMessage>();

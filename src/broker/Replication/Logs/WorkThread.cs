@@ -1,13 +1,16 @@
-using System.Collections.Concurrent;
-
 namespace Milena.Replication;
 
 /// <summary>A dedicated thread for blocking disk work. It runs the queued actions one at a time.</summary>
-/// <remarks>The actions must not throw.</remarks>
+/// <remarks>
+/// The actions must not throw. The thread waits on a monitor: a <c>BlockingCollection</c> yields the processor many times before it sleeps, which
+/// delays the next action by many time slices on a busy machine.
+/// </remarks>
 internal sealed class WorkThread : IDisposable
 {
-    private readonly BlockingCollection<Action> _due = [];
+    private readonly object _gate = new();
+    private readonly Queue<Action> _due = new();
     private readonly Thread _thread;
+    private bool _isStopping;
 
     public WorkThread(string name)
     {
@@ -18,29 +21,50 @@ internal sealed class WorkThread : IDisposable
     /// <returns>False if the node is stopping: the action is not run.</returns>
     public bool Enqueue(Action action)
     {
-        try
+        lock (_gate)
         {
-            _due.Add(action);
+            if (_isStopping)
+            {
+                return false;
+            }
+
+            _due.Enqueue(action);
+            Monitor.Pulse(_gate);
             return true;
-        }
-        catch (InvalidOperationException)
-        {
-            return false;
         }
     }
 
     /// <summary>Waits until the queued actions have run.</summary>
     public void Dispose()
     {
-        _due.CompleteAdding();
+        lock (_gate)
+        {
+            _isStopping = true;
+            Monitor.Pulse(_gate);
+        }
+
         _thread.Join();
     }
 
     private void Run()
     {
-        foreach (var action in _due.GetConsumingEnumerable())
+        while (Next() is { } action)
         {
             action();
+        }
+    }
+
+    /// <returns>Null when the node is stopping and nothing is left.</returns>
+    private Action? Next()
+    {
+        lock (_gate)
+        {
+            while (_due.Count == 0 && !_isStopping)
+            {
+                Monitor.Wait(_gate);
+            }
+
+            return _due.TryDequeue(out var action) ? action : null;
         }
     }
 }
