@@ -1,3 +1,4 @@
+using Akka.Event;
 using Akka.Persistence;
 
 namespace Milena.Replication;
@@ -20,7 +21,7 @@ public sealed partial class ReplicaActor
             // find the log, and one during which the last write of the previous actor arrived.
             if (LastSequenceNr > 0 && ReplicaFactJournal.HeadOf(_replica.Log) == head)
             {
-                _replica.Publish(_state, head);
+                PublishState(head);
             }
         });
     }
@@ -32,8 +33,21 @@ public sealed partial class ReplicaActor
         Persist(fact, persisted =>
         {
             Apply(persisted);
-            _replica.Publish(_state, ReplicaFactJournal.HeadOf(_replica.Log));
+            PublishState(ReplicaFactJournal.HeadOf(_replica.Log));
             then();
         });
+    }
+
+    /// <summary>The files win over a state that contradicts them, because a truncation by wrong epochs would remove committed records.</summary>
+    private void PublishState(ReplicaHistory head)
+    {
+        if (_state.LogStartOffset != head.LogStartOffset || !_state.Epochs.Starts.SequenceEqual(head.Epochs.Starts))
+        {
+            _logger.Warning("{0}: the journal gives other leader epochs or another log start offset than the log's files; the files are used",
+                _replica.TopicPartition);
+            _state = head;
+        }
+
+        _replica.Publish(_state, head);
     }
 }
