@@ -1,3 +1,5 @@
+using Milena.Model;
+
 namespace Milena.Network;
 
 /// <summary>Memory that many requests share. A request acquires it in steps as its bytes arrive, and waits in FIFO order when none is left.</summary>
@@ -12,6 +14,9 @@ public sealed class ByteBudget(long capacity)
     private readonly Queue<(long Bytes, TaskCompletionSource<bool> Granted)> _begun = new();
     private long _held;
     private bool _isOverdrawn;
+
+    /// <summary>Null until the first wait, so that requests pay nothing for it.</summary>
+    private ChangeSignal? _changed;
 
     public long Held => Interlocked.Read(ref _held);
 
@@ -37,7 +42,7 @@ public sealed class ByteBudget(long capacity)
                 return false;
             }
 
-            _held += bytes;
+            ChangeHeld(bytes);
             return true;
         }
     }
@@ -47,7 +52,7 @@ public sealed class ByteBudget(long capacity)
     {
         lock (_gate)
         {
-            _held += bytes;
+            ChangeHeld(bytes);
         }
     }
 
@@ -58,12 +63,13 @@ public sealed class ByteBudget(long capacity)
         {
             if (_new.Count + _begun.Count == 0 && IsRoomForNew(bytes))
             {
-                _held += bytes;
+                ChangeHeld(bytes);
                 return ValueTask.CompletedTask;
             }
 
             var granted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _new.Enqueue((bytes, granted));
+            _changed?.Notify();
             return new ValueTask(granted.Task);
         }
     }
@@ -83,6 +89,7 @@ public sealed class ByteBudget(long capacity)
 
             var granted = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
             _begun.Enqueue((bytes, granted));
+            _changed?.Notify();
             return new ValueTask<bool>(granted.Task);
         }
     }
@@ -92,7 +99,7 @@ public sealed class ByteBudget(long capacity)
     {
         lock (_gate)
         {
-            _held -= bytes;
+            ChangeHeld(-bytes);
             _isOverdrawn &= !overdrew;
             while (_begun.TryPeek(out var next) && TryGrantMore(next.Bytes, out var overdraws))
             {
@@ -101,10 +108,25 @@ public sealed class ByteBudget(long capacity)
 
             while (_begun.Count == 0 && _new.TryPeek(out var next) && IsRoomForNew(next.Bytes))
             {
-                _held += next.Bytes;
+                ChangeHeld(next.Bytes);
                 _new.Dequeue().Granted.SetResult();
             }
         }
+    }
+
+    /// <summary>Completes when <see cref="Held"/> or <see cref="IsShort"/> may have changed.</summary>
+    internal Task NextChange()
+    {
+        lock (_gate)
+        {
+            return (_changed ??= new ChangeSignal()).Next();
+        }
+    }
+
+    private void ChangeHeld(long bytes)
+    {
+        _held += bytes;
+        _changed?.Notify();
     }
 
     // A request larger than the capacity is admitted when nothing is held; otherwise it would wait forever.
@@ -119,7 +141,7 @@ public sealed class ByteBudget(long capacity)
         }
 
         _isOverdrawn |= overdraws;
-        _held += bytes;
+        ChangeHeld(bytes);
         return true;
     }
 }

@@ -1,3 +1,5 @@
+using Milena.Model;
+
 namespace Milena.Network;
 
 /// <summary>Enforces the connection limits across all listeners: in total, per address, and new connections per second.</summary>
@@ -11,6 +13,7 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _byAddress = [];
+    private readonly ChangeSignal _left = new();
     private ConnectionLimits _limits = ConnectionLimits.None;
     private IReadOnlyDictionary<string, int> _limitsByAddress = new Dictionary<string, int>();
     private int _total;
@@ -90,5 +93,10 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
                 _byAddress.Remove(address);
             }
         }
+
+        _left.Notify();
     }
+
+    /// <summary>Completes when <see cref="Total"/> has fallen.</summary>
+    internal Task NextLeave() => _left.Next();
 }

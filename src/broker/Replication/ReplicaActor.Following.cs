@@ -183,6 +183,7 @@ public sealed partial class ReplicaActor
         }
 
         _replica.WaitsForRoom = false;
+        NotifyChanged();
     }
 
     private Task OnTruncateAsync(Truncate truncate) => BroughtAsync(truncate.At, truncate.Reply, async () =>
@@ -290,8 +291,11 @@ public sealed partial class ReplicaActor
         return false;
     }
 
-    private void Answer(TaskCompletionSource<FollowResult> reply, FollowResult result) =>
+    private void Answer(TaskCompletionSource<FollowResult> reply, FollowResult result)
+    {
         reply.SetResult(result.Error == ErrorCode.None ? result with { Next = Position } : result);
+        NotifyChanged();
+    }
 
     private void GiveUpDisk(TaskCompletionSource<FollowResult> reply, LogIOException error)
     {

@@ -219,6 +219,8 @@ public sealed partial class ReplicaActor
             // These records are on all in-sync replicas, which are fewer than min.insync.replicas: only more in-sync replicas can commit them now.
             _pending.FailUpTo(_leader.HeldByIsr, ErrorCode.NotEnoughReplicasAfterAppend);
         }
+
+        NotifyChanged();
     }
 
     /// <summary>

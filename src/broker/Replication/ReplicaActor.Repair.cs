@@ -82,6 +82,9 @@ public sealed partial class ReplicaActor
 
     private void OnRepairDue()
     {
+        // The log has found a fault, or a check has already cleared it.
+        NotifyChanged();
+
         // A paused follower makes an attempt even if retention has removed the damage, because the attempt's end resumes it.
         if (_isRepairing || _replica.Leadership.IsOffline || (_takeover is null && !_isPausedForRepair && !_replica.Log.NeedsRepair)
             || _host.Metadata.RegistrationOf(_replica.Id) is not { } registration)
@@ -114,6 +117,7 @@ public sealed partial class ReplicaActor
         }
 
         _isRepairing = false;
+        NotifyChanged();
         if (ended.Failure is { } failure && !_host.Repairs.Stopping.IsCancellationRequested)
         {
             _logger.Error(failure, "{0}: the repair has failed, and is tried again", _replica.TopicPartition);

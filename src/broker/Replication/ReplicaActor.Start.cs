@@ -127,13 +127,19 @@ public sealed partial class ReplicaActor
         ScheduleFileDeletion();
         if (log.KeptStartOffset >= logStartOffset)
         {
-            _host.Fetchers.TellStart(_replica);
+            ReportDurableStart();
             return;
         }
 
         // Report the new start to the leader only when it is durable, so that no crash brings the deleted records back. Other messages
         // are handled meanwhile.
-        PersistAsync(new ReplicaFact.LogStartMoved(logStartOffset, IsDone: true), _ => _host.Fetchers.TellStart(_replica));
+        PersistAsync(new ReplicaFact.LogStartMoved(logStartOffset, IsDone: true), _ => ReportDurableStart());
+    }
+
+    private void ReportDurableStart()
+    {
+        _host.Fetchers.TellStart(_replica);
+        NotifyChanged();
     }
 
     private void OnApplyRetention() => WithDisk("retention failed", () =>

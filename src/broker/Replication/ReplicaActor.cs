@@ -134,6 +134,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         _movingStart?.Undelivered();
         WakeAll();
         _replica.End();
+        NotifyChanged();
         base.PostStop();
     }
 
@@ -215,6 +216,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         }
 
         OnRepairDue();
+        NotifyChanged();
     }
 
     /// <summary>
@@ -400,7 +402,10 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
     {
         _replica.Waiters.Wake();
         _replica.AppendWaiters.Wake();
+        NotifyChanged();
     }
+
+    private void NotifyChanged() => _host.Directory.Changed.Notify();
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Milena.Model;
 
 namespace Milena.Replication;
 
@@ -19,6 +20,9 @@ public sealed class ReplicaDirectory
 
     /// <summary>Raised when a replica's actor ends before its first role, because it has no log. Runs on the actor's thread.</summary>
     internal event Action<ReplicaId>? NotBegun;
+
+    /// <summary>The signal of <see cref="ReplicaHost.NextChange"/>.</summary>
+    internal ChangeSignal Changed { get; } = new();
 
     public IEnumerable<Replica> All => _replicas.Values;
 
@@ -62,6 +66,7 @@ public sealed class ReplicaDirectory
     {
         _replicas[KeyOf(replica)] = replica;
         LeadershipChanged?.Invoke(replica);
+        Changed.Notify();
     }
 
     internal void Remove(Replica replica)
@@ -69,6 +74,7 @@ public sealed class ReplicaDirectory
         if (_replicas.TryRemove(KeyValuePair.Create(KeyOf(replica), replica)))
         {
             LeadershipChanged?.Invoke(replica);
+            Changed.Notify();
         }
     }
 

@@ -130,6 +130,12 @@ public sealed class ReplicaHost : IDisposable
     /// <summary>Milliseconds since this object was created, by a monotonic clock: lag and timeouts must not follow jumps of the wall clock.</summary>
     internal long NowMs => (long)Time.GetElapsedTime(_started).TotalMilliseconds;
 
+    /// <summary>
+    /// Completes when a replica's role, offsets, settings, followers or damage may have changed, when a log was copied, moved or deleted, when
+    /// a log directory has failed, or when new broker settings apply.
+    /// </summary>
+    internal Task NextChange() => Directory.Changed.Next();
+
     /// <summary>Notes that a fetch from a follower's registered incarnation has arrived, for any partition.</summary>
     public void HeardOf(int follower) => Followers.Heard(follower);
 
@@ -184,6 +190,7 @@ public sealed class ReplicaHost : IDisposable
             long.Parse(_configs.BrokerValue(image, "replica.alter.log.dirs.io.max.bytes.per.second")!, CultureInfo.InvariantCulture);
         Tiers?.Quotas.Follow(image);
         Fetchers.ThrottleChanged();
+        Directory.Changed.Notify();
     }
 
     /// <summary>
@@ -230,6 +237,7 @@ public sealed class ReplicaHost : IDisposable
         ReplicationEvents.DirectoryOffline(_logger, path, error);
         TellAll(path, new ReplicaActor.GoOffline(path));
         Moves.DirectoryFailed(path);
+        Directory.Changed.Notify();
     }
 
     /// <summary>Sends a message to the replicas whose logs are in that directory.</summary>

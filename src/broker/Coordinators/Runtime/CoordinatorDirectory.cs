@@ -14,7 +14,7 @@ public sealed class CoordinatorDirectory
 
     internal ChangeSignal Changed { get; } = new();
 
-    /// <summary>Completes when a coordinator has committed records, published an event, loaded its log or dropped its state.</summary>
+    /// <summary>Completes when a coordinator has started, committed records, published an event, loaded its log or dropped its state.</summary>
     public Task NextChange() => Changed.Next();
 
     /// <summary>Asks the coordinator of a partition.</summary>
@@ -37,7 +37,11 @@ public sealed class CoordinatorDirectory
         return reply.Task;
     }
 
-    internal void Add(TopicPartition partition, IActorRef actor) => _coordinators[partition] = actor;
+    internal void Add(TopicPartition partition, IActorRef actor)
+    {
+        _coordinators[partition] = actor;
+        Changed.Notify();
+    }
 
     internal void Remove(TopicPartition partition, IActorRef actor) =>
         _coordinators.TryRemove(new KeyValuePair<TopicPartition, IActorRef>(partition, actor));

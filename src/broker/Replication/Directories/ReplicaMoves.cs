@@ -285,6 +285,8 @@ internal sealed class ReplicaMoves : IDisposable
         {
             ReplicationEvents.FolderStays(_logger, folder, e);
         }
+
+        _replicas.Changed.Notify();
     }
 
     /// <summary>Runs a step of a move. A disk error or a damaged batch ends the move, and the replica stays where it is.</summary>
@@ -305,6 +307,8 @@ internal sealed class ReplicaMoves : IDisposable
             move.Cancel();
             Drop(move);
         }
+
+        _replicas.Changed.Notify();
     }
 
     private void Drop(ReplicaMove move)
@@ -332,5 +336,6 @@ internal sealed class ReplicaMoves : IDisposable
         _moves.TryRemove(KeyValuePair.Create(partition, move));
         move.End();
         TellDirectory(move.Replica);
+        _replicas.Changed.Notify();
     }
 }

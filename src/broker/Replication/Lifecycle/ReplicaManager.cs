@@ -374,6 +374,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     private void OnDeleted(TopicPartition partition)
     {
         _deleting.Remove(partition);
+        _host.Directory.Changed.Notify();
         if (_host.Metadata.Current.FindTopic(partition.Topic) is { } topic && _told.Find(topic.Id) is { } told
             && IsPlacedHere(told.Topic, partition.Partition))
         {

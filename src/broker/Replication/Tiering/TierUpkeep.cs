@@ -175,6 +175,7 @@ public sealed class TierUpkeep : IDisposable
                 _context, replica.Id.TopicId, replica.Id.Partition, leadership.Epoch, replica.Log, replica.Waiters.Wake, cancellation)
                 .ConfigureAwait(false);
             replica.Waiters.Wake();
+            _replicas.Changed.Notify();
             _copying.Hurry();
         }
 

@@ -19,11 +19,15 @@ public sealed class LogScrubber(Func<IEnumerable<Log>> logs, ScrubSettings setti
     private static readonly TimeSpan MaxFirstPause = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stopping = new();
+    private readonly ChangeSignal _passed = new();
     private Task _thread = Task.CompletedTask;
     private long _passes;
 
     /// <summary>The number of complete passes over all logs.</summary>
     public long Passes => Interlocked.Read(ref _passes);
+
+    /// <summary>Completes when <see cref="Passes"/> has grown.</summary>
+    internal Task NextPass() => _passed.Next();
 
     public void Start()
     {
@@ -46,6 +50,7 @@ public sealed class LogScrubber(Func<IEnumerable<Log>> logs, ScrubSettings setti
         {
             foreach (var log in logs().ToList()) log.Scrub(throttle);
             Interlocked.Increment(ref _passes);
+            _passed.Notify();
             pause = settings.Interval;
         }
     }

@@ -4,6 +4,7 @@ using Milena.Metadata.Image;
 using Milena.Metadata.Log;
 using Milena.Metadata.Snapshots;
 using Milena.Metrics;
+using Milena.Model;
 using Milena.Protocol;
 using Milena.Storage;
 
@@ -36,6 +37,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     private readonly ITimer _timer;
     private readonly Dictionary<long, TaskCompletionSource<IResponseMessage?>> _requests = [];
     private readonly List<Task> _farewells = [];
+    private readonly ChangeSignal _changed = new();
 
     /// <summary>The batches that this leader has appended and not yet committed: the end offset of each, and when it was appended.</summary>
     private readonly Queue<(long EndOffset, long At)> _uncommitted = [];
@@ -132,11 +134,17 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     /// <summary>The wall-clock time at the start plus monotonic time since, so that setting the system clock cannot cause an election.</summary>
     private long NowMs => _startedMs + (long)_environment.Clock.GetElapsedTime(_startedAt).TotalMilliseconds;
 
+    private (QuorumRole Role, int Epoch, int? LeaderId, VoterSet Voters) Membership =>
+        (_machine.Role, _machine.Epoch, _machine.LeaderId, _machine.Log.Voters);
+
     /// <param name="log">Owned from here on, as is the transport.</param>
     /// <exception cref="InvalidDataException">The election state or the log cannot be read.</exception>
     public static ReplicatedMetadataLog Open(
         QuorumConfiguration configuration, QuorumLog log, IQuorumTransport transport, LogEnvironment environment, Random random) =>
         new(configuration, log, transport, environment, random);
+
+    /// <summary>Completes when the role, the epoch, the leader or the voters have changed, or when this replica has failed.</summary>
+    internal Task NextChange() => _changed.Next();
 
     public void Start(IMetadataLogListener listener)
     {
@@ -346,6 +354,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             }
 
             var wasRepairing = _machine.Log.Lost is not null;
+            var before = Membership;
             try
             {
                 input(_machine);
@@ -374,6 +383,10 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
 
             SayRole();
             WakeAt(_machine.NextDeadlineMs);
+            if (Membership != before)
+            {
+                _changed.Notify();
+            }
         }
     }
 
@@ -539,6 +552,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
 
             _requests.Clear();
             _feed?.LostLeadership(cause);
+            _changed.Notify();
         }
     }
 }
