@@ -18,13 +18,13 @@ public sealed class AbandonedAppendTests
     [InlineData("it is assigned elsewhere")]
     public async Task The_producer_hears_that_the_batch_may_be_written_when(string what)
     {
-        await using var cluster = TestCluster.Start(settings: ("replica.lag.time.max.ms", "600000"));
+        await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         cluster.Network.Isolate(1, [TestNetwork.Controller, 2, 3]);
         var (node, replica) = (cluster.Nodes[1], cluster.Nodes[1].Find(Orders)!);
         var waiting = ProduceAsync(node, replica.Id.TopicId);
-        await TestCluster.UntilAsync("the batch is appended", () => replica.Log.LogEndOffset == 2);
+        await cluster.WhenAsync("the batch is appended", () => replica.Log.LogEndOffset == 2);
         switch (what)
         {
             case "another broker leads":

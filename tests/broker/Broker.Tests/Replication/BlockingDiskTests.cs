@@ -34,7 +34,7 @@ public sealed class BlockingDiskTests
         }
 
         cluster.Controller.DeleteTopic("payments");
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "the topic is gone from all disks", () => TestCluster.Ids.All(id => !cluster.DiskOf(id).AllFiles.Any(path => path.Contains("payments"))));
         Assert.Empty(_waited);
     }
@@ -45,20 +45,20 @@ public sealed class BlockingDiskTests
     public async Task A_topic_that_is_deleted_while_it_is_made_leaves_nothing(int steps)
     {
         await using var cluster = TestCluster.Start();
-        var met = 0;
+        var met = new Recorded<string>();
         cluster.DiskOf(1).Fault = (_, path) =>
         {
             if (path.Contains("brief"))
             {
-                Interlocked.Increment(ref met);
+                met.Add(path);
             }
         };
         cluster.Controller.CreateTopic("brief", Partitions, TestCluster.Ids);
-        await TestCluster.UntilAsync("it is being made", () => Volatile.Read(ref met) >= steps);
+        await met.WhenCountAsync(steps);
         cluster.Controller.DeleteTopic("brief");
         cluster.Controller.CreateTopic("brief", 1, TestCluster.Ids);
         await cluster.SyncedAsync(new TopicPartition("brief", 0));
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "one partition of it is left on each disk",
             () => TestCluster.Ids.All(id => FoldersOf(cluster, id).Count() == 1 && cluster.Nodes[id].Host.Directory.Count == 2),
             () =>
@@ -75,24 +75,25 @@ public sealed class BlockingDiskTests
         var node = cluster.Nodes[1];
         cluster.Controller.CreateTopic(slow.Topic, partitions: 1, replicas: [1]);
         cluster.Controller.Configure(slow.Topic, "flush.messages", "1");
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "broker 1 leads the other topic", () => node.Find(slow) is { Leadership.IsLeader: true, Log.Settings.FlushMessages: 1 });
-        using var flushes = new ManualResetEventSlim();
+        var flushes = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var goesOn = new ManualResetEventSlim();
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
             if (operation == DiskOperation.Sync && path.Contains(slow.ToString(), StringComparison.Ordinal))
             {
-                flushes.Set();
+                flushes.TrySetResult();
                 goesOn.Wait(CancellationToken.None);
             }
         };
         try
         {
             await node.AppendAsync(slow, Batches.Plain(), acks: 0);
-            await TestCluster.UntilAsync("the other log is flushed", () => flushes.IsSet);
-            cluster.Network.HealAll();
+            await flushes.Task.InTime();
             cluster.Controller.Elect(Orders, 2);
+            await cluster.WhenAsync("broker 2 leads, and fetches no more", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
+            cluster.Network.HealAll();
             await cluster.SyncedAsync(Orders);
             Assert.Equal(1, node.Find(Orders)!.Log.LogEndOffset);
         }

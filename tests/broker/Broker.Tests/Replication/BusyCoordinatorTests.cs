@@ -49,14 +49,11 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Set", "Full")]
     public async Task Offsets_that_are_asked_for_behind_a_commit_that_fails_are_asked_for_again()
     {
-        await using var cluster = TestCluster.Start(settings: ("replica.lag.time.max.ms", "1000"));
+        await using var cluster = TestCluster.Start();
         var dispatcher = await RunAsync(cluster, NewCoordinator);
-        await TestCluster.UntilAsync(
-            "the coordinator has loaded",
-            async () => (await _directory.AskAsync(Offsets, new ListGroupsRequest(), 5, "", "")).Error == ErrorCode.None);
+        await WhenLoadedAsync();
         cluster.Network.Isolate(1, [2, 3]);
         var committed = AskAsync<OffsetCommitResponse>(dispatcher, ApiKey.OffsetCommit, 9, new OffsetCommitRequest
         {
@@ -64,6 +61,9 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
             Topics = [new() { Name = TestCluster.Topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = 1 }] }],
         });
         var fetched = AskAsync<OffsetFetchResponse>(dispatcher, ApiKey.OffsetFetch, 9, new OffsetFetchRequest { Groups = [new() { GroupId = "g" }] });
+        await cluster.WhenAsync("the commit is in the log", () => cluster.Nodes[1].Find(Offsets)!.Log.LogEndOffset > 0);
+        cluster.Controller.Fence(2);
+        cluster.Controller.Fence(3);
         Assert.Equal(ErrorCode.CoordinatorNotAvailable, (await committed).Topics.Single().Partitions.Single().ErrorCode);
         Assert.Equal(ErrorCode.NotCoordinator, (await fetched).Groups.Single().ErrorCode);
     }
@@ -77,9 +77,7 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
     {
         await using var cluster = TestCluster.Start();
         await RunAsync(cluster, NewCoordinator);
-        await TestCluster.UntilAsync(
-            "the coordinator has loaded",
-            async () => (await _directory.AskAsync(Offsets, new ListGroupsRequest(), 5, "", "")).Error == ErrorCode.None);
+        await WhenLoadedAsync();
         var producer = new TransactionalProducer(7, 0);
         var first = Entry();
         Assert.Equal(ErrorCode.None, await CommitAsync(first));
@@ -121,16 +119,19 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
         where TResponse : class, IResponseMessage =>
         (TResponse)(await dispatcher.DispatchAsync(TestNode.RequestOf(key, version), request).AsTask().InTime())!;
 
+    private Task WhenLoadedAsync() => Wait.WhenAsync(
+        _directory.NextChange, async () => (await _directory.AskAsync(Offsets, new ListGroupsRequest(), 5, "", "")).Error == ErrorCode.None);
+
     /// <summary>Runs the only group coordinator, on broker 1.</summary>
     private async Task<RequestDispatcher> RunAsync(TestCluster cluster, Func<ICoordinator> create)
     {
         cluster.Controller.CreateTopic(Offsets.Topic, 1, TestCluster.Ids);
         var node = cluster.Nodes[1];
-        await TestCluster.UntilAsync("broker 1 leads the offsets topic", () => node.Find(Offsets)?.Leadership.IsLeader is true);
+        await cluster.WhenAsync("broker 1 leads the offsets topic", () => node.Find(Offsets)?.Leadership.IsLeader is true);
         var replica = node.Find(Offsets)!;
         var kind = new CoordinatorActor.Kind(Offsets.Topic, create, CompressionCodec.None, node.Host.Contact, TimeProvider.System);
         _system.ActorOf(CoordinatorActor.Props(kind, replica, replica.Leadership.Epoch, _directory));
-        await TestCluster.UntilAsync("the coordinator runs", () => _directory.All.Count > 0);
+        await Wait.WhenAsync(_directory.NextChange,  () => _directory.All.Count > 0);
         var routing = new GroupRouting(node.Context, _directory);
         return new RequestDispatcher(
             [.. MembershipHandlers.All(routing), new OffsetCommitHandler(node.Context, routing), new OffsetFetchHandler(node.Context, routing)],

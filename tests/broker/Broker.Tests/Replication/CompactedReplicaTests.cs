@@ -1,6 +1,7 @@
 using System.Text;
 using Milena.Model;
 using Milena.Storage;
+using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
@@ -14,7 +15,8 @@ public sealed class CompactedReplicaTests
     [InlineData(true)]
     public async Task A_deleted_key_stays_deleted_on_a_broker_that_was_away_until_its_tombstone_had_gone(bool leaderRestarts)
     {
-        await using var cluster = Start();
+        // A last fetch of broker 3 that is handled late keeps the tombstone for this long.
+        await using var cluster = Start(maxLagMs: 1000);
         await cluster.AppendAsync(Orders, Batch("alice", "here"));
         await cluster.AppendAsync(Orders, Batch("bob", "here"));
         await cluster.SyncedAsync(Orders);
@@ -25,7 +27,7 @@ public sealed class CompactedReplicaTests
         {
             await StopAsync(cluster, id, losesPower: true);
             cluster.StartNode(id);
-            await TestCluster.UntilAsync($"broker {id} is in sync", () => cluster.Controller.Find(Orders).Isr.Contains(id));
+            await cluster.WhenAsync($"broker {id} is in sync", () => cluster.Controller.Find(Orders).Isr.Contains(id));
         }
 
         cluster.StartNode(3);
@@ -57,22 +59,25 @@ public sealed class CompactedReplicaTests
         await cluster.AppendAsync(Orders, Batch("bob", "here"));
         await cluster.SyncedAsync(Orders);
         cluster.Network.Isolate(3, [1, 2]);
+        cluster.Controller.Fence(3);
         var newer = await cluster.AppendAsync(Orders, Batch("alice", "new"));
-        await TestCluster.UntilAsync("the old record is removed", async () =>
+        await Wait.UntilAsync( async () =>
         {
             await cluster.AppendAsync(Orders, Batch("filler", "any"));
             return cluster.Nodes.Values.Count(node => node.Find(Orders)!.Log.CleanedOffset > newer.BaseOffset) == 2;
         });
+        cluster.Controller.Unfence(3);
         cluster.Controller.Elect(Orders, 3, unclean: true);
+        await cluster.WhenAsync("broker 3 leads, and fetches no more", () => cluster.Nodes[3].Find(Orders)!.Leadership.IsLeader);
         cluster.Network.HealAll();
         await cluster.SyncedAsync(Orders);
         Assert.All(cluster.Nodes.Values, node => Assert.Equal([("alice", "old"), ("bob", "here")], Read(node.Find(Orders)!.Log)));
     }
 
-    internal static TestCluster Start(int seed = 1) => TestCluster.Start(seed: seed, settings:
+    internal static TestCluster Start(int seed = 1, int maxLagMs = 600_000) => TestCluster.Start(seed: seed, settings:
     [
         ("log.cleanup.policy", "compact"), ("log.cleaner.delete.retention.ms", "0"), ("log.cleaner.min.cleanable.ratio", "0"),
-        ("log.cleaner.backoff.ms", "5"), ("log.segment.delete.delay.ms", "0"), ("replica.lag.time.max.ms", "1000"),
+        ("log.cleaner.backoff.ms", "5"), ("log.segment.delete.delay.ms", "0"), ("replica.lag.time.max.ms", $"{maxLagMs}"),
     ]);
 
     /// <summary>Five of them fill a segment.</summary>
@@ -118,7 +123,7 @@ public sealed class CompactedReplicaTests
     }
 
     private static Task WriteUntilForgottenAsync(TestCluster cluster, string key, int[] brokers, TopicPartition? partition = null) =>
-        TestCluster.UntilAsync($"nothing is left of {key}", async () =>
+        Wait.UntilAsync( async () =>
         {
             await cluster.AppendAsync(partition ?? Orders, Batch("filler", "any"));
             return brokers.All(id => Read(cluster.Nodes[id].Find(partition ?? Orders)!.Log).TrueForAll(record => record.Key != key));

@@ -72,12 +72,12 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     private async Task RunAsync(TestCluster cluster, Func<ICoordinator> create, IRequestMessage question, short version)
     {
         var node = cluster.Nodes[1];
-        await TestCluster.UntilAsync("broker 1 leads", () => node.Find(Orders)?.Leadership.IsLeader is true);
+        await cluster.WhenAsync("broker 1 leads", () => node.Find(Orders)?.Leadership.IsLeader is true);
         var replica = node.Find(Orders)!;
         var kind = new CoordinatorActor.Kind(Orders.Topic, create, CompressionCodec.None, node.Host.Contact, _clock);
         _system.ActorOf(CoordinatorActor.Props(kind, replica, replica.Leadership.Epoch, _directory));
-        await TestCluster.UntilAsync(
-            "the coordinator answers", async () => (await _directory.AskAsync(Orders, question, version, "", "")).Error == ErrorCode.None);
+        await Wait.WhenAsync(
+            _directory.NextChange, async () => (await _directory.AskAsync(Orders, question, version, "", "")).Error == ErrorCode.None);
     }
 
     private async Task<TResponse> AskAsync<TResponse>(IRequestMessage request, short version)

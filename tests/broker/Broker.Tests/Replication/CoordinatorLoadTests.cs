@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Broker.Groups;
 using Milena.Broker.Transactions;
 using Milena.Coordinators.Runtime;
@@ -34,7 +35,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
 
         Assert.Equal(0, Volatile.Read(ref _replayed));
         cluster.Network.HealAll();
-        await TestCluster.UntilAsync("the coordinator answers", async () => (await AskAsync()).Error == ErrorCode.None);
+        await WhenLoadedAsync();
         Assert.Equal((2, 2), (_replayed, cluster.Nodes[1].Find(Orders)!.HighWatermark));
     }
 
@@ -64,23 +65,23 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     [Fact]
     public async Task One_that_hears_nothing_of_the_quorum_lets_nobody_wait_for_it()
     {
-        await using var cluster = await TestCluster.WithUncommittedAsync();
+        var clock = new FakeTimeProvider();
+        await using var cluster = await TestCluster.WithUncommittedAsync(clock);
         Run(cluster.Nodes[1]);
         Assert.Equal(ErrorCode.CoordinatorLoadInProgress, (await AskAsync()).Error);
-        cluster.Nodes[1].Host.Contact.Saw(hearsLeader: false);
-        await TestCluster.UntilAsync("members are sent away", async () => (await AskAsync()).Error == ErrorCode.NotCoordinator);
+        cluster.Nodes[1].LoseQuorumContact(clock);
+        Assert.Equal(ErrorCode.NotCoordinator, (await AskAsync()).Error);
     }
 
     [Fact]
     public async Task A_broker_that_hears_nothing_of_the_quorum_does_not_name_itself()
     {
-        await using var cluster = TestCluster.Start();
+        var clock = new FakeTimeProvider();
+        await using var cluster = TestCluster.Start(clockOfFirst: clock);
         cluster.Controller.CreateTopic(TopicNames.ConsumerOffsets, 1, TestCluster.Ids);
-        await TestCluster.UntilAsync(
-            "all know the topic", () => cluster.Nodes.Values.All(node => node.Metadata.Current.FindTopic(TopicNames.ConsumerOffsets) is not null));
         Assert.Equal((ErrorCode.None, 1), await FindAsync(cluster.Nodes[1]));
-        cluster.Nodes[1].Host.Contact.Saw(hearsLeader: false);
-        await TestCluster.UntilAsync("it names nobody", async () => await FindAsync(cluster.Nodes[1]) == (ErrorCode.CoordinatorNotAvailable, -1));
+        cluster.Nodes[1].LoseQuorumContact(clock);
+        Assert.Equal((ErrorCode.CoordinatorNotAvailable, -1), await FindAsync(cluster.Nodes[1]));
         Assert.Equal((ErrorCode.None, 1), await FindAsync(cluster.Nodes[2]));
     }
 
@@ -90,9 +91,10 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
-        _system.ActorOf(DeadLetterAnswers.Props());
+        // It has subscribed to dead letters when it answers.
+        await _system.ActorOf(DeadLetterAnswers.Props()).Ask<ActorIdentity>(new Identify(null), Wait.Timeout);
         var actor = Run(cluster.Nodes[1], leaderEpoch: 0);
-        await TestCluster.UntilAsync("the coordinator answers", async () => (await AskAsync()).Error == ErrorCode.None);
+        await WhenLoadedAsync();
         _handled.Reset();
         var first = AskAsync();
         await _handling.Task.InTime();
@@ -110,12 +112,12 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         Run(cluster.Nodes[1], leaderEpoch: 0);
-        await TestCluster.UntilAsync("the coordinator answers", async () => (await AskAsync()).Error == ErrorCode.None);
+        await WhenLoadedAsync();
         var parked = _directory.AskAsync(Orders, new JoinGroupRequest(), 9, "client", "host");
         var fatal = _directory.AskAsync(Orders, new LeaveGroupRequest(), 5, "client", "host");
         Assert.Equal(ErrorCode.UnknownServerError, (await fatal.InTime()).Error);
         Assert.Equal(ErrorCode.CoordinatorNotAvailable, (await parked.InTime()).Error);
-        await TestCluster.UntilAsync("the coordinator answers again", async () => (await AskAsync()).Error == ErrorCode.None);
+        await WhenLoadedAsync();
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -136,9 +138,11 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
         return (response.Coordinators[0].ErrorCode, response.Coordinators[0].NodeId);
     }
 
+    private Task WhenLoadedAsync() => Wait.WhenAsync(_directory.NextChange, async () => (await AskAsync()).Error == ErrorCode.None);
+
     private async Task<CoordinatorAnswer> AskAsync()
     {
-        await TestCluster.UntilAsync("the coordinator runs", () => _directory.All.Count > 0);
+        await Wait.WhenAsync(_directory.NextChange,  () => _directory.All.Count > 0);
         return await _directory.AskAsync(Orders, new HeartbeatRequest(), 4, "client", "host");
     }
 

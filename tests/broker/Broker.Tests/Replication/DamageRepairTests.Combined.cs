@@ -40,7 +40,7 @@ public sealed partial class DamageRepairTests
         }
 
         var last = cluster.StartNode(3);
-        await TestCluster.UntilAsync("broker 3 reports its loss", () => last.Host.Repairs.Damage.Any(damage => damage.Range.To == 30));
+        await cluster.WhenAsync("broker 3 reports its loss", () => last.Host.Repairs.Damage.Any(damage => damage.Range.To == 30));
         cluster.StartNode(1);
         cluster.StartNode(2);
         await cluster.SyncedAsync(Orders);
@@ -85,7 +85,7 @@ public sealed partial class DamageRepairTests
         cluster.DiskOf(1).DeleteFile(Path.Combine(TestNode.PathOf(1), LogDirectory.CleanShutdownFile));
         cluster.DiskOf(1).Replace(Path.Combine(folder, LogFiles.LeaderEpochs), "0\n1\n4 0\n"u8, sync: true);
         var node = cluster.StartNode(1);
-        await TestCluster.UntilAsync("the replica leads", () => node.Find(Single) is { Leadership.IsLeader: true });
+        await cluster.WhenAsync("the replica leads", () => node.Find(Single) is { Leadership.IsLeader: true });
         Assert.Equal(bytes, TestCluster.Bytes(node.Find(Single)!));
     }
 
@@ -127,7 +127,7 @@ public sealed partial class DamageRepairTests
         }
 
         var node = cluster.StartNode(3);
-        await TestCluster.UntilAsync("the log is open", () => node.Find(Orders) is not null);
+        await cluster.WhenAsync("the log is open", () => node.Find(Orders) is not null);
         if (losesSnapshot)
         {
             // With the marker missing, any index of the later segment would be a guess.
@@ -141,7 +141,7 @@ public sealed partial class DamageRepairTests
 
         cluster.StartNode(1);
         cluster.StartNode(2);
-        await TestCluster.UntilAsync("the log is repaired", () => !node.Find(Orders)!.Log.NeedsRepair);
+        await cluster.WhenAsync("the log is repaired", () => !node.Find(Orders)!.Log.NeedsRepair);
         Assert.Equal(aborted, AbortedOf(node.Find(Orders)!));
     }
 
@@ -169,7 +169,7 @@ public sealed partial class DamageRepairTests
         cluster.DiskOf(1).CorruptByte(LogFiles.Path(replica.Log.Folder, 0, LogFiles.LogSuffix), position + batches[2].Length - 2);
 
         var node = cluster.StartNode(1);
-        await TestCluster.UntilAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
+        await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
         var written = TestCluster.Bytes(node.Find(Single)!)[position..];
         Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(written, out var header));
         Assert.True(EndTransactionMarker.TryRead(written.AsSpan(0, header.SizeInBytes), out var marker));
@@ -265,7 +265,7 @@ public sealed partial class DamageRepairTests
         if (circumstances == "leads alone")
         {
             var leader = cluster.StartNode(3);
-            await TestCluster.UntilAsync("broker 3 leads", () => leader.Find(Orders) is { Leadership.IsLeader: true });
+            await cluster.WhenAsync("broker 3 leads", () => leader.Find(Orders) is { Leadership.IsLeader: true });
         }
 
         TestCluster.Ids.Except(cluster.Nodes.Keys).ToList().ForEach(id => cluster.StartNode(id));
@@ -293,7 +293,7 @@ public sealed partial class DamageRepairTests
         await cluster.StopAsync(1);
         cluster.DiskOf(1).CorruptByte(LogFiles.Path(folder, 0, LogFiles.LogSuffix), first.Length + 100);
         var node = cluster.StartNode(1);
-        await TestCluster.UntilAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
+        await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
         Assert.Equal(first.Length + BatchBytes, TestCluster.Bytes(node.Find(Single)!).Length);
         Assert.Equal(0, node.Find(Single)!.Log.FirstUnstableOffset);
     }
@@ -311,7 +311,7 @@ public sealed partial class DamageRepairTests
         ForgetCleanShutdown(disk);
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.HighWatermarks));
         var node = cluster.StartNode(1);
-        await TestCluster.UntilAsync("the log is open", () => node.Find(Single) is not null);
+        await cluster.WhenAsync("the log is open", () => node.Find(Single) is not null);
         var kept = Assert.Single(disk.AllFiles, path => path.EndsWith(LogFiles.DamagedSuffix, StringComparison.Ordinal));
         Assert.Equal(bytes[^BatchBytes..], disk.Content(kept)[^BatchBytes..]);
     }

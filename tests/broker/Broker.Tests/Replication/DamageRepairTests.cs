@@ -11,7 +11,7 @@ public sealed partial class DamageRepairTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
     private static readonly TopicPartition Single = new("single", 0);
-    private static readonly RepairSettings Scrubbing = RepairSettings.Default with { Scrub = new(1 << 30, TimeSpan.FromMilliseconds(10)) };
+    private static readonly RepairSettings Scrubbing = RepairSettings.Default with { Scrub = new(1 << 30, TimeSpan.FromMilliseconds(25)) };
     private static readonly RepairSettings NoScrubbing = RepairSettings.Default with { Scrub = new(0, TimeSpan.Zero) };
 
     private enum Moment
@@ -120,12 +120,12 @@ public sealed partial class DamageRepairTests
         {
             if (operation == DiskOperation.Sync && path.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal))
             {
-                repairMayEnd.Wait(TimeSpan.FromMinutes(1));
+                repairMayEnd.Wait(Wait.Timeout);
             }
         };
         Corrupt(cluster, 1, Orders, batch: 1);
         Assert.Equal(bytes, await ConsumeAsync(cluster, Orders, preferred: null, 30, [], () => cluster.Describe(Orders)));
-        await TestCluster.UntilAsync("broker 1 is out of sync", () => cluster.Controller.Find(Orders) is { Leader: 2, Isr: [2, 3] });
+        await cluster.WhenAsync("broker 1 is out of sync", () => cluster.Controller.Find(Orders) is { Leader: 2, Isr: [2, 3] });
         repairMayEnd.Set();
         await cluster.SyncedAsync(Orders);
         Assert.Equal(bytes, TestCluster.Bytes(cluster.Nodes[1].Find(Orders)!));
@@ -150,7 +150,7 @@ public sealed partial class DamageRepairTests
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
         cluster.DiskOf(3).DeleteFile(FilesOf(cluster, 3).Last(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)));
         var last = cluster.StartNode(3);
-        await TestCluster.UntilAsync("broker 3 reports its loss", () => last.Host.Repairs.Damage.Any(damage => damage.Range.To == 30));
+        await cluster.WhenAsync("broker 3 reports its loss", () => last.Host.Repairs.Damage.Any(damage => damage.Range.To == 30));
         Assert.NotEqual(ErrorCode.None, (await last.AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
         cluster.StartNode(1);
         cluster.StartNode(2);
@@ -175,7 +175,7 @@ public sealed partial class DamageRepairTests
         }
 
         var node = cluster.StartNode(1);
-        await TestCluster.UntilAsync("the damage is reported", () => node.Host.Repairs.Damage.Any() && node.Find(Single)!.Leadership.IsLeader);
+        await cluster.WhenAsync("the damage is reported", () => node.Host.Repairs.Damage.Any() && node.Find(Single)!.Leadership.IsLeader);
         var report = Assert.Single(node.Host.Repairs.Damage);
         Assert.Equal((Single, 2L, 3L, false, false), (report.Partition, report.Range.From, report.Range.To, report.IsLost, report.HasOtherReplicas));
         for (short version = 4; version <= 18; version++)
@@ -191,7 +191,7 @@ public sealed partial class DamageRepairTests
         await cluster.StopAsync(1);
         cluster.Repair = Scrubbing with { AcceptsLoss = new HashSet<TopicPartition> { Single } };
         node = cluster.StartNode(1);
-        await TestCluster.UntilAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
+        await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
         Assert.Equal([.. bytes[..(2 * BatchBytes)], .. bytes[(3 * BatchBytes)..]], TestCluster.Bytes(node.Find(Single)!));
         Assert.Equal(damaged, cluster.DiskOf(1).Content(file + LogFiles.DamagedSuffix));
     }
@@ -216,7 +216,7 @@ public sealed partial class DamageRepairTests
 
         var node = cluster.StartNode(1);
         Assert.Equal(30, (await cluster.AppendAsync(Single, Batches.Plain())).BaseOffset);
-        await TestCluster.UntilAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
+        await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
         Assert.Equal(lostTo == 0 ? log.NextSegmentBase(0) : lostTo, Assert.Single(node.Host.Repairs.Damage).Range.To);
         Assert.Equal(ErrorCode.None, (await FetchAsync(node, Single, node.Find(Single)!.Log.LogStartOffset)).Data.ErrorCode);
     }
@@ -247,7 +247,7 @@ public sealed partial class DamageRepairTests
         disk.Replace(file, copy, sync: true);
 
         node = cluster.StartNode(1);
-        await TestCluster.UntilAsync("the log is sound", () => node.Find(Single) is { Leadership.IsLeader: true, Log.NeedsRepair: false });
+        await cluster.WhenAsync("the log is sound", () => node.Find(Single) is { Leadership.IsLeader: true, Log.NeedsRepair: false });
         Assert.Equal([.. bytes, .. since], TestCluster.Bytes(node.Find(Single)!));
     }
 
@@ -341,7 +341,7 @@ public sealed partial class DamageRepairTests
         var bytes = new List<byte>();
         var offset = 0L;
         var isElected = false;
-        await TestCluster.UntilAsync("the consumer has read everything", async () =>
+        await cluster.WhenAsync("the consumer has read everything", async () =>
         {
             for (var before = -1L; before < offset && offset < endOffset;)
             {
@@ -407,27 +407,29 @@ public sealed partial class DamageRepairTests
     /// <summary>Waits until every broker has checked its whole log without finding anything, and all are in sync.</summary>
     private static async Task RepairedAsync(TestCluster cluster, TopicPartition partition, Func<string> describe)
     {
-        foreach (var node in cluster.Nodes.Values)
+        await Task.WhenAll(cluster.Nodes.Values.Select(WhenCleanAsync));
+        await cluster.SyncedAsync(partition);
+
+        Task WhenCleanAsync(TestNode node)
         {
+            var repairs = node.Host.Repairs;
             var cleanAfter = long.MaxValue;
             var repaired = -1L;
-            await TestCluster.UntilAsync($"broker {node.Id} is repaired", () =>
+            return Wait.WhenAsync(repairs.Scrubber.NextPass, () =>
             {
-                var repairs = node.Host.Repairs;
-                if (node.Find(partition) is not { Log.NeedsRepair: false } || repairs.Repaired != repaired)
+                var isSound = node.Find(partition) is { Log.NeedsRepair: false };
+                if (!isSound || repairs.Repaired != repaired)
                 {
                     repaired = repairs.Repaired;
-                    cleanAfter = long.MaxValue;
+                    // The pass that runs now may have begun before the damage.
+                    cleanAfter = isSound ? repairs.Scrubber.Passes + 2 : long.MaxValue;
                     return false;
                 }
 
-                // The pass that runs now may have begun before the damage.
                 cleanAfter = Math.Min(cleanAfter, repairs.Scrubber.Passes + 2);
                 return repairs.Scrubber.Passes >= cleanAfter && !node.Find(partition)!.Log.NeedsRepair;
-            }, describe);
+            }, describe, $"broker {node.Id} is repaired");
         }
-
-        await cluster.SyncedAsync(partition);
     }
 
     /// <summary>Plain and transactional batches of many sizes, with changes of the leader in between.</summary>
@@ -446,7 +448,7 @@ public sealed partial class DamageRepairTests
                 if (random.Next(15) == 0)
                 {
                     cluster.Controller.TryElect(Orders, TestCluster.Ids[random.Next(3)]);
-                    await TestCluster.UntilAsync(
+                    await cluster.WhenAsync(
                         "the new leader leads",
                         () => cluster.LeaderOf(Orders)?.Find(Orders)?.Leadership is { IsLeader: true } role
                             && role.Epoch == cluster.Controller.Find(Orders).LeaderEpoch);

@@ -61,7 +61,7 @@ public sealed class DeleteRecordsTests
         // What it has then, it has from its own disk.
         cluster.Network.Isolate(2, [1, 3]);
         cluster.StartNode(2);
-        await TestCluster.UntilAsync("the replica is back", () => cluster.Nodes[2].Find(Orders) is not null);
+        await cluster.WhenAsync("the replica is back", () => cluster.Nodes[2].Find(Orders) is not null);
         Assert.Equal(2, cluster.Nodes[2].Find(Orders)!.Log.LogStartOffset);
     }
 
@@ -78,7 +78,7 @@ public sealed class DeleteRecordsTests
             }
         };
         Assert.NotEqual(ErrorCode.None, (await DeleteAsync(cluster, below: 2)).Error);
-        await TestCluster.UntilAsync("the replica has given up", () => !replica.Leadership.IsLeader);
+        await cluster.WhenAsync("the replica has given up", () => !replica.Leadership.IsLeader);
         cluster.DiskOf(1).Fault = null;
         Assert.Equal(3, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
     }
@@ -126,7 +126,7 @@ public sealed class DeleteRecordsTests
         return cluster;
     }
 
-    private static async Task<(ErrorCode Error, long LowWatermark)> DeleteAsync(TestCluster cluster, long below, int timeoutMs = 30_000)
+    private static async Task<(ErrorCode Error, long LowWatermark)> DeleteAsync(TestCluster cluster, long below, int timeoutMs = 600_000)
     {
         var request = new DeleteRecordsRequest
         {

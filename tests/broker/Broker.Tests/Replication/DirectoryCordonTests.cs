@@ -66,7 +66,7 @@ public sealed class DirectoryCordonTests
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, from));
         await ConfigureAsync(cluster, from);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
-        await TestCluster.UntilAsync("it has moved out", () => PathsOf(node, TestCluster.Topic, 1).Single() == to);
+        await cluster.WhenAsync("it has moved out", () => PathsOf(node, TestCluster.Topic, 1).Single() == to);
     }
 
     [Fact]
@@ -76,24 +76,24 @@ public sealed class DirectoryCordonTests
         cluster.Controller.CreateTopic("later", 1, [2, 3]);
         var later = new TopicPartition("later", 0);
         var node = cluster.Nodes[1];
-        await TestCluster.UntilAsync("broker 1 knows the topic", () => node.Metadata.Current.FindTopic("later") is not null);
+        await cluster.WhenAsync("broker 1 knows the topic", () => node.Metadata.Current.FindTopic("later") is not null);
         Assert.Equal(ErrorCode.ReplicaNotAvailable, node.Host.MoveReplica(later, Second));
         await ConfigureAsync(cluster, Second);
         cluster.Controller.Reassign(later, [2, 3, 1]);
-        await TestCluster.UntilAsync("it is there", () => node.Find(later) is not null);
+        await cluster.WhenAsync("it is there", () => node.Find(later) is not null);
         Assert.Equal([First], PathsOf(node, "later", 1));
     }
 
     private static async Task ConfigureAsync(TestCluster cluster, string cordoned)
     {
         cluster.Controller.ConfigureBroker(1, Setting, cordoned);
-        await TestCluster.UntilAsync("broker 1 knows", () => cluster.Nodes[1].Host.CordonedDirectories.SetEquals([cordoned]));
+        await cluster.WhenAsync("broker 1 knows", () => cluster.Nodes[1].Host.CordonedDirectories.SetEquals([cordoned]));
     }
 
     private static async Task MakeAsync(TestCluster cluster, string topic, int partitions)
     {
         cluster.Controller.CreateTopic(topic, partitions, TestCluster.Ids);
-        await TestCluster.UntilAsync("broker 1 has its replicas", () =>
+        await cluster.WhenAsync("broker 1 has its replicas", () =>
             Enumerable.Range(0, partitions).All(index => cluster.Nodes[1].Find(new TopicPartition(topic, index))?.Leadership.Epoch >= 0));
     }
 

@@ -33,7 +33,7 @@ public sealed class DirectoryFailureTests
     [Fact]
     public async Task What_a_leader_had_in_a_directory_that_fails_is_led_by_others_at_once_and_the_rest_goes_on()
     {
-        await using var cluster = TestCluster.Start(Partitions, directories: 2, settings: ("replica.lag.time.max.ms", "600000"));
+        await using var cluster = TestCluster.Start(Partitions, directories: 2);
         await ToldAsync(cluster);
         foreach (var partition in All)
         {
@@ -52,10 +52,12 @@ public sealed class DirectoryFailureTests
         }
 
         // Followers notice the failure when they write; what is offline without being written to, is so by its directory.
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "the other replicas are in sync without broker 1",
             () => All.Except(stays).All(partition => cluster.Controller.Find(partition).Isr is [2, 3]));
-        Assert.All(All.Except(stays), partition => Assert.Equal(ErrorCode.KafkaStorageError, cluster.Nodes[1].Find(partition)!.CheckLeader(-1)));
+        await cluster.WhenAsync(
+            "broker 1 serves none of them",
+            () => All.Except(stays).All(partition => cluster.Nodes[1].Find(partition)!.CheckLeader(-1) == ErrorCode.KafkaStorageError));
         Assert.All(stays, partition => Assert.Contains(1, cluster.Controller.Find(partition).Isr));
     }
 
@@ -79,10 +81,10 @@ public sealed class DirectoryFailureTests
         };
         var failing = all[..^1].ConvertAll(partition => node.Find(partition)!);
         all[..^1].ForEach(partition => cluster.Controller.Elect(partition, 1));
-        await TestCluster.UntilAsync("they have given up", () => failing.TrueForAll(one => one.Leadership.IsOffline || one.Ended.IsCompleted));
+        await cluster.WhenAsync("they have given up", () => failing.TrueForAll(one => one.Leadership.IsOffline || one.Ended.IsCompleted));
         var replica = node.Find(well)!;
         cluster.Controller.Elect(well, 1);
-        await TestCluster.UntilAsync("it leads or has ended", () => replica.Leadership.IsLeader || replica.Ended.IsCompleted);
+        await cluster.WhenAsync("it leads or has ended", () => replica.Leadership.IsLeader || replica.Ended.IsCompleted);
         Assert.True(replica.Leadership.IsLeader);
     }
 
@@ -93,12 +95,12 @@ public sealed class DirectoryFailureTests
         cluster.Network.Cut(1, TestNetwork.Controller);
         cluster.Controller.CreateTopic("late", 2, TestCluster.Ids);
         var late = new TopicPartition("late", 0);
-        await TestCluster.UntilAsync("it has been begun", () => cluster.Nodes[1].Find(late) is not null);
+        await cluster.WhenAsync("it has been begun", () => cluster.Nodes[1].Find(late) is not null);
         Assert.Equal(DirectoryIds.Unassigned, cluster.Controller.Find(late).DirectoryOf(1));
         cluster.DiskOf(1).FailIn(Path.GetDirectoryName(cluster.Nodes[1].Find(late)!.Log.Folder)!);
         await cluster.Nodes[1].AppendAsync(late, Batches.Plain());
         cluster.Network.HealAll();
-        await TestCluster.UntilAsync("another one leads", () => cluster.Controller.Find(late).Leader is not 1);
+        await cluster.WhenAsync("another one leads", () => cluster.Controller.Find(late).Leader is not 1);
         Assert.Equal(cluster.Nodes[1].Host.LogDirectories.Offline.Single().Identity.DirectoryId, cluster.Controller.Find(late).DirectoryOf(1));
     }
 
@@ -134,11 +136,8 @@ public sealed class DirectoryFailureTests
         Assert.NotEmpty(lost);
         await Task.WhenAll(All.Except(lost).Select(cluster.SyncedAsync));
         Assert.All(lost, partition => Assert.Null(node.Find(partition)));
-        // What an actor logs is written a little later.
-        await TestCluster.UntilAsync(
-            "it says what is to be done",
-            () => node.Said.ToString().Contains($"Fix {TestNode.PathOf(2)}, or free space there", StringComparison.Ordinal));
-        Assert.DoesNotContain("accept the loss", node.Said.ToString(), StringComparison.Ordinal);
+        Assert.Contains(node.Said.Lines, line => line.Contains($"Fix {TestNode.PathOf(2)}, or free space there", StringComparison.Ordinal));
+        Assert.DoesNotContain(node.Said.Lines, line => line.Contains("accept the loss", StringComparison.Ordinal));
         Assert.All(lost, partition => Assert.DoesNotContain(1, cluster.Controller.Find(partition).Isr));
         await cluster.CrashAsync(1, losesPower: false);
         cluster.DiskOf(1).Fault = null;
@@ -164,7 +163,7 @@ public sealed class DirectoryFailureTests
         cluster.DiskOf(1).DeleteFolder(TestNode.PathOf(2));
         var node = cluster.StartNode(1);
         var other = All.First(one => cluster.DiskOf(1).FolderExists(Path.Combine(TestNode.PathOf(1), one.ToString())));
-        await TestCluster.UntilAsync("the other directory's replicas have begun", () => node.Find(other) is not null);
+        await cluster.WhenAsync("the other directory's replicas have begun", () => node.Find(other) is not null);
         Assert.Null(node.Find(partition));
         Assert.Null(node.Host.LogDirectories.Holding(partition));
         cluster.StartNode(2);
@@ -183,11 +182,11 @@ public sealed class DirectoryFailureTests
         cluster.Controller.Fence(1);
         cluster.DiskOf(1).DeleteFolder(TestNode.PathOf(2));
         var node = cluster.StartNode(1);
-        Assert.Contains($"{TestNode.PathOf(2)}: the log directory began empty", node.Said.ToString(), StringComparison.Ordinal);
+        Assert.Contains(node.Said.Lines, line => line.Contains($"{TestNode.PathOf(2)}: the log directory began empty", StringComparison.Ordinal));
         await Task.WhenAll(All.Select(cluster.SyncedAsync));
     }
 
-    private static Task ToldAsync(TestCluster cluster) => TestCluster.UntilAsync(
+    private static Task ToldAsync(TestCluster cluster) => cluster.WhenAsync(
         "the controller knows where all replicas lie",
         () => TestCluster.Ids.All(id => All.All(partition =>
             cluster.Nodes[id].Find(partition) is { } replica

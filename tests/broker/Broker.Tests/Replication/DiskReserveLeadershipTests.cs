@@ -10,7 +10,6 @@ namespace Milena.Broker.Tests.Replication;
 public sealed class DiskReserveLeadershipTests
 {
     private const int Reserve = 1 << 20;
-    private const int SoonMs = 3000;
 
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
@@ -18,20 +17,20 @@ public sealed class DiskReserveLeadershipTests
     [Fact]
     public async Task An_accepted_loss_leaves_what_replicas_without_room_hold()
     {
-        await using var cluster = await StartAsync(SoonMs, directories: 2, settings: ("min.insync.replicas", "1"));
-        await TestCluster.UntilAsync(
+        await using var cluster = await StartAsync(directories: 2, settings: ("min.insync.replicas", "1"));
+        await cluster.WhenAsync(
             "the controller knows where it lies", () => cluster.Controller.Find(Orders).DirectoryOf(1) == DirectoryOf(cluster, 1));
         Leave(cluster, 2, (Reserve / 2) - 1);
         Leave(cluster, 3, (Reserve / 2) - 1);
         Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
-        await TestCluster.UntilAsync("broker 1 is alone", () => cluster.Controller.Find(Orders).Isr is [1]);
+        await cluster.WhenAsync("broker 1 is alone", () => cluster.Controller.Find(Orders).Isr is [1]);
         var directory = Path.GetDirectoryName(cluster.Nodes[1].Find(Orders)!.Log.Folder)!;
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Controller.Fence(1);
         cluster.DiskOf(1).DeleteFolder(directory);
         cluster.StartNode(1);
         // An operator takes longer than a replica that says that it can lead.
-        await TestCluster.UntilAsync("broker 2 can lead", () => cluster.Controller.Image.HasOnlineReplica(cluster.Controller.Find(Orders), 2));
+        await cluster.WhenAsync("broker 2 can lead", () => cluster.Controller.Image.HasOnlineReplica(cluster.Controller.Find(Orders), 2));
         cluster.Controller.ElectUncleanly(Orders);
         Leave(cluster, 2, 2 * Reserve);
         Leave(cluster, 3, 2 * Reserve);
@@ -42,14 +41,14 @@ public sealed class DiskReserveLeadershipTests
     [Fact]
     public async Task The_last_complete_replica_leads_though_it_has_no_room()
     {
-        await using var cluster = await StartAsync(SoonMs, keepsEligibleLeaders: true);
+        await using var cluster = await StartAsync(keepsEligibleLeaders: true);
         Leave(cluster, 2, (Reserve / 2) - 1);
         Leave(cluster, 3, (Reserve / 2) - 1);
         await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain());
-        await TestCluster.UntilAsync("broker 1 is alone", () => cluster.Controller.Find(Orders).Isr is [1]);
+        await cluster.WhenAsync("broker 1 is alone", () => cluster.Controller.Find(Orders).Isr is [1]);
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Controller.Fence(1);
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "another one leads", () => cluster.LeaderOf(Orders)?.Find(Orders) is { Leadership.IsLeader: true }, () => cluster.Describe(Orders));
     }
 
@@ -64,21 +63,21 @@ public sealed class DiskReserveLeadershipTests
         Assert.Equal(3, cluster.Controller.Find(Orders).Leader);
     }
 
-    /// <summary>Followers without room are in sync until replica.lag.time.max.ms is over, and lack what their leader has taken meanwhile.</summary>
+    /// <summary>A follower without room is in sync until the controller has removed it, and lacks what its leader has taken meanwhile.</summary>
     [Fact]
     public async Task The_lead_does_not_go_to_a_replica_that_lacks_acknowledged_records()
     {
-        await using var cluster = await StartAsync(SoonMs);
+        await using var cluster = await StartAsync();
         Leave(cluster, 2, (Reserve / 2) - 1);
         Assert.Equal(ErrorCode.None, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
         Leave(cluster, 1, Reserve - 1);
-        await TestCluster.UntilAsync("broker 3 leads", async () =>
+        await cluster.WhenAsync("broker 3 leads", async () =>
         {
             // Each refused record has the leader look again for one that can take over.
             await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 1);
             return cluster.Controller.Find(Orders).Leader == 3;
         });
-        await TestCluster.UntilAsync("it has both records", () => cluster.LeaderOf(Orders)?.Find(Orders) is { Log.LogEndOffset: >= 2 });
+        await cluster.WhenAsync("it has both records", () => cluster.LeaderOf(Orders)?.Find(Orders) is { Log.LogEndOffset: >= 2 });
     }
 
     [Fact]
@@ -95,13 +94,12 @@ public sealed class DiskReserveLeadershipTests
         Assert.Equal(3, cluster.Controller.Find(Orders).Isr.Length);
     }
 
-    /// <param name="lagMs">Followers are given up so late that they are not in the way, or so soon that a test can wait for it.</param>
     private static async Task<TestCluster> StartAsync(
-        int lagMs = 600_000, int directories = 1, bool keepsEligibleLeaders = false, params (string Name, string Value)[] settings)
+        int directories = 1, bool keepsEligibleLeaders = false, params (string Name, string Value)[] settings)
     {
         var cluster = TestCluster.Start(
             directories: directories, keepsEligibleLeaders: keepsEligibleLeaders,
-            settings: [(DiskReserve.Setting, $"{Reserve}"), ("replica.lag.time.max.ms", $"{lagMs}"), .. settings]);
+            settings: [(DiskReserve.Setting, $"{Reserve}"), .. settings]);
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         return cluster;

@@ -35,11 +35,11 @@ public sealed class DiskReserveTests
         await using var cluster = await StartAsync();
         Array.ForEach(TestCluster.Ids, id => Leave(cluster, id, Reserve - 1));
         Assert.Equal(ErrorCode.KafkaStorageError, (await ProduceAsync(cluster.Nodes[1])).ErrorCode);
-        // The lead goes round once, as each broker hopes that another one has room.
-        await TestCluster.UntilAsync(
-            "a coordinator's record is taken",
-            async () => cluster.LeaderOf(Orders)?.Find(Orders) is { } leader && await AppendAsCoordinatorAsync(leader) == ErrorCode.None);
-        await TestCluster.UntilAsync(
+        // The leader hands over, and a record that it took meanwhile might be lost.
+        await cluster.WhenAsync("another broker leads", () => cluster.Controller.Find(Orders).Leader != 1);
+        await cluster.SyncedAsync(Orders);
+        Assert.Equal(ErrorCode.None, await AppendAsCoordinatorAsync(cluster.LeaderOf(Orders)!.Find(Orders)!));
+        await cluster.WhenAsync(
             "a consumer gets both records",
             async () => await FetchAsync(cluster.Nodes[1]) is { ErrorCode: ErrorCode.None, HighWatermark: 2, Records.IsEmpty: false });
         Array.ForEach(TestCluster.Ids, id => Leave(cluster, id, Reserve + (Reserve / 8)));
@@ -73,7 +73,7 @@ public sealed class DiskReserveTests
     {
         await using var cluster = await StartAsync();
         cluster.Controller.Configure(Orders.Topic, "segment.bytes", $"{64 * Reserve}");
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "large batches fit", () => cluster.Nodes.Values.All(node => node.Find(Orders)!.Log.Settings.SegmentBytes > Reserve));
         Leave(cluster, broker, 2 * Reserve);
         for (var batch = 0; batch < 16; batch++)
@@ -96,10 +96,9 @@ public sealed class DiskReserveTests
         Assert.Equal([1, 2], cluster.Controller.Find(Orders).Isr.Order());
     }
 
-    /// <remarks>Followers are given up so late that no test waits for it.</remarks>
     private static async Task<TestCluster> StartAsync(int partitions = 1)
     {
-        var cluster = TestCluster.Start(partitions, settings: [(DiskReserve.Setting, $"{Reserve}"), ("replica.lag.time.max.ms", "600000")]);
+        var cluster = TestCluster.Start(partitions, settings: [(DiskReserve.Setting, $"{Reserve}")]);
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         return cluster;

@@ -26,7 +26,7 @@ public sealed class DurableAckTests
         await sync.Began;
         appends.AddRange(Enumerable.Range(0, 20).Select(_ => leader.AppendAsync(Orders, Batches.Plain(), acks)));
         Assert.Equal(22, await leader.BarrierAsync(Orders));
-        await TestCluster.UntilAsync("broker 3 has flushed everything", () => leader.Find(Orders)!.FollowerEnd(3) == 22);
+        await cluster.WhenAsync("broker 3 has flushed everything", () => leader.Find(Orders)!.FollowerEnd(3) == 22);
         await leader.BarrierAsync(Orders);
         Assert.DoesNotContain(appends, append => append.IsCompleted);
         Assert.Equal(1, leader.Find(Orders)!.HighWatermark);
@@ -95,7 +95,7 @@ public sealed class DurableAckTests
             }
         };
         var append = cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: (short)(broker == 1 ? 1 : -1));
-        await TestCluster.UntilAsync("the replica is offline", () => replica.Leadership.IsOffline);
+        await cluster.WhenAsync("the replica is offline", () => replica.Leadership.IsOffline);
         Assert.Equal(broker == 1 ? ErrorCode.KafkaStorageError : ErrorCode.None, (await append).Error);
         Assert.Throws<LogIOException>(replica.Log.FlushRecords);
         Assert.Equal((1, 1L), (syncs, replica.Log.FlushedOffset));
@@ -165,7 +165,7 @@ public sealed class DurableAckTests
     private static async Task<TestCluster> StartAsync(int flushMessages)
     {
         var cluster = TestCluster.Start(
-            settings: [(FlushMessages, $"{flushMessages}"), ("replica.lag.time.max.ms", "100000"), ("replica.fetch.wait.max.ms", "15000")]);
+            settings: [(FlushMessages, $"{flushMessages}"), ("replica.fetch.wait.max.ms", "15000")]);
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         return cluster;

@@ -19,7 +19,7 @@ public sealed class FollowerDiskSpaceTests
     {
         await using var cluster = await WithoutRoomAsync();
         var follower = await DeleteAsync(cluster, 1);
-        await TestCluster.UntilAsync("the follower has deleted the record", () => follower.Log.LogStartOffset == 1, () => cluster.Describe(Orders));
+        await cluster.WhenAsync("the follower has deleted the record", () => follower.Log.LogStartOffset == 1, () => cluster.Describe(Orders));
         Assert.Equal(1, follower.Log.LogEndOffset);
     }
 
@@ -28,7 +28,7 @@ public sealed class FollowerDiskSpaceTests
     {
         await using var cluster = await WithoutRoomAsync();
         var follower = await DeleteAsync(cluster, 2);
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "the follower is in sync, and does not ask to leave",
             () => cluster.Controller.Find(Orders).Isr.Length == 3 && !follower.WaitsForRoom,
             () => cluster.Describe(Orders));
@@ -38,7 +38,7 @@ public sealed class FollowerDiskSpaceTests
     private static async Task<TestCluster> WithoutRoomAsync()
     {
         var cluster = TestCluster.Start(
-            settings: [(DiskReserve.Setting, $"{Reserve}"), ("replica.lag.time.max.ms", "3000"), ("log.retention.ms", "-1")]);
+            settings: [(DiskReserve.Setting, $"{Reserve}"), ("log.retention.ms", "-1")]);
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         var disk = cluster.DiskOf(3);

@@ -105,7 +105,7 @@ public sealed class FollowerFetchTests
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
         cluster.Controller.Elect(Orders, 1);
-        await TestCluster.UntilAsync("broker 1 leads in epoch 2", () => node.Find(Orders)!.Leadership is { IsLeader: true, Epoch: 2 });
+        await cluster.WhenAsync("broker 1 leads in epoch 2", () => node.Find(Orders)!.Leadership is { IsLeader: true, Epoch: 2 });
         Assert.Equal((ErrorCode.OffsetNotAvailable, -1), await LatestAsync(node, -1));
         Assert.Equal((ErrorCode.None, 2), await LatestAsync(node, 2));
         cluster.Network.HealAll();
@@ -141,7 +141,7 @@ public sealed class FollowerFetchTests
     [Fact]
     public async Task With_too_few_in_sync_replicas_an_append_is_refused_and_one_that_was_taken_is_told_so()
     {
-        await using var cluster = TestCluster.Start(settings: ("replica.lag.time.max.ms", "100000"));
+        await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         cluster.Network.Isolate(1, [2, 3]);

@@ -31,14 +31,14 @@ public sealed class FollowerRetentionTests
         // It hears late that it is in sync again.
         cluster.Controller.Hold(3, true);
         cluster.Network.HealAll();
-        await TestCluster.UntilAsync("broker 3 is in sync", () => cluster.Controller.Find(Orders).Isr.Length == 3);
+        await cluster.WhenAsync("broker 3 is in sync", () => cluster.Controller.Find(Orders).Isr.Length == 3);
         await cluster.AppendAsync(Orders, Batches.Plain());
         Assert.Equal(1, cluster.Nodes[3].Find(Orders)!.Log.LogStartOffset);
     }
 
     private static async Task<TestCluster> WithOldRecordAsync()
     {
-        var cluster = TestCluster.Start(settings: ("replica.lag.time.max.ms", "600000"));
+        var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         return cluster;

@@ -141,7 +141,7 @@ public sealed class FollowerSessionTests
         var answered = clock.GetTimestamp();
         var waiting = leader.FetchAsync(maxWaitMs: 60_000);
         leader.Hurry();
-        await TestCluster.UntilAsync("it is answered", () =>
+        await Wait.UntilAsync( () =>
         {
             clock.Advance(TimeSpan.FromMilliseconds(1));
             return waiting.IsCompleted;
@@ -156,7 +156,7 @@ public sealed class FollowerSessionTests
         await leader.FetchAsync(At(0));
         await leader.AppendAsync(First);
         await leader.FetchAsync(At(0, offset: 1));
-        await TestCluster.UntilAsync("the leader knows how far its follower is", () => leader.Replica(First).FollowerEnd(Follower) == 1);
+        await leader.Cluster.WhenAsync("the leader knows how far its follower is", () => leader.Replica(First).FollowerEnd(Follower) == 1);
     }
 
     [Fact]
@@ -211,7 +211,7 @@ public sealed class FollowerSessionTests
         await leader.LimitAsync(First, bytesPerSecond: 100);
         await leader.AppendAsync(First, valueBytes: 500);
         await leader.AppendAsync(First, valueBytes: 500);
-        await TestCluster.UntilAsync(
+        await leader.Cluster.WhenAsync(
             "all is committed, or waits for the follower",
             () => leader.Replica(First).Log.LogEndOffset == 2 && leader.Replica(First).HighWatermark == (leader.IsFollowerInSync ? 0 : 2));
         var fetched = Only(await leader.FetchAsync(maxBytes: 1, At(0)));
@@ -229,23 +229,24 @@ public sealed class FollowerSessionTests
     /// <param name="clock">What the leader measures time by; the system's where nothing is said.</param>
     private static async Task<Leader> StartAsync(TimeProvider? clock = null, bool isFollowerInSync = true)
     {
-        var cluster = TestCluster.Start(
-            partitions: 2, clockOfFirst: clock,
-            settings: [("replica.lag.time.max.ms", "100000"), ("min.insync.replicas", isFollowerInSync ? "2" : "1")]);
-        // Both partitions on one leader, and nobody else who follows it: the test is the follower.
+        var cluster = new TestCluster(settings: ("min.insync.replicas", isFollowerInSync ? "2" : "1"));
+        cluster.Clocks[1] = clock ?? TimeProvider.System;
+        // The test is the only follower from the start: a late fetch of broker 2 would end its session.
+        cluster.Network.Isolate(1, [2, 3]);
+        Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
+        cluster.Controller.CreateTopic(TestCluster.Topic, partitions: 2, TestCluster.Ids);
         cluster.Controller.Elect(Second, 1);
         foreach (var partition in new[] { First, Second })
         {
-            await TestCluster.UntilAsync("broker 1 leads", () => cluster.Nodes[1].Find(partition)?.Leadership.IsLeader is true);
+            await cluster.WhenAsync("broker 1 leads", () => cluster.Nodes[1].Find(partition)?.Leadership.IsLeader is true);
         }
 
-        cluster.Network.Isolate(1, [2, 3]);
         if (!isFollowerInSync)
         {
             foreach (var partition in new[] { First, Second })
             {
                 cluster.Controller.Elect(partition, 1, unclean: true);
-                await TestCluster.UntilAsync(
+                await cluster.WhenAsync(
                     "broker 1 leads alone",
                     () => cluster.Nodes[1].Find(partition)!.Leadership.Epoch == cluster.Controller.Find(partition).LeaderEpoch);
             }
@@ -264,6 +265,8 @@ public sealed class FollowerSessionTests
 
         /// <summary>Instead of the epoch that the follower is registered with.</summary>
         public long? ClaimedEpoch { get; set; }
+
+        public TestCluster Cluster => cluster;
 
         public bool IsFollowerInSync => isFollowerInSync;
 
@@ -296,7 +299,7 @@ public sealed class FollowerSessionTests
         {
             cluster.Controller.Configure(TestCluster.Topic, "leader.replication.throttled.replicas", $"{partition.Partition}:1");
             cluster.Controller.ConfigureBroker(1, "leader.replication.throttled.rate", $"{bytesPerSecond}");
-            return TestCluster.UntilAsync("the limit is known", () => _node.Host.LeaderThrottle.Quota.BytesPerSecond == bytesPerSecond);
+            return cluster.WhenAsync("the limit is known", () => _node.Host.LeaderThrottle.Quota.BytesPerSecond == bytesPerSecond);
         }
 
         public Task<FetchResponse> FetchAsync(params FetchRequest.FetchPartition[] named) => FetchAsync(1 << 20, 0, null, named);

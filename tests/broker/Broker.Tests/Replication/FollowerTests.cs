@@ -32,7 +32,7 @@ public sealed class FollowerTests
     public async Task A_new_partition_is_followed_at_once_though_those_before_it_have_nothing_new()
     {
         await using var cluster = TestCluster.Start(settings:
-            [("replica.fetch.wait.max.ms", "60000"), ("replica.socket.timeout.ms", "90000"), ("replica.lag.time.max.ms", "100000")]);
+            [("replica.fetch.wait.max.ms", "600000"), ("replica.socket.timeout.ms", "900000")]);
         await cluster.AppendAsync(Orders, Batches.Plain());
         for (var i = 0; i < 5; i++)
         {
@@ -72,7 +72,7 @@ public sealed class FollowerTests
         var epoch = replica.Leadership.Epoch;
         cluster.Controller.Elect(Orders, 2);
         cluster.Controller.Elect(Orders, 1);
-        await TestCluster.UntilAsync("broker 1 leads again", () => replica.Leadership is { IsLeader: true } now && now.Epoch > epoch);
+        await cluster.WhenAsync("broker 1 leads again", () => replica.Leadership is { IsLeader: true } now && now.Epoch > epoch);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await AppendIn(epoch)).Error);
         Assert.Equal(ErrorCode.None, (await AppendIn(replica.Leadership.Epoch)).Error);
 
@@ -88,7 +88,7 @@ public sealed class FollowerTests
     [Fact]
     public async Task A_batch_that_waits_for_followers_is_let_go_of_when_it_is_in_the_log()
     {
-        await using var cluster = TestCluster.Start(settings: ("replica.lag.time.max.ms", "100000"));
+        await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         cluster.Network.Isolate(1, [2, 3]);
@@ -146,9 +146,9 @@ public sealed class FollowerTests
         // Broker 2 leads without writing; broker 1 does not hear of it, and goes on where its own epoch was.
         cluster.Controller.Hold(1, true);
         cluster.Controller.Elect(Orders, 2);
-        await TestCluster.UntilAsync("broker 2 leads", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
+        await cluster.WhenAsync("broker 2 leads", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
         cluster.Controller.Elect(Orders, 3);
-        await TestCluster.UntilAsync("broker 3 leads", () => cluster.Nodes[3].Find(Orders)!.Leadership.IsLeader);
+        await cluster.WhenAsync("broker 3 leads", () => cluster.Nodes[3].Find(Orders)!.Leadership.IsLeader);
         cluster.Controller.Hold(1, false);
         cluster.Controller.Elect(Orders, 1);
         await cluster.AppendAsync(Orders, Batches.Plain());
@@ -178,7 +178,7 @@ public sealed class FollowerTests
     [Trait("Set", "Full")]
     public async Task A_cut_link_between_leader_and_follower_holds_nobody_up_for_as_long_as_a_slow_follower_might()
     {
-        await using var cluster = TestCluster.Start(settings: ("replica.lag.time.max.ms", "600000"));
+        await using var cluster = TestCluster.Start(settings: ("broker.session.timeout.ms", "1500"));
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         // The controller reaches both of them.
@@ -193,12 +193,14 @@ public sealed class FollowerTests
     [Trait("Set", "Full")]
     public async Task A_leader_that_hears_nothing_of_the_quorum_sends_its_producers_away()
     {
-        await using var cluster = TestCluster.Start();
+        var clock = TestClock.Create();
+        await using var cluster = TestCluster.Start(clockOfFirst: clock);
         await cluster.AppendAsync(Orders, Batches.Plain());
         var leader = cluster.Nodes[1];
         cluster.Network.Isolate(1, [TestNetwork.Controller, .. TestCluster.Ids]);
-        var waiting = leader.AppendAsync(Orders, Batches.Plain(), timeoutMs: 600_000);
-        leader.Host.Contact.Saw(hearsLeader: false);
+        var waiting = leader.AppendAsync(Orders, Batches.Plain());
+        await leader.BarrierAsync(Orders);
+        leader.LoseQuorumContact(clock);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await waiting).Error);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await leader.AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
         var context = TestNode.RequestOf(ApiKey.Produce, LeaderHintVersion);
@@ -236,7 +238,7 @@ public sealed class FollowerTests
         Assert.Equal((ErrorCode.None, 256L), await moved.Task);
         cluster.StartNode(3);
         await cluster.SyncedAsync(Orders);
-        await TestCluster.UntilAsync("all logs start at 256", () => cluster.Nodes.Values.All(node => node.Find(Orders)!.Log.LogStartOffset == 256));
+        await cluster.WhenAsync("all logs start at 256", () => cluster.Nodes.Values.All(node => node.Find(Orders)!.Log.LogStartOffset == 256));
         AssertEqualBytes(cluster, from: 256);
     }
 
@@ -248,7 +250,7 @@ public sealed class FollowerTests
         await cluster.AppendAsync(Orders, Batches.Idempotent(8, 0, 0, transactional: true));
         await cluster.SyncedAsync(Orders);
         cluster.Controller.Elect(Orders, 2);
-        await TestCluster.UntilAsync("broker 2 leads", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
+        await cluster.WhenAsync("broker 2 leads", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
 
         var log = cluster.Nodes[2].Find(Orders)!.Log;
         Assert.Equal(2, log.FirstUnstableOffset);
@@ -271,8 +273,8 @@ public sealed class FollowerTests
             }
         };
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await TestCluster.UntilAsync("broker 3 has given its disk up", () => cluster.Nodes[3].Find(Orders)!.Leadership.IsOffline);
-        await TestCluster.UntilAsync("it has left the in-sync replicas", () => cluster.Controller.Find(Orders).Isr is [1, 2]);
+        await cluster.WhenAsync("broker 3 has given its disk up", () => cluster.Nodes[3].Find(Orders)!.Leadership.IsOffline);
+        await cluster.WhenAsync("it has left the in-sync replicas", () => cluster.Controller.Find(Orders).Isr is [1, 2]);
         await cluster.AppendAsync(Orders, Batches.Plain());
     }
 
@@ -294,7 +296,7 @@ public sealed class FollowerTests
         cluster.DiskOf(3).DeleteFolder(Path.GetFullPath("/data"));
         cluster.Controller.Fence(3);
         cluster.StartNode(3);
-        await TestCluster.UntilAsync("the other partition is copied", () => cluster.Nodes[3].Find(other)?.Log.LogEndOffset == 1);
+        await cluster.WhenAsync("the other partition is copied", () => cluster.Nodes[3].Find(other)?.Log.LogEndOffset == 1);
         await cluster.AppendAsync(other, Batches.Plain());
         await cluster.SyncedAsync(other);
         Assert.Equal(0, cluster.Nodes[3].Find(Orders)?.Log.LogEndOffset ?? 0);
@@ -308,12 +310,12 @@ public sealed class FollowerTests
         await cluster.SyncedAsync(Orders);
         var replica = cluster.Nodes[3].Find(Orders)!;
         cluster.Controller.Reassign(Orders, [1, 2]);
-        await replica.Ended;
+        await replica.Ended.InTime();
         var late = AppendCompletion.Rent();
         var outcome = late.Task;
         replica.Actor.Tell(new ReplicaActor.Append(Batches.Plain(), -1, late), ActorRefs.NoSender);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await outcome).Error);
-        await TestCluster.UntilAsync("its folder is gone", () => cluster.Nodes[3].Host.LogDirectories.Holding(Orders) is null);
+        await cluster.WhenAsync("its folder is gone", () => cluster.Nodes[3].Host.LogDirectories.Holding(Orders) is null);
         Assert.Null(cluster.Nodes[3].Find(Orders));
         await cluster.AppendAsync(Orders, Batches.Plain());
         cluster.Controller.Reassign(Orders, [1, 2, 3]);
@@ -359,7 +361,7 @@ public sealed class FollowerTests
         cluster.Network.Isolate(3, [1, 2]);
         var replica = cluster.Nodes[3].Find(Orders)!;
         cluster.Controller.Elect(Orders, 2);
-        await TestCluster.UntilAsync("broker 3 follows in epoch 1", () => replica.Leadership is { IsLeader: false, Epoch: 1 });
+        await cluster.WhenAsync("broker 3 follows in epoch 1", () => replica.Leadership is { IsLeader: false, Epoch: 1 });
         var batch = Batches.Plain();
         RecordBatchHeader.SetBaseOffset(batch, 1);
         RecordBatchHeader.SetLeaderEpoch(batch, 0);
@@ -370,7 +372,7 @@ public sealed class FollowerTests
 
         // Nor while it leads, whatever the epoch.
         cluster.Controller.Elect(Orders, 3);
-        await TestCluster.UntilAsync("broker 3 leads in epoch 2", () => replica.Leadership is { IsLeader: true, Epoch: 2 });
+        await cluster.WhenAsync("broker 3 leads in epoch 2", () => replica.Leadership is { IsLeader: true, Epoch: 2 });
         RecordBatchHeader.SetBaseOffset(batch, 2);
         Assert.Equal(new FollowResult(ErrorCode.None, null), await BringAsync(replica, new FetchPosition(2, 2, 0), batch));
         Assert.Equal(2, replica.Log.LogEndOffset);

@@ -81,7 +81,7 @@ public sealed class GroupFailoverTests
         cluster.Controller.Elect(TestGroups.Offsets, 2);
         await isRead.Task.InTime();
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(TestGroups.Offsets, TestNode.PathOf(from == TestNode.PathOf(1) ? 2 : 1)));
-        await TestCluster.UntilAsync("the log has moved", () => Path.GetDirectoryName(replica.Log.Folder) != from);
+        await cluster.WhenAsync("the log has moved", () => Path.GetDirectoryName(replica.Log.Folder) != from);
         hasMoved.Set();
 
         foreach (var offset in Enumerable.Range(0, count))

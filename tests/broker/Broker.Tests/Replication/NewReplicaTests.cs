@@ -25,7 +25,7 @@ public sealed class NewReplicaTests
 
         cluster.Nodes[1].Find(Single)!.Log.Flush();
         cluster.Controller.BeginReassignment(Single, [2]);
-        await TestCluster.UntilAsync("the old replica is deleted", () => cluster.Nodes[1].Host.LogDirectories.Holding(Single) is null);
+        await cluster.WhenAsync("the old replica is deleted", () => cluster.Nodes[1].Host.LogDirectories.Holding(Single) is null);
         await cluster.CrashAsync(2, losesPower: true);
         cluster.Controller.Fence(2);
         cluster.StartNode(2);
@@ -39,7 +39,7 @@ public sealed class NewReplicaTests
         await using var cluster = TestCluster.Start(0, directories: 2);
         cluster.Network.Cut(1, TestNetwork.Controller);
         cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
-        await TestCluster.UntilAsync("the replica has begun", () => cluster.Nodes[1].Find(Single) is not null);
+        await cluster.WhenAsync("the replica has begun", () => cluster.Nodes[1].Find(Single) is not null);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await cluster.Nodes[1].AppendAsync(Single, Batches.Plain())).Error);
         Assert.True(cluster.Nodes[1].Context.IsAboutToLead(cluster.Controller.Image.FindTopic(Single.Topic)!.Id, 0));
         cluster.Network.HealAll();

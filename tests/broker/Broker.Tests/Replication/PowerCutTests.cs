@@ -106,7 +106,7 @@ public sealed class PowerCutTests
                 await shares.AskAsync<WriteShareGroupStateResponse>(write, version: 0);
             }
 
-            await TestCluster.UntilAsync(
+            await cluster.WhenAsync(
                 "all logs are shortened", () => cluster.Nodes.Values.All(node => node.Find(ShareStates)!.Log.KeptStartOffset > 0));
         }
 
@@ -161,7 +161,7 @@ public sealed class PowerCutTests
             where TResponse : class, IResponseMessage
         {
             TResponse? response = null;
-            await TestCluster.UntilAsync($"{request.GetType().Name} is answered", async () =>
+            await Wait.WhenAsync(_directory.NextChange,  async () =>
                 (response = (await _directory.AskAsync(_partition, request, version, "test", "memory")).Response as TResponse) is not null);
             return response!;
         }

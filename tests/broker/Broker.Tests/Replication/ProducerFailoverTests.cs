@@ -1,5 +1,7 @@
+using Akka.Actor;
 using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
+using Milena.Replication;
 using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
@@ -55,14 +57,16 @@ public sealed class ProducerFailoverTests
         cluster.Controller.Fence(3);
         var replica = cluster.Nodes[1].Find(Orders)!;
         // One that is there already tells when that is known.
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "broker 1 is alone", async () => await AppendAsync(cluster, sequence: 0) == ErrorCode.NotEnoughReplicas, () => cluster.Describe(Orders));
         Assert.Equal(ErrorCode.NotEnoughReplicas, await AppendAsync(cluster, sequence: 1));
         cluster.Controller.Unfence(2);
         cluster.Controller.Unfence(3);
-        await TestCluster.UntilAsync(
+        // The clock stands still, so the fetches that wait at the leader do not come again.
+        replica.Actor.Tell(ReplicaActor.CheckIsr.Instance, ActorRefs.NoSender);
+        await cluster.WhenAsync(
             "others are in sync again", () => cluster.Controller.Find(Orders).Isr.Length > 1, () => cluster.Describe(Orders));
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "it takes batches again",
             async () => await AppendAsync(cluster, sequence: 2) == ErrorCode.NotLeaderOrFollower,
             () => cluster.Describe(Orders));
@@ -78,10 +82,10 @@ public sealed class ProducerFailoverTests
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0));
         await cluster.SyncedAsync(Orders);
         cluster.Controller.Elect(Orders, 2);
-        await TestCluster.UntilAsync("broker 2 leads", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
+        await cluster.WhenAsync("broker 2 leads", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
         await cluster.SyncedAsync(Orders);
         cluster.Controller.Elect(Orders, 1);
-        await TestCluster.UntilAsync("broker 1 leads again", () => cluster.Nodes[1].Find(Orders)!.Leadership is { IsLeader: true, Epoch: 2 });
+        await cluster.WhenAsync("broker 1 leads again", () => cluster.Nodes[1].Find(Orders)!.Leadership is { IsLeader: true, Epoch: 2 });
         await cluster.SyncedAsync(Orders);
         return cluster;
     }

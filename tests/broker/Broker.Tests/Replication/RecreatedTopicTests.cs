@@ -38,7 +38,7 @@ public sealed class RecreatedTopicTests
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Loaded = () => cluster.Controller.DeleteTopic(TestCluster.Topic);
         var node = cluster.StartNode(1);
-        await TestCluster.UntilAsync("its folder is gone", () => node.Host.LogDirectories.Holding(Orders) is null);
+        await cluster.WhenAsync("its folder is gone", () => node.Host.LogDirectories.Holding(Orders) is null);
         Assert.DoesNotContain(cluster.DiskOf(1).AllFiles, file => file.Contains("-stray", StringComparison.Ordinal));
     }
 
@@ -48,22 +48,22 @@ public sealed class RecreatedTopicTests
         await using var cluster = TestCluster.Start();
         await cluster.SyncedAsync(Orders);
         var (node, deleted) = (cluster.Nodes[1], cluster.Controller.Image.FindTopic(TestCluster.Topic)!.Id);
-        using var waiting = new ManualResetEventSlim();
+        var waiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var goesOn = new ManualResetEventSlim();
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
             if (operation == DiskOperation.Write && path.Contains(OffsetCheckpoint.RecoveryPoints, StringComparison.Ordinal))
             {
-                waiting.Set();
-                goesOn.Wait(TimeSpan.FromMinutes(1));
+                waiting.TrySetResult();
+                goesOn.Wait(Wait.Timeout);
             }
         };
         try
         {
-            await TestCluster.UntilAsync("a checkpoint waits for the disk", () => waiting.IsSet);
+            await waiting.Task.InTime();
             Remake(cluster);
             Assert.NotEqual(deleted, node.Find(Orders)?.Id.TopicId);
-            await TestCluster.UntilAsync("the deleted topic has left", () => node.Host.Directory.Find(deleted, 0) is null);
+            await cluster.WhenAsync("the deleted topic has left", () => node.Host.Directory.Find(deleted, 0) is null);
         }
         finally
         {

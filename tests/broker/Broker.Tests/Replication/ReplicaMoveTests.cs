@@ -38,7 +38,7 @@ public sealed class ReplicaMoveTests
         Assert.Equal(TestCluster.Bytes(cluster.Nodes[3].Find(Orders)!), TestCluster.Bytes(node.Find(Orders)!));
         Assert.Equal(to, node.Host.LogDirectories.Holding(Orders)!.FullPath);
         Assert.Equal(node.Host.LogDirectories.Of(node.Find(Orders)!.Log).Identity.DirectoryId, cluster.Controller.Find(Orders).DirectoryOf(broker));
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "the old folder is gone",
             () => !cluster.DiskOf(broker).AllFiles.Any(file => file.StartsWith(from + "/orders", StringComparison.Ordinal)));
         Assert.Equal(1, cluster.Controller.Find(Orders).Leader);
@@ -65,7 +65,7 @@ public sealed class ReplicaMoveTests
         var ofNext = replica.Log.TransactionOf(7, 0).Entry;
         var (_, to) = DirectoriesOf(node);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
-        await TestCluster.UntilAsync("it has moved", () => Path.GetDirectoryName(replica.Log.Folder) == to);
+        await cluster.WhenAsync("it has moved", () => Path.GetDirectoryName(replica.Log.Folder) == to);
         Assert.Equal(ErrorCode.InvalidTxnState, await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, ofEnded));
         Assert.Equal(ErrorCode.None, await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, ofNext));
     }
@@ -77,11 +77,11 @@ public sealed class ReplicaMoveTests
         await using var cluster = TestCluster.Start(partitions, directories: 2);
         var node = cluster.Nodes[1];
         var all = Enumerable.Range(0, partitions).Select(index => new TopicPartition(TestCluster.Topic, index)).ToList();
-        await TestCluster.UntilAsync("broker 1 has its replicas", () => all.TrueForAll(partition => node.Find(partition)?.Leadership.Epoch >= 0));
+        await cluster.WhenAsync("broker 1 has its replicas", () => all.TrueForAll(partition => node.Find(partition)?.Leadership.Epoch >= 0));
         var targets = all.ToDictionary(partition => partition, partition => DirectoriesOf(node, partition).To);
         Assert.All(all, partition => Assert.Equal(ErrorCode.None, node.Host.MoveReplica(partition, targets[partition])));
         var told = 0;
-        await TestCluster.UntilAsync("all have moved", () =>
+        await Wait.UntilAsync(() =>
         {
             // Each change of the topic has all its replicas tell again where they lie.
             cluster.Controller.Configure(TestCluster.Topic, "retention.ms", $"{1_000_000 + told++}");
@@ -120,7 +120,7 @@ public sealed class ReplicaMoveTests
         try
         {
             Assert.All(all, partition => Assert.Equal(ErrorCode.None, node.Host.MoveReplica(partition, targets[partition])));
-            await TestCluster.UntilAsync("the last has moved", () => IsThere(all[^1]), () => cluster.Describe(all[^1]));
+            await cluster.WhenAsync("the last has moved", () => IsThere(all[^1]), () => cluster.Describe(all[^1]));
             Assert.DoesNotContain(all[..standingStill], IsThere);
         }
         finally
@@ -128,7 +128,7 @@ public sealed class ReplicaMoveTests
             released.Set();
         }
 
-        await TestCluster.UntilAsync("all have moved", () => all.TrueForAll(IsThere));
+        await cluster.WhenAsync("all have moved", () => all.TrueForAll(IsThere));
     }
 
     [Fact]
@@ -152,10 +152,10 @@ public sealed class ReplicaMoveTests
         cluster.Controller.ConfigureBroker(1, "replica.alter.log.dirs.io.max.bytes.per.second", $"{bytesPerSecond}");
         // An image that comes later is known to the one who moves replicas before it is to a replica.
         cluster.Controller.Configure(TestCluster.Topic, "max.message.bytes", "4000");
-        await TestCluster.UntilAsync("the limit is known", () => node.Find(Orders)!.Log.Settings.MaxMessageBytes == 4000);
+        await cluster.WhenAsync("the limit is known", () => node.Find(Orders)!.Log.Settings.MaxMessageBytes == 4000);
         var began = clock.GetTimestamp();
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
-        await TestCluster.UntilAsync("it has moved", () =>
+        await Wait.UntilAsync(() =>
         {
             var passed = clock.GetElapsedTime(began).TotalSeconds;
             var copied = Path.GetDirectoryName(node.Find(Orders)!.Log.Folder) == to ? batches
@@ -206,7 +206,7 @@ public sealed class ReplicaMoveTests
         host.LogDirectories.DiskFailed(to, new IOException("Input/output error."));
         Assert.Equal(ErrorCode.KafkaStorageError, host.MoveReplica(Orders, to));
         host.LogDirectories.DiskFailed(from, new IOException("Input/output error."));
-        await TestCluster.UntilAsync("it is offline", () => cluster.Nodes[1].Find(Orders)!.Leadership.IsOffline);
+        await cluster.WhenAsync("it is offline", () => cluster.Nodes[1].Find(Orders)!.Leadership.IsOffline);
         Assert.Equal(ErrorCode.KafkaStorageError, host.MoveReplica(Orders, from));
     }
 
@@ -216,10 +216,10 @@ public sealed class ReplicaMoveTests
         await using var cluster = TestCluster.Start(0, directories: 2);
         cluster.Controller.CreateTopic("later", 1, [2, 3]);
         var later = new TopicPartition("later", 0);
-        await TestCluster.UntilAsync("broker 1 knows the topic", () => cluster.Nodes[1].Metadata.Current.FindTopic("later") is not null);
+        await cluster.WhenAsync("broker 1 knows the topic", () => cluster.Nodes[1].Metadata.Current.FindTopic("later") is not null);
         Assert.Equal(ErrorCode.ReplicaNotAvailable, cluster.Nodes[1].Host.MoveReplica(later, TestNode.PathOf(2)));
         cluster.Controller.Reassign(later, [2, 3, 1]);
-        await TestCluster.UntilAsync("it is there", () => cluster.Nodes[1].Find(later) is not null);
+        await cluster.WhenAsync("it is there", () => cluster.Nodes[1].Find(later) is not null);
         Assert.Equal(TestNode.PathOf(2), Path.GetDirectoryName(cluster.Nodes[1].Find(later)!.Log.Folder));
     }
 
@@ -236,7 +236,7 @@ public sealed class ReplicaMoveTests
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
         await CopiedAsync(node);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, from));
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "nothing is left of it",
             () =>
                 node.Host.LogDirectories.Receiving(Orders) is null
@@ -244,7 +244,7 @@ public sealed class ReplicaMoveTests
         cluster.Network.HealAll();
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "the controller knows",
             () => cluster.Controller.Find(Orders).DirectoryOf(1) == node.Host.LogDirectories.Of(node.Find(Orders)!.Log).Identity.DirectoryId);
         Assert.Equal(from, Path.GetDirectoryName(node.Find(Orders)!.Log.Folder));
@@ -267,12 +267,12 @@ public sealed class ReplicaMoveTests
             }
         };
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "it has failed", () => node.Host.LogDirectories.IsOffline(to) && node.Host.LogDirectories.Receiving(Orders) is null);
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         Assert.Equal(from, Path.GetDirectoryName(node.Find(Orders)!.Log.Folder));
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "the controller knows",
             () => cluster.Controller.Find(Orders).DirectoryOf(1) == node.Host.LogDirectories.Of(node.Find(Orders)!.Log).Identity.DirectoryId);
     }
@@ -300,7 +300,7 @@ public sealed class ReplicaMoveTests
         }
 
         var node = cluster.StartNode(1);
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "it has moved",
             () => node.Find(Orders) is { } replica && Path.GetDirectoryName(replica.Log.Folder) == to,
             () => cluster.Describe(Orders));
@@ -320,7 +320,7 @@ public sealed class ReplicaMoveTests
         await CopiedAsync(node);
         cluster.Network.HealAll();
         cluster.Controller.DeleteTopic(TestCluster.Topic);
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "all is gone", () => !cluster.DiskOf(1).AllFiles.Any(file => file.Contains("orders-0", StringComparison.Ordinal)));
         cluster.Controller.CreateTopic(TestCluster.Topic, 1, TestCluster.Ids);
         Assert.Equal(0, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
@@ -360,10 +360,12 @@ public sealed class ReplicaMoveTests
 
         foreach (var (partition, node) in partitions.SelectMany(partition => cluster.Nodes.Values.Select(node => (partition, node))))
         {
+            // A move that ends closes the log that is read here.
+            await cluster.WhenAsync(
+                "no move is left, and the log is in one directory",
+                () => node.Host.Moves.Find(partition) is null
+                    && node.Host.LogDirectories.All.Count(directory => directory.Logs.ContainsKey(partition)) == 1);
             seen.CheckAcknowledged(node.Find(partition)!, $"broker {node.Id} at the end");
-            // A move may end just now.
-            await TestCluster.UntilAsync(
-                "the log is in one directory", () => node.Host.LogDirectories.All.Count(directory => directory.Logs.ContainsKey(partition)) == 1);
         }
 
         Assert.Empty(seen.Violations);
@@ -377,12 +379,12 @@ public sealed class ReplicaMoveTests
         var node = cluster.Nodes[broker];
         var (_, to) = DirectoriesOf(node);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
-        await TestCluster.UntilAsync(
+        await cluster.WhenAsync(
             "it has moved", () => Path.GetDirectoryName(node.Find(Orders)!.Log.Folder) == to, () => cluster.Describe(Orders));
     }
 
-    private static Task CopiedAsync(TestNode node) => TestCluster.UntilAsync(
-        "all is copied",
+    private static Task CopiedAsync(TestNode node) => Wait.WhenAsync(
+        node.Host.NextChange,
         () => node.Host.LogDirectories.Receiving(Orders) is { } directory
             && directory.Futures.TryGetValue(Orders, out var copy) && copy.LogEndOffset == node.Find(Orders)!.Log.LogEndOffset);
 

@@ -17,9 +17,9 @@ public sealed class ReplicaRecoveryTests
 
     public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(3, 60)];
 
-    /// <remarks>The journal here replays other facts than the log's files hold, so each result shows where it came from.</remarks>
+    /// <remarks>By the facts that this journal replays, the follower would cut off three committed records.</remarks>
     [Fact]
-    public async Task An_actor_truncates_by_the_epochs_that_its_journal_replays()
+    public async Task An_actor_whose_journal_contradicts_its_files_says_so_and_keeps_its_records()
     {
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain(3));
@@ -29,6 +29,7 @@ public sealed class ReplicaRecoveryTests
         await node.StopActorsAsync();
         cluster.Network.Isolate(2, [1, 3]);
         using var system = ActorSystem.Create("recovery", TestNode.AkkaWith(typeof(ScriptedJournal)));
+        node.Said.Hear(system);
         var actor = system.ActorOf(ReplicaActor.Props(node.Host, id));
 
         var registration = cluster.Controller.Find(Orders) with { Leader = -1, LeaderEpoch = 7 };
@@ -37,13 +38,39 @@ public sealed class ReplicaRecoveryTests
         actor.Tell(new ReplicaActor.Barrier(barrier));
         Assert.Equal(6, await barrier.Task.InTime());
         var replica = node.Find(Orders)!;
-        Assert.Equal(1, replica.History.LogStartOffset);
-        Assert.Equal(new EpochEnd(0, 3), replica.EndOffsetForEpoch(0));
-        Assert.Equal(new EpochEnd(0, 6), replica.Log.EndOffsetForEpoch(0));
-
+        await node.Said.Lines.FirstAsync(line => line.Contains("the files are used", StringComparison.Ordinal));
+        Assert.Equal(0, replica.History.LogStartOffset);
+        Assert.Equal(new EpochEnd(0, 6), replica.EndOffsetForEpoch(0));
         var truncated = new TaskCompletionSource<FollowResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         actor.Tell(new ReplicaActor.Truncate(new FetchPosition(7, 6, LastEpoch: 5), Epoch: 0, EndOffset: 6, truncated));
-        Assert.Equal(3, (await truncated.Task.InTime()).Next!.Offset);
+        Assert.Equal(6, (await truncated.Task.InTime()).Next!.Offset);
+        await system.Terminate();
+    }
+
+    /// <remarks>The manager keeps a new topic with the same name waiting until it hears of that.</remarks>
+    [Fact]
+    public async Task An_actor_whose_topic_is_deleted_before_its_first_role_announces_its_end()
+    {
+        await using var cluster = TestCluster.Start();
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.SyncedAsync(Orders);
+        var node = cluster.Nodes[2];
+        var replica = node.Find(Orders)!;
+        var role = new ReplicaActor.Assign(cluster.Controller.Find(Orders) with { Leader = 2, LeaderEpoch = 1 }, replica.Log.Settings, 2);
+        await node.StopActorsAsync();
+        var ended = new Recorded<ReplicaId>();
+        node.Host.Directory.NotBegun += ended.Add;
+        using var system = ActorSystem.Create("recovery", TestNode.AkkaWith(typeof(ReplicaFactJournal)));
+        ReplicaHostExtension.Install(system, node.Host);
+        var actor = system.ActorOf(ReplicaActor.Props(node.Host, replica.Id));
+        var recovered = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
+        actor.Tell(new ReplicaActor.Barrier(recovered));
+        await recovered.Task.InTime();
+
+        cluster.Controller.DeleteTopic(Orders.Topic);
+        actor.Tell(role);
+
+        Assert.Equal([replica.Id], await ended.WhenCountAsync(1));
         await system.Terminate();
     }
 
@@ -124,6 +151,8 @@ public sealed class ReplicaRecoveryTests
                     Assert.Equal(files.LogStartOffset, state.LogStartOffset);
                     Assert.Equal<EpochStart>(files.Epochs.Starts, state.Epochs.Starts);
                 }
+
+                Assert.DoesNotContain(node.Said.Lines, line => line.Contains("the files are used", StringComparison.Ordinal));
             }
         }
     }
@@ -149,23 +178,11 @@ public sealed class ReplicaRecoveryTests
     }
 
     /// <summary>The node's replica, when it has a role.</summary>
-    private static async Task<Replica> RoleAsync(TestNode node, Func<Replica, bool>? isExpected = null)
-    {
-        var found = new TaskCompletionSource<Replica>(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Host.Directory.LeadershipChanged += Check;
-        Check(node.Find(Orders));
-        await found.Task.InTime($"a role on broker {node.Id}");
-        node.Host.Directory.LeadershipChanged -= Check;
-        return await found.Task;
-
-        void Check(Replica? replica)
-        {
-            if (replica is { Leadership.Epoch: >= 0 } && isExpected?.Invoke(replica) != false)
-            {
-                found.TrySetResult(replica);
-            }
-        }
-    }
+    private static async Task<Replica> RoleAsync(TestNode node, Func<Replica, bool>? isExpected = null) =>
+        (await Wait.WhenAsync(
+            node.Host.NextChange,
+            () => Task.FromResult(node.Find(Orders)),
+            replica => replica is { Leadership.Epoch: >= 0 } && isExpected?.Invoke(replica) != false))!;
 
     private static Task<(ErrorCode Error, long LogStartOffset)> DeleteAsync(Replica leader, long offset)
     {

@@ -45,7 +45,7 @@ public sealed class ReplicaRestartTests
         cluster.Network.Cut(1, TestNetwork.Controller);
         cluster.StartNode(2);
         var leader = cluster.Nodes[1].Find(Orders)!;
-        await TestCluster.UntilAsync("broker 2 has caught up", () => leader.FollowerEnd(2) == 2);
+        await cluster.WhenAsync("broker 2 has caught up", () => leader.FollowerEnd(2) == 2);
         await cluster.Nodes[1].BarrierAsync(Orders);
         await cluster.CrashAsync(2, losesPower: false);
         cluster.Controller.Fence(2);

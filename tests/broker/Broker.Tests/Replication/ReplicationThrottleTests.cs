@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
@@ -20,12 +21,14 @@ public sealed class ReplicationThrottleTests
         await using var cluster = Start();
         await LimitAsync(cluster, "leader", 1, 1);
         await FillAsync(cluster);
-        await TestCluster.UntilAsync("the quota is exceeded", () => cluster.Nodes[1].Host.LeaderThrottle.Quota.IsExceeded);
+        await cluster.WhenAsync("the quota is exceeded", () => cluster.Nodes[1].Host.LeaderThrottle.Quota.IsExceeded);
         cluster.Network.Cut(1, 3);
-        // Acknowledged once 3 is out of sync, by broker 2, which is not held up.
+        cluster.Controller.Fence(3);
+        // Acknowledged by broker 2, which is not held up.
         await FillAsync(cluster);
         Assert.DoesNotContain(3, cluster.Controller.Find(Throttled).Isr);
         var before = EndOn(cluster, 3, Throttled);
+        cluster.Controller.Unfence(3);
         cluster.Network.HealAll();
         await cluster.SyncedAsync(Free);
         Assert.Equal(before, EndOn(cluster, 3, Throttled));
@@ -41,9 +44,11 @@ public sealed class ReplicationThrottleTests
         await using var cluster = Start();
         await LimitAsync(cluster, "follower", 3, 1);
         await FillAsync(cluster);
-        await TestCluster.UntilAsync("the quota is exceeded", () => cluster.Nodes[3].Host.FollowerThrottle.Quota.IsExceeded);
+        await cluster.WhenAsync("the quota is exceeded", () => cluster.Nodes[3].Host.FollowerThrottle.Quota.IsExceeded);
         cluster.Network.Cut(1, 3);
+        cluster.Controller.Fence(3);
         await FillAsync(cluster);
+        cluster.Controller.Unfence(3);
         cluster.Network.HealAll();
         await cluster.SyncedAsync(Free);
         Assert.True(EndOn(cluster, 3, Throttled) < EndOn(cluster, 1, Throttled));
@@ -61,7 +66,7 @@ public sealed class ReplicationThrottleTests
         cluster.Controller.Elect(Throttled, 2);
         await cluster.AppendAsync(Throttled, Batch());
         await cluster.SyncedAsync(Throttled);
-        await TestCluster.UntilAsync("the quota is exceeded", () => cluster.Nodes[1].Host.FollowerThrottle.Quota.IsExceeded);
+        await cluster.WhenAsync("the quota is exceeded", () => cluster.Nodes[1].Host.FollowerThrottle.Quota.IsExceeded);
         cluster.Controller.Elect(Throttled, 3);
         await cluster.AppendAsync(Throttled, Batch());
         await cluster.SyncedAsync(Throttled);
@@ -94,7 +99,7 @@ public sealed class ReplicationThrottleTests
             await cluster.SyncedAsync(Free);
         }
 
-        await TestCluster.UntilAsync("the throttled partition is there too", () =>
+        await Wait.UntilAsync( () =>
         {
             var (passed, fetched) = (clock.GetElapsedTime(began), BatchBytes * (cluster.Nodes[3].Find(Throttled)?.Log.LogEndOffset ?? 0));
             Assert.InRange(fetched, 0, (BytesPerSecond * Math.Max(1, passed.TotalSeconds)) + BatchBytes);
@@ -116,7 +121,7 @@ public sealed class ReplicationThrottleTests
         if (cluster.Nodes.TryGetValue(broker, out var node))
         {
             var throttle = side == "leader" ? node.Host.LeaderThrottle : node.Host.FollowerThrottle;
-            await TestCluster.UntilAsync("the limit is known", () => throttle.Quota.BytesPerSecond == bytesPerSecond);
+            await cluster.WhenAsync("the limit is known", () => throttle.Quota.BytesPerSecond == bytesPerSecond);
         }
     }
 
@@ -132,7 +137,7 @@ public sealed class ReplicationThrottleTests
         }
     }
 
-    private static byte[] Batch() => Support.Batches.Plain(valueBytes: 700);
+    private static byte[] Batch() => Batches.Plain(valueBytes: 700);
 
     private static long EndOn(TestCluster cluster, int node, TopicPartition partition) => cluster.Nodes[node].Find(partition)!.Log.LogEndOffset;
 }

@@ -21,16 +21,20 @@ public sealed class TierLoopTests
         using var store = new WatchedTierStore(new FolderTierStore(folder.FullName), () => { }, Wait.Timeout, time, NullLogger.Instance);
         using var end = new CancellationTokenSource();
         var (damaged, whole) = (0, 0);
+        var tried = new TestSignal();
         var running = new TierLoop<string>(store, 2, name => name, time, NullLogger.Instance).RunAsync(
             () => ["damaged", "whole"],
-            (name, _) => name == "whole"
-                ? Task.FromResult(Interlocked.Increment(ref whole) < 0)
-                : throw new InvalidDataException($"try {Interlocked.Increment(ref damaged)}"),
+            (name, _) =>
+            {
+                var count = name == "whole" ? Interlocked.Increment(ref whole) : Interlocked.Increment(ref damaged);
+                tried.Notify();
+                return name == "whole" ? Task.FromResult(false) : throw new InvalidDataException($"try {count}");
+            },
             () => Moment,
             end.Token);
         for (var (tries, pause) = (1, TimeSpan.FromSeconds(1)); tries < 4; tries++, pause *= 2)
         {
-            await Wait.UntilAsync(() => Volatile.Read(ref damaged) == tries);
+            await tried.WhenAsync(() => Volatile.Read(ref damaged) == tries);
             await SomeRoundsAsync();
             time.Advance(pause - Moment);
             await SomeRoundsAsync();
@@ -45,7 +49,7 @@ public sealed class TierLoopTests
         Task SomeRoundsAsync()
         {
             var before = Volatile.Read(ref whole);
-            return Wait.UntilAsync(() => Volatile.Read(ref whole) > before + 2);
+            return tried.WhenAsync(() => Volatile.Read(ref whole) > before + 2);
         }
     }
 
@@ -70,7 +74,7 @@ public sealed class TierLoopTests
             await store.Copying.InTime();
 
             cluster.Controller.Elect(other, 1);
-            await Wait.UntilAsync(() => host.Find(other)!.Tier is not null);
+            await cluster.WhenAsync("the new leader has listed the store", () => host.Find(other)!.Tier is not null);
 
             var deleted = Guid.NewGuid();
             var old = Directory.CreateDirectory(Path.Combine(folder.FullName, TierObject.FolderOf(deleted, 0)));
@@ -80,7 +84,7 @@ public sealed class TierLoopTests
             }
 
             upkeep.Delete(deleted);
-            await Wait.UntilAsync(() => !Directory.Exists(old.Parent!.FullName));
+            await store.Deletions.WhenAsync(() => !Directory.Exists(old.Parent!.FullName));
         }
 
         folder.Delete(recursive: true);
@@ -93,6 +97,8 @@ public sealed class TierLoopTests
 
         public Task Copying => _copying.Task;
 
+        public TestSignal Deletions { get; } = new();
+
         public Task PutAsync(string name, Stream content, CancellationToken cancellation)
         {
             _copying.TrySetResult();
@@ -104,7 +110,11 @@ public sealed class TierLoopTests
 
         public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) => store.ListAsync(prefix, cancellation);
 
-        public Task DeleteAsync(string name, CancellationToken cancellation) => store.DeleteAsync(name, cancellation);
+        public async Task DeleteAsync(string name, CancellationToken cancellation)
+        {
+            await store.DeleteAsync(name, cancellation);
+            Deletions.Notify();
+        }
 
         public void Dispose() => store.Dispose();
     }

@@ -1,8 +1,8 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Microsoft.Extensions.Logging;
+using Milena.Support;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
 namespace Milena.Broker.Tests.Replication;
@@ -10,8 +10,9 @@ namespace Milena.Broker.Tests.Replication;
 /// <summary>What a node's program log would hold: the last lines of it tell why a test failed. Safe for several threads.</summary>
 internal sealed class Said : ILogger
 {
-    private const int Kept = 200;
-    private readonly ConcurrentQueue<string> _lines = new();
+    private const int Shown = 200;
+
+    public Recorded<string> Lines { get; } = [];
 
     /// <summary>Takes up what the actors of a system log as warnings and errors.</summary>
     public void Hear(ActorSystem system)
@@ -29,15 +30,10 @@ internal sealed class Said : ILogger
     public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
         Add(exception is null ? formatter(state, exception) : $"{formatter(state, exception)} {exception}");
 
-    public override string ToString() => string.Join('\n', _lines.Select(line => $"    {line}"));
+    public override string ToString() => string.Join('\n', Lines.TakeLast(Shown).Select(line => $"    {line}"));
 
-    private void Add(string line)
-    {
-        _lines.Enqueue(string.Create(CultureInfo.InvariantCulture, $"{TimeProvider.System.GetUtcNow():mm:ss.fff} {line}"));
-        while (_lines.Count > Kept && _lines.TryDequeue(out _))
-        {
-        }
-    }
+    private void Add(string line) =>
+        Lines.Add(string.Create(CultureInfo.InvariantCulture, $"{TimeProvider.System.GetUtcNow():mm:ss.fff} {line}"));
 
     private sealed class Ear : ReceiveActor
     {

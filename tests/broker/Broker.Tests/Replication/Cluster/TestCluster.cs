@@ -11,6 +11,9 @@ internal sealed class TestCluster : IAsyncDisposable
 {
     public const string Topic = "orders";
 
+    /// <summary>A producer's pause between attempts. Some refusals end by time alone, such as those for a gap in its sequence numbers.</summary>
+    private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(500);
+
     private readonly int _seed;
     private readonly Dictionary<int, FaultyDisk> _disks = [];
     private readonly Action<TestNode>? _prepare;
@@ -37,8 +40,9 @@ internal sealed class TestCluster : IAsyncDisposable
         Settings = new StaticSettings(new Dictionary<string, string>
         {
             ["min.insync.replicas"] = "2",
-            // Longer than a busy machine lets all brokers stand still: a leader whose followers have left answers that too few are in sync.
-            ["replica.lag.time.max.ms"] = "5000",
+            // No stall of the machine removes a follower from the ISR. Tests fence a broker, move a clock, or set these themselves.
+            ["replica.lag.time.max.ms"] = "600000",
+            ["broker.session.timeout.ms"] = "300000",
             ["replica.fetch.wait.max.ms"] = "50",
             ["replica.fetch.backoff.ms"] = "30",
             ["replica.socket.timeout.ms"] = "10000",
@@ -94,16 +98,16 @@ internal sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Broker 1 leads in epoch 1, cut off from the others; of its two records the first, of epoch 0, is committed.</summary>
-    public static async Task<TestCluster> WithUncommittedAsync()
+    public static async Task<TestCluster> WithUncommittedAsync(TimeProvider? clockOfFirst = null)
     {
         var partition = new TopicPartition(Topic, 0);
-        var cluster = Start(settings: ("replica.lag.time.max.ms", "100000"));
+        var cluster = Start(clockOfFirst: clockOfFirst);
         await cluster.AppendAsync(partition, Batches.Plain());
         await cluster.SyncedAsync(partition);
         cluster.Network.Isolate(1, [2, 3]);
         cluster.Controller.Elect(partition, 1);
         var node = cluster.Nodes[1];
-        await UntilAsync("broker 1 leads in epoch 1", () => node.Find(partition)!.Leadership is { IsLeader: true, Epoch: 1 });
+        await cluster.WhenAsync("broker 1 leads in epoch 1", () => node.Find(partition)!.Leadership is { IsLeader: true, Epoch: 1 });
         await node.AppendAsync(partition, Batches.Plain(), acks: 1);
         return cluster;
     }
@@ -161,11 +165,11 @@ internal sealed class TestCluster : IAsyncDisposable
     public async Task<AppendOutcome> AppendAsync(TopicPartition partition, byte[] batch)
     {
         var outcome = AppendOutcome.Failed(ErrorCode.NotLeaderOrFollower);
-        await UntilAsync($"a batch is acknowledged by {partition}", async () =>
+        await Wait.WhenAsync(() => Task.WhenAny(NextChange(), Task.Delay(RetryBackoff)), async () =>
         {
             outcome = LeaderOf(partition) is { } leader ? await AppendAsync(leader, partition, (byte[])batch.Clone()) : outcome;
             return outcome.Error == ErrorCode.None;
-        }, () => Describe(partition));
+        }, () => $"{outcome.Error}. {Describe(partition)}", $"a batch is acknowledged by {partition}");
         return outcome;
     }
 
@@ -181,14 +185,16 @@ internal sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    public Task SyncedAsync(TopicPartition partition) => UntilAsync($"all replicas of {partition} are in sync and equal", () =>
+    /// <summary>Completes when all replicas have the roles of the current epoch, are in sync, and have committed the same records.</summary>
+    public Task SyncedAsync(TopicPartition partition) => WhenAsync($"all replicas of {partition} are in sync and equal", () =>
     {
+        var registration = Controller.Find(partition);
         var replicas = Ids.Select(id => Nodes.GetValueOrDefault(id)?.Find(partition)).ToList();
-        return Controller.Find(partition).Isr.Length == Ids.Length
-            && replicas.TrueForAll(
-                replica =>
-                    replica is not null && replica.Log.LogEndOffset == replicas[0]!.Log.LogEndOffset
-                        && replica.HighWatermark == replica.Log.LogEndOffset);
+        return registration.Isr.Length == Ids.Length
+            && replicas.TrueForAll(replica => replica is { Leadership: var role }
+                && (role.Leader, role.Epoch) == (registration.Leader, registration.LeaderEpoch)
+                && replica.Log.LogEndOffset == replicas[0]!.Log.LogEndOffset
+                && replica.HighWatermark == replica.Log.LogEndOffset);
     }, () => Describe(partition));
 
     public string Describe(TopicPartition partition)
@@ -200,10 +206,14 @@ internal sealed class TestCluster : IAsyncDisposable
         return $"leader {registration.Leader} in epoch {registration.LeaderEpoch}, partition epoch {registration.PartitionEpoch}, in sync {string.Join(", ", registration.Isr)}\n" + string.Join('\n', replicas);
     }
 
-    public static Task UntilAsync(string what, Func<bool> holds, Func<string>? describe = null) =>
-        UntilAsync(what, () => Task.FromResult(holds()), describe);
+    /// <summary>Completes when the metadata has changed anywhere, or a replica or a log of a running broker.</summary>
+    public Task NextChange() => Task.WhenAny([Controller.NextChange(), .. Nodes.Values.Select(node => node.Host.NextChange())]);
 
-    public static Task UntilAsync(string what, Func<Task<bool>> holds, Func<string>? describe = null) => Wait.UntilAsync(holds, describe, what);
+    /// <summary>Checks a condition now and after each <see cref="NextChange"/>, until it holds.</summary>
+    public Task WhenAsync(string what, Func<bool> holds, Func<string>? describe = null) => Wait.WhenAsync(NextChange, holds, describe, what);
+
+    /// <inheritdoc cref="WhenAsync(string, Func{bool}, Func{string}?)"/>
+    public Task WhenAsync(string what, Func<Task<bool>> holds, Func<string>? describe = null) => Wait.WhenAsync(NextChange, holds, describe, what);
 
     /// <summary>Every byte of a replica's log, from an offset on.</summary>
     public static byte[] Bytes(Replica replica, long from = 0)

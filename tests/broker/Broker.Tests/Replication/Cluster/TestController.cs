@@ -4,6 +4,7 @@ using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Settings;
+using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
@@ -16,6 +17,7 @@ internal sealed class TestController
     private readonly MetadataStore _own = new();
     private readonly List<IMessage[]> _log = [];
     private readonly Dictionary<int, Listener> _listeners = [];
+    private readonly TestSignal _changes = new();
     private readonly ControllerContext _context;
 
     /// <param name="keepsEligibleLeaders">Whether replicas that left an ISR below the minimum are remembered (KIP-966).</param>
@@ -37,6 +39,9 @@ internal sealed class TestController
     }
 
     public MetadataImage Image => _own.Current;
+
+    /// <summary>Completes when a decision is committed and the brokers that are not held have applied it, or when one is released.</summary>
+    public Task NextChange() => _changes.Next();
 
     public PartitionRegistration Find(TopicPartition partition) => Image.FindTopic(partition.Topic)!.Find(partition.Partition)!;
 
@@ -244,5 +249,7 @@ internal sealed class TestController
                 listener.Store.Apply(_log[listener.Applied], listener.Applied, epoch: 1, isSnapshot: false);
             }
         }
+
+        _changes.Notify();
     }
 }

@@ -5,6 +5,7 @@ using Milena.Coordinators.Runtime;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Security;
+using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
@@ -18,6 +19,7 @@ internal sealed class TestGroups : IAsyncDisposable
 
     private readonly ActorSystem _system = ActorSystem.Create("groups");
     private readonly Dictionary<int, RequestDispatcher> _dispatchers = [];
+    private readonly List<CoordinatorDirectory> _directories = [];
     private readonly TestCluster _cluster;
 
     public TestGroups(TestCluster cluster)
@@ -27,6 +29,7 @@ internal sealed class TestGroups : IAsyncDisposable
         foreach (var (id, node) in cluster.Nodes)
         {
             var coordinators = new CoordinatorDirectory();
+            _directories.Add(coordinators);
             var routing = new GroupRouting(node.Context, coordinators);
             _dispatchers[id] = new RequestDispatcher(
             [
@@ -72,15 +75,17 @@ internal sealed class TestGroups : IAsyncDisposable
         where TResponse : class, IResponseMessage
     {
         TResponse? response = null;
-        await TestCluster.UntilAsync($"{request.GetType().Name} is answered", async () =>
+        await Wait.WhenAsync(NextChange, async () =>
         {
             var leader = _cluster.Controller.Find(Offsets).Leader;
             response = (TResponse)(await _dispatchers[leader].DispatchAsync(TestNode.RequestOf(key, version), request))!;
             return errorOf(response) is not (ErrorCode.NotCoordinator or ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable);
-        });
+        }, () => $"{errorOf(response!)}", $"{request.GetType().Name} is answered");
         Assert.Equal(ErrorCode.None, errorOf(response!));
         return response!;
     }
 
     public async ValueTask DisposeAsync() => await _system.Terminate();
+
+    private Task NextChange() => Task.WhenAny([_cluster.NextChange(), .. _directories.Select(directory => directory.NextChange())]);
 }

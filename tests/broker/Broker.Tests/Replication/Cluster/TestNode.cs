@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Broker.Fetching;
 using Milena.Broker.Handlers;
 using Milena.Broker.Producing;
@@ -30,6 +31,8 @@ internal sealed class TestNode : IAsyncDisposable
         akka.persistence.snapshot-store.plugin = "akka.persistence.no-snapshot-store"
         akka.persistence.journal.milena-replica.class = "Milena.Replication.ReplicaFactJournal, Milena.Replication"
         akka.persistence.journal.milena-replica.plugin-dispatcher = "milena.journal-dispatcher"
+        akka.persistence.journal.milena-replica.circuit-breaker.call-timeout = 10m
+        akka.persistence.journal.milena-replica.recovery-event-timeout = 10m
         milena.replica-dispatcher.type = Dispatcher
         milena.replica-dispatcher.executor = thread-pool-executor
         milena.replica-dispatcher.throughput = 50
@@ -143,7 +146,7 @@ internal sealed class TestNode : IAsyncDisposable
     public Replica? Find(TopicPartition partition) => Host.Find(partition);
 
     /// <summary>As a client's produce with acks=all.</summary>
-    public async Task<AppendOutcome> AppendAsync(TopicPartition partition, byte[] batch, short acks = -1, int timeoutMs = 30_000)
+    public async Task<AppendOutcome> AppendAsync(TopicPartition partition, byte[] batch, short acks = -1, int? timeoutMs = null)
     {
         if (Find(partition) is not { } replica)
         {
@@ -152,7 +155,7 @@ internal sealed class TestNode : IAsyncDisposable
 
         var completion = AppendCompletion.Rent();
         var outcome = completion.Task.AsTask();
-        replica.Actor.Tell(new ReplicaActor.Append(batch, acks, completion, timeoutMs), ActorRefs.NoSender);
+        replica.Actor.Tell(new ReplicaActor.Append(batch, acks, completion, timeoutMs ?? int.MaxValue), ActorRefs.NoSender);
         // What is told to an actor that has ended is answered by nobody, as on a connection that is lost.
         await Task.WhenAny(outcome, replica.Ended).InTime();
         return outcome.IsCompleted ? await outcome : AppendOutcome.Failed(ErrorCode.UnknownServerError);
@@ -179,6 +182,14 @@ internal sealed class TestNode : IAsyncDisposable
             1,
             null)
         { Authorizer = AllowEverything.Instance };
+
+    /// <summary>This broker has not heard the quorum's leader for too long.</summary>
+    /// <param name="clock">The clock that it was started with.</param>
+    public void LoseQuorumContact(FakeTimeProvider clock)
+    {
+        Host.Contact.Saw(hearsLeader: false);
+        clock.Advance(Host.Settings.Timeouts.ControllerContact + TimeSpan.FromMilliseconds(1));
+    }
 
     /// <summary>Ends the actors, and leaves the logs open.</summary>
     public Task StopActorsAsync() => _system.Terminate().InTime();

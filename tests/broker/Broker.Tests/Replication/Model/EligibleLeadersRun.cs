@@ -111,9 +111,11 @@ internal sealed class EligibleLeadersRun
         foreach (var leader in Running.Where(broker => broker.Leader?.LeaderEpoch >= _uncleanEpoch))
         {
             var shared = ModelBroker.Shared(_committed, leader.Log);
-            Assert.True(
-                shared >= Math.Min(_committed.Count, leader.HighWatermark),
-                $"{when}: {leader.Id} leads and shows other records than were committed, after\n{Story}");
+            if (shared < Math.Min(_committed.Count, leader.HighWatermark))
+            {
+                Assert.Fail($"{when}: {leader.Id} leads and shows other records than were committed, after\n{Story}");
+            }
+
             var before = _committed.Count;
             _committed.AddRange(leader.Log.Take((int)leader.HighWatermark).Skip(before));
             EverCommitted += _committed.Count - before;
@@ -121,9 +123,11 @@ internal sealed class EligibleLeadersRun
 
         foreach (var member in Partition.Isr.Union(Partition.EligibleLeaderReplicas).Select(id => _brokers[id]).Where(broker => !broker.MayLack))
         {
-            Assert.True(
-                ModelBroker.Shared(_committed, member.Log) == _committed.Count,
-                $"{when}: {member.Id} lacks some of {_committed.Count} committed records, with {member.Log.Count} of its own, after\n{Story}");
+            if (ModelBroker.Shared(_committed, member.Log) != _committed.Count)
+            {
+                Assert.Fail(
+                    $"{when}: {member.Id} lacks some of {_committed.Count} committed records, with {member.Log.Count} of its own, after\n{Story}");
+            }
         }
 
         Assert.All(Partition.EligibleLeaderReplicas, eligible => Assert.DoesNotContain(eligible, Partition.Isr));
