@@ -168,12 +168,7 @@ public sealed class ConnectionLimitTests
             await IsServedAsync(other);
         }
 
-        await Wait.UntilAsync(() =>
-        {
-            var isParked = server.Dispatcher.HasParked(2);
-            server.Time.Advance(TimeSpan.FromMilliseconds(isParked ? 0 : 250));
-            return isParked;
-        });
+        await server.PassUntilAsync(server.Dispatcher.ArrivalsAsync(1), TimeSpan.FromMilliseconds(250));
         Assert.InRange(server.Time.GetUtcNow(), end, DateTimeOffset.MaxValue);
         server.Dispatcher.Answer(2, new MetadataResponse());
         Assert.Equal(2, await client.ReadCorrelationIdAsync());
@@ -242,14 +237,8 @@ public sealed class ConnectionLimitTests
         }
 
         Assert.Equal(1, server.Quota.Total);
-        using var timeout = new CancellationTokenSource(Wait.Timeout);
-        while (server.Quota.Total > 0)
-        {
-            Assert.False(timeout.IsCancellationRequested, "the connection is still there");
-            // Time only counts once the answer has filled what the system keeps for the client.
-            server.Time.Advance(TimeSpan.FromMinutes(1));
-            await Task.Yield();
-        }
+        // Time only counts once the answer has filled what the system keeps for the client.
+        await server.PassUntilAsync(server.RoomAsync(0), TimeSpan.FromMinutes(1));
     }
 
     [Fact]
@@ -283,16 +272,7 @@ public sealed class ConnectionLimitTests
         await server.Dispatcher.ArrivalsAsync(1);
         var stopped = server.DisposeAsync().AsTask();
         await client.ClosedAsync("the server stops");
-        using var timeout = new CancellationTokenSource(Wait.Timeout);
-        while (!stopped.IsCompleted)
-        {
-            Assert.False(timeout.IsCancellationRequested, "the server has not stopped");
-            // Time only counts once it is waited for.
-            server.Time.Advance(TimeSpan.FromSeconds(1));
-            await Task.Yield();
-        }
-
-        await stopped;
+        await server.PassUntilAsync(stopped.InTime(), TimeSpan.FromSeconds(1));
         Assert.Contains(
             logs.Messages,
             message =>

@@ -166,7 +166,7 @@ public sealed class FramingTests
         other.Send(ApiKey.ApiVersions, 0, 5, new ApiVersionsRequest());
         Assert.Equal(5, await other.ReadCorrelationIdAsync());
         // What the other's request holds is given back when its answer has been sent, which the client may have read by then.
-        Wait.Until(() => server.Budget.Held == 0, () => $"nothing is held, and not {server.Budget.Held} bytes");
+        await server.WhenBudgetAsync(budget => budget.Held == 0);
     }
 
     /// <summary>As librdkafka 2.16 asks for all topics: it reserves four bytes for the list, and one is enough to say that there is none.</summary>

@@ -20,11 +20,12 @@ public sealed class LargeBufferTests
 
         server.Dispatcher.Answer(1, new ProduceResponse());
         await client.ReadCorrelationIdAsync();
-        Wait.Until(() => server.Budget.Held == 0, () => "the request is done with");
+        await server.WhenBudgetAsync(budget => budget.Held == 0);
 
         // .NET's shared pool too releases an array, after half a minute or more. So a later collection would show nothing.
         var waited = Stopwatch.StartNew();
-        Wait.Until(() => IsCollected(buffer) || waited.Elapsed > TimeSpan.FromSeconds(25));
+        var collections = 0;
+        Wait.Until(() => IsCollected(buffer) || (++collections > 50 && waited.Elapsed > TimeSpan.FromSeconds(25)));
         Assert.False(buffer.IsAlive);
     }
 

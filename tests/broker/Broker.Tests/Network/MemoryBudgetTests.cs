@@ -1,6 +1,5 @@
 using Milena.Network;
 using Milena.Protocol;
-using Milena.Support;
 
 namespace Milena.Broker.Tests.Network;
 
@@ -18,7 +17,7 @@ public sealed class MemoryBudgetTests
         await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = 64 * MiB });
         var clients = Enumerable.Range(0, 6).Select(_ => server.Connect()).ToList();
         clients.ForEach(client => client.Send((byte[])[.. RawClient.Size(20 * MiB), 0, 0, 0, (byte)ProduceVersion, 0, 0, 0, 1]));
-        Wait.Until(() => server.Budget.Held >= clients.Count * 4096, () => "all have been heard");
+        await server.WhenBudgetAsync(budget => budget.Held >= clients.Count * 4096);
         using var honest = server.Connect();
         honest.Send(Produce);
         await server.Dispatcher.ArrivalsAsync(1);
@@ -26,7 +25,7 @@ public sealed class MemoryBudgetTests
         server.Dispatcher.Answer(1, new ProduceResponse());
         Assert.Equal(1, await honest.ReadCorrelationIdAsync());
         await server.RoomAsync(1);
-        Wait.Until(() => server.Budget.Held == 0, () => $"nothing is held, and not {server.Budget.Held} bytes");
+        await server.WhenBudgetAsync(budget => budget.Held == 0);
     }
 
     [Fact]
@@ -51,7 +50,7 @@ public sealed class MemoryBudgetTests
             .Select(id => (Client: server.Connect(), Bytes: RawClient.Frame(ApiKey.Produce, ProduceVersion, id, Of(new byte[3 * MiB])))).ToList();
         // What the server does not read yet may be more than the system keeps for a connection: then sending waits.
         var halves = uploads.ConvertAll(upload => Task.Run(() => upload.Client.Send(upload.Bytes[..(MiB + (MiB / 2))])));
-        Wait.Until(() => server.Budget.Held >= 4 * MiB, () => "the memory is full");
+        await server.WhenBudgetAsync(budget => budget.Held >= 4 * MiB);
         var rest = uploads.Zip(halves, async (upload, half) =>
         {
             await half;
@@ -81,11 +80,11 @@ public sealed class MemoryBudgetTests
         await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = 4 * MiB, MaxIdle = Timeout.InfiniteTimeSpan });
         using var withholding = server.Connect();
         withholding.Send([.. RawClient.Size(6 * MiB), .. Produce[sizeof(int)..], .. new byte[MiB + (MiB / 2)]]);
-        Wait.Until(() => server.Budget.Held >= 4 * MiB, () => "the memory is full");
+        await server.WhenBudgetAsync(budget => budget.Held >= 4 * MiB);
         server.Time.Advance(TimeSpan.FromMinutes(1));
         using var other = server.Connect();
         other.Send(Produce);
-        Wait.Until(() => server.Budget.IsShort, () => "the second request waits");
+        await server.WhenBudgetAsync(budget => budget.IsShort);
         await server.PassUntilAsync(withholding.ClosedAsync("eleven seconds in which nothing came"), TimeSpan.FromSeconds(11));
         await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Answer(1, new ProduceResponse());
@@ -101,7 +100,7 @@ public sealed class MemoryBudgetTests
         first.Send(Produce);
         await server.Dispatcher.ArrivalsAsync(1);
         second.Send(RawClient.Frame(ApiKey.Produce, ProduceVersion, 2, Of(new byte[MiB])));
-        Wait.Until(() => server.Budget.IsShort, () => "the second producer waits");
+        await server.WhenBudgetAsync(budget => budget.IsShort);
 
         using var follower = server.Connect();
         follower.Send(ApiKey.Fetch, 12, 3, new FetchRequest());

@@ -102,7 +102,7 @@ public sealed class RecordsWriterTests
         await records.DisposedAsync();
         await later.DisposedAsync();
         await server.RoomAsync(0);
-        Assert.Equal(0, server.Budget.Held);
+        await server.WhenBudgetAsync(budget => budget.Held == 0);
     }
 
     [Theory]
@@ -149,7 +149,7 @@ public sealed class RecordsWriterTests
         var arrived = 1000 + await client.ReadToEndAsync();
         Assert.InRange(arrived, 1000, records.Length - 1);
         await records.DisposedAsync();
-        Assert.Contains(told.Messages, message => message.Contains("a segment ended", StringComparison.Ordinal));
+        await told.WhenLoggedAsync("a segment ended");
     }
 
     [Fact]

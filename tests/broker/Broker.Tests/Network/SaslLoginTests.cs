@@ -40,7 +40,7 @@ public sealed class SaslLoginTests
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
         await client.ClosedAsync("a request without a login");
         Assert.Equal(0, server.Dispatcher.Count);
-        Assert.Contains(_logs.Messages, line => line.Contains("asks for Metadata without having logged in", StringComparison.Ordinal));
+        await _logs.WhenLoggedAsync("asks for Metadata without having logged in");
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public sealed class SaslLoginTests
             Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await login).ErrorCode);
             answers.Add((await login).ErrorMessage);
             await client.ClosedAsync("a failed login");
-            Assert.Contains(_logs.Messages, line => line.Contains($"unknown user '{user}'", StringComparison.Ordinal));
+            await _logs.WhenLoggedAsync($"unknown user '{user}'");
         }
 
         Assert.Single(answers.Distinct());
@@ -100,7 +100,7 @@ public sealed class SaslLoginTests
         server.Time.Advance(TimeSpan.FromSeconds(10));
         client.Send(ApiKey.Metadata, MetadataVersion, 6, AnyRequest);
         await client.ClosedAsync("a request after the session's end");
-        Assert.Contains(_logs.Messages, line => line.Contains("its login has expired", StringComparison.Ordinal));
+        await _logs.WhenLoggedAsync("its login has expired");
     }
 
     [Fact]
@@ -126,7 +126,7 @@ public sealed class SaslLoginTests
         using var other = server.Connect();
         other.Send(RawClient.Size((512 * 1024) + 1));
         await other.ClosedAsync("more than a login needs");
-        await Wait.UntilAsync(() => server.Budget.Held > 0);
+        await server.WhenBudgetAsync(budget => budget.Held > 0);
         Assert.InRange(server.Budget.Held, 1, 8 * 1024);
     }
 
@@ -163,7 +163,7 @@ public sealed class SaslLoginTests
         }
 
         await server.RoomAsync(0);
-        Assert.Equal(0, server.Budget.Held);
+        await server.WhenBudgetAsync(budget => budget.Held == 0);
         Assert.Equal(0, server.Dispatcher.Count);
         Assert.DoesNotContain(
             _logs.Messages,

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -86,7 +87,12 @@ internal sealed class Server : IAsyncDisposable
     }
 
     /// <summary>Waits until no more connections are left: the server learns of a closed one a moment after its client has closed it.</summary>
-    public Task RoomAsync(int connections) => Wait.UntilAsync(() => Quota.Total <= connections, () => $"{Quota.Total} connections are still counted");
+    public Task RoomAsync(int connections) =>
+        Wait.WhenAsync(Quota.NextLeave, () => Quota.Total <= connections, () => $"{Quota.Total} connections are still counted");
+
+    /// <summary>Checks a condition whenever the <see cref="Budget"/> has changed.</summary>
+    public Task WhenBudgetAsync(Func<ByteBudget, bool> holds, [CallerArgumentExpression(nameof(holds))] string? expected = null) =>
+        Wait.WhenAsync(Budget.NextChange, () => holds(Budget), () => $"{Budget.Held} bytes are held", expected);
 
     /// <summary>Lets time pass until something has happened: the server may not have begun to count when the first step is over.</summary>
     public async Task PassUntilAsync(Task happened, TimeSpan step)
@@ -106,11 +112,7 @@ internal sealed class Server : IAsyncDisposable
         var stopped = _listener.DisposeAsync().AsTask();
         if (await Task.WhenAny(stopped, Task.Delay(Wait.Timeout)) != stopped)
         {
-            while (!stopped.IsCompleted)
-            {
-                Time.Advance(TimeSpan.FromSeconds(1));
-                await Task.Yield();
-            }
+            await PassUntilAsync(stopped, TimeSpan.FromSeconds(1));
         }
 
         await stopped;

@@ -66,7 +66,7 @@ public sealed class TlsTests : IDisposable
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
         await client.ClosedAsync("a plain request to a listener with TLS");
         await server.RoomAsync(0);
-        Assert.Contains(_logs.Messages, line => line.Contains("speaks without TLS", StringComparison.Ordinal));
+        await _logs.WhenLoggedAsync("speaks without TLS");
     }
 
     [Fact]
@@ -76,7 +76,7 @@ public sealed class TlsTests : IDisposable
         var refusal = await Assert.ThrowsAsync<IOException>(() => server.ConnectAsync(Trusting));
         Assert.Contains("may have no TLS there", refusal.Message, StringComparison.Ordinal);
         await server.RoomAsync(0);
-        Assert.Contains(_logs.Messages, line => line.Contains("begins with TLS", StringComparison.Ordinal));
+        await _logs.WhenLoggedAsync("begins with TLS");
     }
 
     [Theory]
@@ -107,7 +107,7 @@ public sealed class TlsTests : IDisposable
             await client.ReadFrameAsync();
         });
         await server.RoomAsync(0);
-        Assert.Contains(_logs.Messages, line => line.Contains(reason, StringComparison.Ordinal));
+        await _logs.WhenLoggedAsync(reason);
     }
 
     [Fact]

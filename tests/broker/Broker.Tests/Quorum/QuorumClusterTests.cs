@@ -52,7 +52,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         _output.WriteLine($"100 appends, one after another: {clock.Elapsed.TotalMilliseconds / 100:F1} ms each");
         foreach (var node in _nodes)
         {
-            await QuorumNode.Until(() => node.Topics.Count == 100, $"100 topics at node {node.Id}");
+            await node.WhenAsync(() => node.Topics.Count == 100, $"100 topics at node {node.Id}");
             Assert.Equal(Enumerable.Range(0, 100).Select(i => $"topic-{i}"), node.Topics);
         }
 
@@ -73,7 +73,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         await leader.AppendAsync("after");
         _output.WriteLine($"killed to the next decision: {clock.ElapsedMilliseconds} ms");
         Start(killed);
-        await QuorumNode.Until(() => killed.Topics.SequenceEqual(["before", "after"]), "both topics at the replica that came back");
+        await killed.WhenAsync(() => killed.Topics.SequenceEqual(["before", "after"]), "both topics at the replica that came back");
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         await leader.AppendAsync("after");
         foreach (var node in _nodes)
         {
-            await QuorumNode.Until(() => node.Topics.Count == 21, $"21 topics at node {node.Id}");
+            await node.WhenAsync(() => node.Topics.Count == 21, $"21 topics at node {node.Id}");
             Assert.Equal([.. Enumerable.Range(0, 20).Select(i => $"topic-{i}"), "after"], node.Topics);
         }
     }
@@ -135,7 +135,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
             offset = leader.Log!.EndOffset;
         }
 
-        await QuorumNode.Until(() => leader.LeadsInEpoch == 0, "a leader without followers to resign");
+        await leader.WhenAsync(() => leader.LeadsInEpoch == 0, "a leader without followers to resign");
         Assert.DoesNotContain("alone", leader.Topics);
         Assert.True(leader.Log.Status.HighWatermark <= offset, "the high watermark moved without a majority");
     }
@@ -156,7 +156,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
             Assert.Equal(ErrorCode.None, Assert.IsType<AddRaftVoterResponse>(answer).ErrorCode);
         }
 
-        await QuorumNode.Until(() => _nodes.All(node => node.Log!.Status.Voters.Count == 3), "three voters at every replica");
+        await QuorumNode.WhenAsync(_nodes, () => _nodes.All(node => node.Log!.Status.Voters.Count == 3), "three voters at every replica");
         await one.KillAsync();
         var leader = await QuorumNode.LeaderAsync(_nodes[1..]);
         await leader.AppendAsync("without the first");
@@ -201,7 +201,10 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         await leader.AppendAsync("topic");
         await using var newcomer = new QuorumNode(4, _root);
         newcomer.Start(VoterSet.Empty, leader.Voter.Peer);
-        await QuorumNode.Until(() => _nodes.Append(newcomer).All(node => node.Log!.Status.LeaderId == leader.Id), "everybody to know the leader");
+        await QuorumNode.WhenAsync(
+            _nodes.Append(newcomer),
+            () => _nodes.Append(newcomer).All(node => node.Log!.Status.LeaderId == leader.Id),
+            "everybody to know the leader");
         foreach (var node in _nodes.Append(newcomer))
         {
             var described = await node.Log!.AskLeaderAsync<DescribeQuorumResponse>(
@@ -210,10 +213,10 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         }
 
         Assert.Equal(ErrorCode.None, (await newcomer.Log!.AskLeaderAsync<AddRaftVoterResponse>(Add(newcomer), Wait.Timeout)).ErrorCode);
-        await QuorumNode.Until(() => newcomer.Log.Status.IsVoter, "the newcomer to hear that it votes");
+        await newcomer.WhenAsync(() => newcomer.Log.Status.IsVoter, "the newcomer to hear that it votes");
         var removal = new RemoveRaftVoterRequest { ClusterId = null, VoterId = 4, VoterDirectoryId = newcomer.Voter.Key.DirectoryId };
         Assert.Equal(ErrorCode.None, (await newcomer.Log.AskLeaderAsync<RemoveRaftVoterResponse>(removal, Wait.Timeout)).ErrorCode);
-        await QuorumNode.Until(() => !newcomer.Log.Status.IsVoter, "the newcomer to hear that it votes no more");
+        await newcomer.WhenAsync(() => !newcomer.Log.Status.IsVoter, "the newcomer to hear that it votes no more");
     }
 
     [Fact]
@@ -282,7 +285,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         Assert.Equal(ErrorCode.None, Assert.IsType<RemoveRaftVoterResponse>(answer).ErrorCode);
         var leader = await QuorumNode.LeaderAsync([.. _nodes.Where(node => node != removed)]);
         await leader.AppendAsync("without it");
-        await QuorumNode.Until(() => removed.Topics.Contains("without it"), "the observer that was a leader to hear of it");
+        await removed.WhenAsync(() => removed.Topics.Contains("without it"), "the observer that was a leader to hear of it");
         Assert.False(removed.Log.Status.IsVoter);
     }
 
@@ -307,7 +310,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
                 newcomer.Start(VoterSet.Empty, one.Voter.Peer);
                 var answer = await one.Log!.AskAsync(Add(newcomer), CancellationToken.None);
                 Assert.Equal(ErrorCode.None, Assert.IsType<AddRaftVoterResponse>(answer).ErrorCode);
-                await QuorumNode.Until(() => newcomer.Topics.Contains("new"), $"everything at node {newcomer.Id}");
+                await newcomer.WhenAsync(() => newcomer.Topics.Contains("new"), $"everything at node {newcomer.Id}");
                 Assert.Equal(1, newcomer.Snapshots);
                 Assert.Equal(one.Log.Status.StartOffset, newcomer.Log!.Status.StartOffset);
             }
@@ -324,7 +327,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
 
             foreach (var node in nodes)
             {
-                await QuorumNode.Until(() => node.Topics.Contains("without the first"), $"everything at node {node.Id} after a restart of all");
+                await node.WhenAsync(() => node.Topics.Contains("without the first"), $"everything at node {node.Id} after a restart of all");
                 Assert.Equal([.. old, "new", "without the first"], node.Topics);
                 Assert.Equal([4, 5, 6], node.Log!.Status.Voters.All.Select(voter => voter.Key.Id));
             }
@@ -361,7 +364,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
             {
                 if (cut && topic == topics[^1])
                 {
-                    await QuorumNode.Until(() => node.Store.Current.Offset == log.EndOffset - 1, "everything to be committed");
+                    await node.Store.WhenAppliedAsync(log.EndOffset - 1).InTime();
                     log.WriteSnapshot(node.Store.Current);
                 }
 

@@ -24,6 +24,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     };
 
     private readonly ConcurrentDictionary<string, TaskCompletionSource> _awaited = new();
+    private readonly TestSignal _heard = new();
     private readonly string _directory;
     private bool _wasClean = true;
 
@@ -71,7 +72,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
         Topics.Clear();
         Store = new MetadataStore();
         (LeadsInEpoch, Snapshots) = (0, 0);
-        var environment = new LogEnvironment(PhysicalDisk.Instance, TimeProvider.System, new Random(Id), this);
+        var environment = new LogEnvironment(PhysicalDisk.Instance, StallFreeClock.Instance, new Random(Id), this);
         var self = new QuorumIdentity("cluster", Voter.Key, Voter.Endpoints);
         var log = QuorumLog.Open(_directory, _wasClean, environment, LogSettings);
         Log = ReplicatedMetadataLog.Open(new QuorumConfiguration(self, first, [.. bootstrap], Settings), log, Transport, environment, new Random(Id));
@@ -98,13 +99,19 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
         return applied.Task.InTime($"node {Id} applies the topic {topic}");
     }
 
-    public static Task Until(Func<bool> holds, string what) => Wait.UntilAsync(holds, expected: what);
+    /// <summary>Checks a condition whenever one of the nodes has applied records, or its role, leader or voters have changed.</summary>
+    public static Task WhenAsync(IEnumerable<QuorumNode> nodes, Func<bool> holds, string what) =>
+        Wait.WhenAsync(() => Task.WhenAny(nodes.SelectMany(node => new[] { node._heard.Next(), node.Log!.NextChange() })), holds, expected: what);
+
+    /// <inheritdoc cref="WhenAsync(IEnumerable{QuorumNode}, Func{bool}, string)"/>
+    public Task WhenAsync(Func<bool> holds, string what) => WhenAsync([this], holds, what);
 
     /// <summary>The one that all of them follow: while one does not, it may yet elect another.</summary>
     public static async Task<QuorumNode> LeaderAsync(params QuorumNode[] nodes)
     {
         QuorumNode? leader = null;
-        await Until(
+        await WhenAsync(
+            nodes,
             () => (leader = nodes.FirstOrDefault(node => node.LeadsInEpoch > 0)) is { LeadsInEpoch: var epoch }
                 && nodes.All(node => node.Log!.Status is var status && (status.LeaderId, status.Epoch) == (leader.Id, epoch)),
             "a leader that all follow");
@@ -127,11 +134,21 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
             Topics.Enqueue(topic.Name);
             _awaited.GetValueOrDefault(topic.Name)?.TrySetResult();
         }
+
+        _heard.Notify();
     }
 
-    void IMetadataLogListener.BecameLeader(int epoch) => LeadsInEpoch = epoch;
+    void IMetadataLogListener.BecameLeader(int epoch)
+    {
+        LeadsInEpoch = epoch;
+        _heard.Notify();
+    }
 
-    void IMetadataLogListener.LostLeadership(Exception? cause) => LeadsInEpoch = 0;
+    void IMetadataLogListener.LostLeadership(Exception? cause)
+    {
+        LeadsInEpoch = 0;
+        _heard.Notify();
+    }
 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail($"The disk failed under {logDirectory}: {error}");
 }

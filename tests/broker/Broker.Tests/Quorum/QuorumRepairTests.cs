@@ -41,11 +41,11 @@ public sealed class QuorumRepairTests : IAsyncLifetime
         Directory.Delete(FolderOf(damaged), recursive: true);
         damaged.Start(_voters);
         lagging.Start(_voters);
-        await QuorumNode.Until(() => lagging.Log!.Status.Role != QuorumRole.Unattached, "the lagging voter to ask for votes");
-        await QuorumNode.Until(() => lagging.Log!.Status.Role is QuorumRole.Unattached or QuorumRole.Leader, "its election to end");
+        await lagging.WhenAsync(() => lagging.Log!.Status.Role != QuorumRole.Unattached, "the lagging voter to ask for votes");
+        await lagging.WhenAsync(() => lagging.Log!.Status.Role is QuorumRole.Unattached or QuorumRole.Leader, "its election to end");
         Assert.Null(lagging.Log!.Status.LeaderId);
         leader.Start(_voters);
-        await QuorumNode.Until(() => _nodes.All(node => node.Topics.SequenceEqual(["first", "second"])), "both topics at every replica");
+        await QuorumNode.WhenAsync(_nodes, () => _nodes.All(node => node.Topics.SequenceEqual(["first", "second"])), "both topics at every replica");
     }
 
     [Fact]
@@ -61,11 +61,12 @@ public sealed class QuorumRepairTests : IAsyncLifetime
         }
 
         lagging.Start(_voters);
-        await QuorumNode.Until(() => leader.Log!.Failure is not null, "the leader to find the damage");
+        await leader.WhenAsync(() => leader.Log!.Failure is not null, "the leader to find the damage");
         Assert.IsType<MetadataDamagedException>(leader.Log!.Failure);
         await leader.StopAsync();
+        await QuorumNode.LeaderAsync([.. _nodes.Where(node => node != leader)]);
         leader.Start(_voters);
-        await QuorumNode.Until(() => _nodes.All(node => node.Topics.SequenceEqual(["first", "second"])), "both topics at every replica");
+        await QuorumNode.WhenAsync(_nodes, () => _nodes.All(node => node.Topics.SequenceEqual(["first", "second"])), "both topics at every replica");
     }
 
     private async Task<(QuorumNode Leader, QuorumNode Follower, QuorumNode Lagging)> CommitWithoutOneAsync()

@@ -266,10 +266,16 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         var throttle = new CleanerThrottle(_time, () => 1000, stopping.Token);
         throttle.Take(500);
         var second = Task.Run(() => throttle.Take(1));
-        while (!second.IsCompleted) _time.AdvanceMs(100);
-        await second;
+        await Wait.UntilAsync(() =>
+        {
+            _time.AdvanceMs(100);
+            return second.IsCompleted;
+        });
+        Assert.InRange(_time.NowMs - TestClock.StartMs, 500, long.MaxValue);
+        // The second call's byte is paid for too.
+        _time.AdvanceMs(1);
         var third = Task.Run(() => throttle.Take(1_000_000_000));
-        await third;
+        await third.InTime();
         var last = Task.Run(() => throttle.Take(1));
         await stopping.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => last);

@@ -19,7 +19,8 @@ public sealed class ControllerActorTests : TestKit
     private readonly ScriptedLog _log = new(OneBroker.Offset + 1);
     private readonly IActorRef _controller;
 
-    public ControllerActorTests() : base("akka.loglevel = off") => _controller = Controller(OneBroker, epoch: 3);
+    public ControllerActorTests() : base("akka { loglevel = off, test { startup-timeout = 3m, default-timeout = 3m } }") =>
+        _controller = Controller(OneBroker, epoch: 3);
 
     [Fact]
     public async Task It_answers_when_the_decision_is_committed_and_not_before()

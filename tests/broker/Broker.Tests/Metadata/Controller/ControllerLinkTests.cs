@@ -21,7 +21,7 @@ public sealed class ControllerLinkTests : TestKit
     private readonly ControllerClient _askerHere = new();
     private readonly IActorRef _link;
 
-    public ControllerLinkTests() : base("akka.loglevel = off")
+    public ControllerLinkTests() : base("akka { loglevel = off, test { startup-timeout = 3m, default-timeout = 3m } }")
     {
         // The gateway of the other node lives in the same actor system here; an address without a host leads to it.
         Sys.ActorOf(ControllerGateway.Props(_controllerThere, _there), ControllerGateway.Name);

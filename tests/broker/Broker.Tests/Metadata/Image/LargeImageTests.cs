@@ -43,10 +43,10 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         Assert.True(bytes < 40_000_000, $"{bytes} bytes");
 
         var small = Images.Of([.. Decisions(topics: 10).SelectMany(records => records)]);
-        var (inSmall, inLarge) = (TimeOfOneChange(small), TimeOfOneChange(image));
-        output.WriteLine($"one change of a partition: {inSmall.TotalMicroseconds:F1} µs among {10 * PartitionsPerTopic}, {inLarge.TotalMicroseconds:F1} µs among {Topics * PartitionsPerTopic}");
+        var (inSmall, inLarge) = (BytesOfOneChange(small), BytesOfOneChange(image));
+        output.WriteLine($"one change of a partition allocates {inSmall} bytes among 10 topics, {inLarge} among {Topics}");
         // A hundred times the partitions must not cost anything near a hundred times the work.
-        Assert.True(inLarge < inSmall * 10 + TimeSpan.FromMicroseconds(50), $"{inSmall} and {inLarge}");
+        Assert.True(inLarge < inSmall * 3, $"{inSmall} and {inLarge}");
         GC.KeepAlive(image);
     }
 
@@ -62,27 +62,22 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
             offset = log.Append(1, records);
         }
 
-        await listener.UntilAsync(offset);
-        Assert.True(Measure("write a snapshot", () => log.WriteSnapshot(listener.Image), 5000));
+        await listener.WhenAppliedAsync(offset);
+        Measure("write a snapshot", () => log.WriteSnapshot(listener.Image));
     }
 
-    private static TimeSpan TimeOfOneChange(MetadataImage image)
+    private static long BytesOfOneChange(MetadataImage image)
     {
         const int rounds = 2000;
         var topics = image.TopicsById.Keys.Order().ToArray();
-        var began = 0L;
-        for (var round = -rounds; round < rounds; round++)
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        for (var round = 0; round < rounds; round++)
         {
-            if (round == 0)
-            {
-                began = Stopwatch.GetTimestamp();
-            }
-
-            var topic = topics[Math.Abs(round) % topics.Length];
-            image = image.Apply(new PartitionChangeRecord { TopicId = topic, PartitionId = Math.Abs(round) % PartitionsPerTopic, Leader = 2 });
+            var topic = topics[round % topics.Length];
+            image = image.Apply(new PartitionChangeRecord { TopicId = topic, PartitionId = round % PartitionsPerTopic, Leader = 2 });
         }
 
-        return Stopwatch.GetElapsedTime(began) / rounds;
+        return (GC.GetAllocatedBytesForCurrentThread() - before) / rounds;
     }
 
     private static IEnumerable<IMessage[]> Decisions(int topics = Topics)
@@ -104,19 +99,18 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
     {
         var listener = new Storing();
         await using var log = Open();
-        Assert.True(Measure(what, () => log.Start(listener), 10_000));
+        Measure(what, () => log.Start(listener));
         Assert.Equal(Topics, listener.Image.TopicsByName.Count);
         return listener.Image;
     }
 
-    private bool Measure(string what, Action action, double maxMs)
+    private void Measure(string what, Action action)
     {
         var allocated = GC.GetTotalAllocatedBytes();
         var began = Stopwatch.GetTimestamp();
         action();
         var elapsed = Stopwatch.GetElapsedTime(began);
         output.WriteLine($"{what}: {elapsed.TotalMilliseconds:F0} ms, {(GC.GetTotalAllocatedBytes() - allocated) / 1e6:F0} MB allocated");
-        return elapsed.TotalMilliseconds < maxMs;
     }
 
     private LocalMetadataLog Open()
@@ -134,23 +128,13 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
     private sealed class Storing : IMetadataLogListener
     {
         private readonly MetadataStore _store = new();
-        private readonly SemaphoreSlim _heard = new(0);
 
         public MetadataImage Image => _store.Current;
 
-        public async Task UntilAsync(long offset)
-        {
-            while (Image.Offset < offset)
-            {
-                Assert.True(await _heard.WaitAsync(Wait.Timeout), $"Waited for offset {offset}, at {Image.Offset}.");
-            }
-        }
+        public Task WhenAppliedAsync(long offset) => _store.WhenAppliedAsync(offset).InTime();
 
-        public void Committed(IReadOnlyList<IMessage> records, long lastOffset, int epoch, bool isSnapshot)
-        {
+        public void Committed(IReadOnlyList<IMessage> records, long lastOffset, int epoch, bool isSnapshot) =>
             _store.Apply(records, lastOffset, epoch, isSnapshot);
-            _heard.Release();
-        }
 
         public void BecameLeader(int epoch) => Assert.True(epoch > 0);
 

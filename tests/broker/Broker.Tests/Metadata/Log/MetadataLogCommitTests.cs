@@ -23,14 +23,14 @@ public sealed class MetadataLogCommitTests
             if (operation == DiskOperation.Sync && path.EndsWith(".log", StringComparison.Ordinal))
             {
                 flushing.Release();
-                Assert.True(mayFlush.Wait(TimeSpan.FromSeconds(20)), "Waited for the test to let the disk go on.");
+                Assert.True(mayFlush.Wait(Wait.Timeout), "Waited for the test to let the disk go on.");
             }
         };
         var offset = _fixture.Append(Images.Broker(1));
         Assert.True(await flushing.WaitAsync(Wait.Timeout), "Waited for the first flush.");
         Assert.Equal((offset + 1, -1L), (_fixture.Log.EndOffset, _fixture.Image.Offset));
         mayFlush.Set();
-        await _fixture.UntilAsync(() => _fixture.Image.Offset == offset, "the commit after the flush");
+        await _fixture.WhenAsync(() => _fixture.Image.Offset == offset, "the commit after the flush");
         await _fixture.StopAsync();
     }
 
@@ -153,7 +153,7 @@ public sealed class MetadataLogCommitTests
             _fixture.Append(Images.Broker(2));
         }
 
-        await _fixture.UntilAsync(() => _fixture.LostBecause is LogIOException, "the end of the leadership");
+        await _fixture.WhenAsync(() => _fixture.LostBecause is LogIOException, "the end of the leadership");
         Assert.ThrowsAny<Exception>(() => _fixture.Append(Images.Broker(3)));
         Assert.Single(_fixture.DiskErrors);
         Assert.Equal([1], _fixture.Image.Brokers.Keys);
@@ -165,7 +165,7 @@ public sealed class MetadataLogCommitTests
     {
         _fixture.Start();
         _fixture.Append(new UnregisterBrokerRecord { BrokerId = 5 });
-        await _fixture.UntilAsync(() => _fixture.LostBecause is InvalidDataException, "the end of the leadership");
+        await _fixture.WhenAsync(() => _fixture.LostBecause is InvalidDataException, "the end of the leadership");
         Assert.Throws<NotControllerException>(() => _fixture.Append(Images.Broker(3)));
         await _fixture.Log.DisposeAsync();
     }

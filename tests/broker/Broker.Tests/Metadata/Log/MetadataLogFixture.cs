@@ -14,7 +14,7 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
     public const string Directory = "/data";
     public const string Folder = "/data/__cluster_metadata-0";
 
-    private readonly SemaphoreSlim _heard = new(0);
+    private readonly TestSignal _heard = new();
 
     public FaultyDisk Disk { get; } = new();
     public FakeTimeProvider Time { get; } = TestClock.Create();
@@ -55,18 +55,11 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
     public async Task CommitAsync(params IMessage[] records)
     {
         var offset = Append(records);
-        await UntilAsync(() => Image.Offset >= offset, $"offset {offset} to be committed");
+        await WhenAsync(() => Image.Offset >= offset, $"offset {offset} to be committed");
     }
 
-    public async Task UntilAsync(Func<bool> condition, string what)
-    {
-        var deadline = Task.Delay(Wait.Timeout);
-        while (!condition())
-        {
-            var heard = _heard.WaitAsync();
-            Assert.True(await Task.WhenAny(heard, deadline) == heard, $"Waited {Wait.Timeout} for {what}.");
-        }
-    }
+    /// <summary>Checks a condition after each commit, and when the leadership ends.</summary>
+    public Task WhenAsync(Func<bool> condition, string what) => _heard.WhenAsync(condition, expected: what);
 
     public async Task StopAsync()
     {
@@ -89,7 +82,7 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
         BeforeCommitted?.Invoke();
         Snapshots.Add(isSnapshot);
         Store.Apply(records, lastOffset, epoch, isSnapshot);
-        _heard.Release();
+        _heard.Notify();
     }
 
     public void BecameLeader(int epoch) => Epoch = epoch;
@@ -97,7 +90,7 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
     public void LostLeadership(Exception? cause)
     {
         LostBecause = cause;
-        _heard.Release();
+        _heard.Notify();
     }
 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error)

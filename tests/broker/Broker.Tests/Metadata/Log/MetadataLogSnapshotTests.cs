@@ -187,7 +187,7 @@ public sealed class MetadataLogSnapshotTests
                         latest = latest.Apply(records);
                         decided[latest.Offset] = latest.Describe();
                         var offset = fixture.Append(records);
-                        await fixture.UntilAsync(() => fixture.Image.Offset >= offset || fixture.LostBecause is not null, "a commit or the end");
+                        await fixture.WhenAsync(() => fixture.Image.Offset >= offset || fixture.LostBecause is not null, "a commit or the end");
                         if (random.Next(3) == 0)
                         {
                             fixture.Log.WriteSnapshot(fixture.Image);

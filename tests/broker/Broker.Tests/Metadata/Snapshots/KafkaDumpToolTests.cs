@@ -12,8 +12,6 @@ namespace Milena.Broker.Tests.Metadata.Snapshots;
 [Trait("Set", "Full")]
 public sealed partial class KafkaDumpToolTests : IDisposable
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
-
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-metadata-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -92,10 +90,10 @@ public sealed partial class KafkaDumpToolTests : IDisposable
         using var process = Process.Start(start)!;
         var output = process.StandardOutput.ReadToEndAsync();
         var errors = process.StandardError.ReadToEndAsync();
-        if (!process.WaitForExit(Timeout))
+        if (!process.WaitForExit(Wait.Timeout))
         {
             process.Kill();
-            throw new TimeoutException($"DumpLogSegments of {name} did not end within {Timeout}.");
+            throw new TimeoutException($"DumpLogSegments of {name} did not end within {Wait.Timeout}.");
         }
 
         Assert.True(process.ExitCode == 0, $"DumpLogSegments of {name} ended with {process.ExitCode}: {output.Result}{errors.Result}");

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.ObjectStorage;
+using Milena.Support;
 using Milena.Tier;
 
 namespace Milena.Broker.Tests.Storage.Tiering;
@@ -24,7 +25,7 @@ public sealed class StoreUrlTests
             Retries = 0
         };
         var store = new BucketTierStore(new S3Bucket(settings, new S3SettingNames("", "", "", "")));
-        using var watched = new WatchedTierStore(store, () => { }, TimeSpan.FromSeconds(30), TimeProvider.System, NullLogger.Instance);
+        using var watched = new WatchedTierStore(store, () => { }, Wait.Timeout, TimeProvider.System, NullLogger.Instance);
         await Assert.ThrowsAsync<TierStoreException>(() => watched.CheckAsync(default));
         Assert.NotNull(watched.Trouble);
     }

@@ -1,0 +1,28 @@
+namespace Milena.Broker.Tests.Quorum;
+
+/// <summary>The system's clock, except that a stall of the process counts as a moment. So a stall causes no election.</summary>
+internal sealed class StallFreeClock : TimeProvider
+{
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
+    private static readonly long MaxStep = System.TimestampFrequency / 4;
+
+    private readonly Lock _lock = new();
+    private long _lastRead = System.GetTimestamp();
+    private long _now;
+
+    // The timer keeps the clock running while nothing else reads it.
+    private StallFreeClock() => _ = System.CreateTimer(_ => GetTimestamp(), null, Tick, Tick);
+
+    public static StallFreeClock Instance { get; } = new();
+
+    public override long GetTimestamp()
+    {
+        lock (_lock)
+        {
+            var real = System.GetTimestamp();
+            _now += Math.Min(real - _lastRead, MaxStep);
+            _lastRead = real;
+            return _now;
+        }
+    }
+}
