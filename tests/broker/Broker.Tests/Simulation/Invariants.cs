@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using System.Text;
 using Milena.Metadata.Quorum;
 using Milena.Protocol;
 
@@ -10,12 +12,31 @@ internal abstract class Invariant
 {
     public abstract void Check(SimulatedCluster cluster);
 
-    protected void Require(bool holds, Func<string> otherwise)
+    protected void Require(bool holds, [InterpolatedStringHandlerArgument(nameof(holds))] FailureText otherwise)
     {
         if (!holds)
         {
-            throw new InvariantViolation(GetType().Name, otherwise());
+            throw new InvariantViolation(GetType().Name, otherwise.ToString());
         }
+    }
+
+    /// <summary>A text that is formatted only if its condition fails. A run checks millions of conditions.</summary>
+    [InterpolatedStringHandler]
+    protected readonly struct FailureText
+    {
+        private readonly StringBuilder? _text;
+
+        public FailureText(int literalLength, int formattedCount, bool holds, out bool isNeeded)
+        {
+            _text = holds ? null : new StringBuilder(literalLength + formattedCount);
+            isNeeded = !holds;
+        }
+
+        public void AppendLiteral(string literal) => _text!.Append(literal);
+
+        public void AppendFormatted(object? value) => _text!.Append(value);
+
+        public override string ToString() => $"{_text}";
     }
 }
 
@@ -25,10 +46,15 @@ internal sealed class OneLeaderPerEpoch : Invariant
 
     public override void Check(SimulatedCluster cluster)
     {
-        foreach (var node in cluster.Nodes.Where(node => node.Leads))
+        foreach (var node in cluster.Nodes)
         {
+            if (!node.Leads)
+            {
+                continue;
+            }
+
             Require(_leaders.TryAdd(node.Machine!.Epoch, node.Id) || _leaders[node.Machine.Epoch] == node.Id,
-                () => $"both {_leaders[node.Machine.Epoch]} and {node.Id} lead in epoch {node.Machine.Epoch}");
+                $"both {_leaders[node.Machine.Epoch]} and {node.Id} lead in epoch {node.Machine.Epoch}");
         }
     }
 }
@@ -42,7 +68,7 @@ internal sealed class AtMostOneVotePerEpoch : Invariant
     {
         var candidate = new ReplicaKey(asked.ReplicaId, asked.ReplicaDirectoryId);
         Require(_votes.TryAdd((voter, asked.ReplicaEpoch), candidate) || _votes[(voter, asked.ReplicaEpoch)] == candidate,
-            () => $"{voter} voted for {_votes[(voter, asked.ReplicaEpoch)]} and for {candidate} in epoch {asked.ReplicaEpoch}");
+            $"{voter} voted for {_votes[(voter, asked.ReplicaEpoch)]} and for {candidate} in epoch {asked.ReplicaEpoch}");
     }
 
     public override void Check(SimulatedCluster cluster)
@@ -57,10 +83,15 @@ internal sealed class MonotonicHighWatermark : Invariant
 
     public override void Check(SimulatedCluster cluster)
     {
-        foreach (var node in cluster.Nodes.Where(node => node.Machine is not null))
+        foreach (var node in cluster.Nodes)
         {
+            if (node.Machine is null)
+            {
+                continue;
+            }
+
             var (key, now) = ((node.Id, node.Incarnation), node.Machine!.HighWatermark);
-            Require(now >= _seen.GetValueOrDefault(key), () => $"{node} went back from {_seen[key]} to {now}");
+            Require(now >= _seen.GetValueOrDefault(key), $"{node} went back from {_seen[key]} to {now}");
             _seen[key] = now;
         }
     }
@@ -74,15 +105,19 @@ internal sealed class CommittedDataSurvives : Invariant
     public override void Check(SimulatedCluster cluster)
     {
         var committed = cluster.CommittedBatches;
-        foreach (var node in cluster.Nodes.Where(node => node.Leads && node.Machine!.Epoch >= cluster.CommittedInEpoch && committed.Count > 0))
+        foreach (var node in cluster.Nodes)
         {
+            if (!node.Leads || node.Machine!.Epoch < cluster.CommittedInEpoch || committed.Count == 0)
+            {
+                continue;
+            }
+
             var from = _checkedLeaders.Add((node.Id, node.Machine!.Epoch)) ? 0 : committed.Count - 1;
             for (var i = from; i < committed.Count; i++)
             {
-                var at = i;
                 Require(
-                    at < node.Disk.Log.Count && node.Disk.Log[at].SameAs(committed[at]),
-                    () => $"{node} leads without the decided batch {committed[at]}");
+                    i < node.Disk.Log.Count && node.Disk.Log[i].SameAs(committed[i]),
+                    $"{node} leads without the decided batch {committed[i]}");
             }
         }
     }
@@ -108,7 +143,7 @@ internal sealed class CommittedIsDurableOnAMajority : Invariant
         var holders = cluster.Nodes.Count(node => voters.Contains(node.Identity.Key)
             && ((node.Disk.DurableLog.Count >= committed.Count && node.Disk.DurableLog[committed.Count - 1].SameAs(last))
                 || (node.WasDamaged && node.Disk.Extent?.EpochAt(last.BaseOffset) == last.Epoch)));
-        Require(holders >= voters.Majority, () => $"{last} was called decided by {leader} with {holders} durable copies among the voters {voters}");
+        Require(holders >= voters.Majority, $"{last} was called decided by {leader} with {holders} durable copies among the voters {voters}");
     }
 }
 
@@ -119,16 +154,21 @@ internal sealed class LogsMatchBelowHighWatermark : Invariant
     public override void Check(SimulatedCluster cluster)
     {
         var committed = cluster.CommittedBatches;
-        foreach (var node in cluster.Nodes.Where(node => node.Machine is not null))
+        foreach (var node in cluster.Nodes)
         {
+            if (node.Machine is null)
+            {
+                continue;
+            }
+
             var key = (node.Id, node.Incarnation);
             var before = _compared.GetValueOrDefault(key);
             var at = before.Generation == node.Disk.Generation ? before.Count : 0;
             for (; at < committed.Count && committed[at].EndOffset <= node.Machine!.HighWatermark; at++)
             {
-                var index = at;
-                Require(index < node.Disk.Log.Count && node.Disk.Log[index].SameAs(committed[index]),
-                    () => $"{node} has {(index < node.Disk.Log.Count ? node.Disk.Log[index] : "nothing")} where {committed[index]} was decided, below its high watermark");
+                Require(at < node.Disk.Log.Count && node.Disk.Log[at].SameAs(committed[at]),
+                    $"{node} has {(at < node.Disk.Log.Count ? node.Disk.Log[at] : "nothing")} where {committed[at]} was decided, "
+                    + $"below its high watermark");
             }
 
             _compared[key] = (node.Disk.Generation, at);
@@ -153,11 +193,11 @@ internal sealed class SnapshotsHoldWhatWasDecided : Invariant
             _newest[node.Id] = snapshot;
             var decided = cluster.CommittedBatches.TakeWhile(batch => batch.EndOffset <= snapshot.Id.EndOffset).ToList();
             Require(decided.Count == snapshot.Batches.Count && decided.Zip(snapshot.Batches).All(pair => pair.First.SameAs(pair.Second)),
-                () => $"{node} has a snapshot up to {snapshot.Id.EndOffset} that is not what was decided");
+                $"{node} has a snapshot up to {snapshot.Id.EndOffset} that is not what was decided");
             var outline = new LogOutline(VoterSet.Empty);
             decided.ForEach(batch => outline.Appended(batch.Bytes.Span));
             Require(snapshot.Voters is { } voters && voters.All.SequenceEqual(outline.Voters.All, SameVoter),
-                () => $"{node} has a snapshot up to {snapshot.Id.EndOffset} with the voters {snapshot.Voters}, where {outline.Voters} were decided");
+                $"{node} has a snapshot up to {snapshot.Id.EndOffset} with the voters {snapshot.Voters}, where {outline.Voters} were decided");
         }
     }
 
@@ -173,19 +213,23 @@ internal sealed class ImagesHoldWhatWasDecided : Invariant
     public override void Check(SimulatedCluster cluster)
     {
         var committed = cluster.CommittedBatches;
-        foreach (var node in cluster.Nodes.Where(node => node.Machine is not null))
+        foreach (var node in cluster.Nodes)
         {
+            if (node.Machine is null)
+            {
+                continue;
+            }
+
             var before = _compared.GetValueOrDefault(node.Id);
             for (var at = before.Images == node.Images ? before.Count : 0; at < node.Image.Count; at++)
             {
-                var index = at;
-                Require(index < committed.Count && node.Image[index].SameAs(committed[index]),
-                    () => $"{node} was told of {node.Image[index]}, where {(index < committed.Count ? committed[index] : "nothing")} was decided");
+                Require(at < committed.Count && node.Image[at].SameAs(committed[at]),
+                    $"{node} was told of {node.Image[at]}, where {(at < committed.Count ? committed[at] : "nothing")} was decided");
             }
 
             _compared[node.Id] = (node.Images, node.Image.Count);
             var end = node.Image is [.., var last] ? last.EndOffset : 0;
-            Require(end == node.Machine!.HighWatermark, () => $"{node} was told of what is below {end}, and {node.Machine.HighWatermark} is decided");
+            Require(end == node.Machine!.HighWatermark, $"{node} was told of what is below {end}, and {node.Machine.HighWatermark} is decided");
         }
     }
 }
@@ -201,7 +245,7 @@ internal sealed class AcknowledgedAppendsSurvive : Invariant
         {
             var acknowledged = cluster.Acknowledged[_checked];
             Require(cluster.CommittedBatches.BinarySearch(acknowledged, ByOffset) is >= 0 and var at && cluster.CommittedBatches[at].SameAs(acknowledged),
-                () => $"the client was told of {acknowledged}, which was not decided");
+                $"the client was told of {acknowledged}, which was not decided");
         }
     }
 

@@ -50,7 +50,7 @@ internal sealed class SimulatedCluster
 
     public QuorumSettings Settings { get; } = new() { FetchMaxBytes = 2000 };
 
-    public IReadOnlyList<SimulatedNode> Nodes { get; }
+    public List<SimulatedNode> Nodes { get; }
 
     public IReadOnlyList<QuorumPeer> Bootstrap { get; }
 
@@ -106,7 +106,7 @@ internal sealed class SimulatedCluster
         var incarnation = from.Incarnation;
         _unanswered.Add((from.Id, incarnation, send.Token));
         Clock.After(Settings.RequestTimeoutMs, () => End(from, incarnation, send, null));
-        var to = Nodes.Single(node => node.Id == send.To.Port);
+        var to = Nodes[send.To.Port - 1];
         Network.Carry(from.Id, to.Id, () =>
         {
             if (to.Machine is not null)

@@ -38,7 +38,7 @@ internal sealed class Batch
 /// <remarks><see cref="Log"/> goes on above its snapshot but holds what that says too, so that one place in it is one place in every log.</remarks>
 internal sealed class SimulatedDisk
 {
-    private readonly SortedDictionary<SnapshotId, SimulatedSnapshot> _snapshots = [];
+    private readonly SortedList<SnapshotId, SimulatedSnapshot> _snapshots = [];
     private List<Batch> _durable = [];
     private long _durableStart;
     private int _survivesTruncation;
@@ -51,9 +51,9 @@ internal sealed class SimulatedDisk
     public long StartOffset { get; private set; }
 
     /// <summary>Those under their names, and so durable; the oldest first.</summary>
-    public IReadOnlyCollection<SimulatedSnapshot> Snapshots => _snapshots.Values;
+    public IEnumerable<SimulatedSnapshot> Snapshots => _snapshots.Values;
 
-    public SimulatedSnapshot? NewestSnapshot => _snapshots.Count == 0 ? null : _snapshots.Values.Last();
+    public SimulatedSnapshot? NewestSnapshot => _snapshots.Count == 0 ? null : _snapshots.GetValueAtIndex(_snapshots.Count - 1);
 
     public IReadOnlyList<Batch> DurableLog => _durable;
 
@@ -110,7 +110,12 @@ internal sealed class SimulatedDisk
     {
         if (generation == Generation)
         {
-            _durable = _durableGeneration == generation ? [.. _durable, .. Log[_durable.Count..count]] : Log[..count];
+            if (_durableGeneration != generation)
+            {
+                _durable.Clear();
+            }
+
+            _durable.AddRange(Log[_durable.Count..count]);
             _durableGeneration = generation;
             _survivesTruncation = count;
             _durableStart = StartOffset;

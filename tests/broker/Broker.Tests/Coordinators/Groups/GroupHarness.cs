@@ -37,6 +37,9 @@ internal sealed class GroupHarness
     private readonly List<object> _calls = [];
     private readonly GroupCoordinator _replica;
 
+    /// <summary>The groups of the second coordinator; null after it has replayed records.</summary>
+    private IReadOnlyList<GroupSnapshot>? _replayed;
+
     public GroupHarness(GroupSettings? settings = null, int seed = 1)
     {
         _settings = settings ?? new GroupSettings();
@@ -247,17 +250,20 @@ internal sealed class GroupHarness
     private void Record()
     {
         _log.ReplayInto(_replica, from: _log.Append(_effects, Now));
+        _replayed = null;
         Assert.Equal((0, 0), (_replica.UnknownRecords, _replica.MalformedRecords));
         var groups = LastRecords.Select(record => (record.Key as GroupMetadataKey)?.Group ?? (record.Key as StreamsGroupMetadataKey)?.GroupId);
         foreach (var groupId in groups.OfType<string>().Distinct())
         {
             _recorded.Remove(groupId);
-            if (_replica.Snapshot().FirstOrDefault(group => group.GroupId == groupId) is { } recorded)
+            if (ReplayedGroups().FirstOrDefault(group => group.GroupId == groupId) is { } recorded)
             {
                 _recorded.Add(groupId, recorded);
             }
         }
     }
+
+    private IReadOnlyList<GroupSnapshot> ReplayedGroups() => _replayed ??= _replica.Snapshot();
 
     private void Deliver()
     {
@@ -276,7 +282,7 @@ internal sealed class GroupHarness
     /// <summary>A settled group is what its records say; one that is between generations is recorded as it was before.</summary>
     private void Compare()
     {
-        var (live, replayed) = (Live.Snapshot(), _replica.Snapshot());
+        var (live, replayed) = (Live.Snapshot(), ReplayedGroups());
         Assert.Equal(live.Select(group => group.GroupId), replayed.Select(group => group.GroupId));
         foreach (var (ours, theirs) in live.Zip(replayed))
         {

@@ -170,7 +170,12 @@ internal sealed class TransactionHarness
 
         _calls.AddRange(_effects.Calls.Cast<WriteMarkers>());
         _effects.Clear();
-        Assert.Equal(_replica.Snapshot(), Live.Snapshot());
+        // Assert.Equal takes longer than the step, and some tests make 30,000 steps.
+        if (!_replica.Snapshot().SequenceEqual(Live.Snapshot()))
+        {
+            Assert.Equal(_replica.Snapshot(), Live.Snapshot());
+        }
+
         if (DeliversAtOnce)
         {
             DeliverMarkers();

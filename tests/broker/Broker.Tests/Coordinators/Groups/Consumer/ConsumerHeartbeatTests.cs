@@ -227,12 +227,16 @@ public sealed class ConsumerHeartbeatTests
 
     private void Settle(List<SimulatedConsumer> consumers, Action? afterEachRound = null)
     {
-        for (var round = 0; round < 10; round++)
+        // No time passes, so a round that changes nothing would only repeat.
+        var hasChanged = true;
+        for (var round = 0; round < 10 && hasChanged; round++)
         {
+            hasChanged = false;
             foreach (var consumer in consumers)
             {
                 consumer.Heartbeat();
                 consumer.Reconcile();
+                hasChanged |= _harness.LastRecords.Count > 0 || !consumer.IsReconciled;
             }
 
             afterEachRound?.Invoke();
