@@ -131,7 +131,7 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
         var replica = node.Find(Offsets)!;
         var kind = new CoordinatorActor.Kind(Offsets.Topic, create, CompressionCodec.None, node.Host.Contact, TimeProvider.System);
         _system.ActorOf(CoordinatorActor.Props(kind, replica, replica.Leadership.Epoch, _directory));
-        await Wait.WhenAsync(_directory.NextChange,  () => _directory.All.Count > 0);
+        await Wait.WhenAsync(_directory.NextChange, () => _directory.All.Count > 0);
         var routing = new GroupRouting(node.Context, _directory);
         return new RequestDispatcher(
             [.. MembershipHandlers.All(routing), new OffsetCommitHandler(node.Context, routing), new OffsetFetchHandler(node.Context, routing)],

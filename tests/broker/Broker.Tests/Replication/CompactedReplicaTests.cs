@@ -61,7 +61,7 @@ public sealed class CompactedReplicaTests
         cluster.Network.Isolate(3, [1, 2]);
         cluster.Controller.Fence(3);
         var newer = await cluster.AppendAsync(Orders, Batch("alice", "new"));
-        await Wait.UntilAsync( async () =>
+        await Wait.UntilAsync(async () =>
         {
             await cluster.AppendAsync(Orders, Batch("filler", "any"));
             return cluster.Nodes.Values.Count(node => node.Find(Orders)!.Log.CleanedOffset > newer.BaseOffset) == 2;
@@ -123,7 +123,7 @@ public sealed class CompactedReplicaTests
     }
 
     private static Task WriteUntilForgottenAsync(TestCluster cluster, string key, int[] brokers, TopicPartition? partition = null) =>
-        Wait.UntilAsync( async () =>
+        Wait.UntilAsync(async () =>
         {
             await cluster.AppendAsync(partition ?? Orders, Batch("filler", "any"));
             return brokers.All(id => Read(cluster.Nodes[id].Find(partition ?? Orders)!.Log).TrueForAll(record => record.Key != key));

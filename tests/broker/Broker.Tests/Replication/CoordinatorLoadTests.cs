@@ -142,7 +142,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
 
     private async Task<CoordinatorAnswer> AskAsync()
     {
-        await Wait.WhenAsync(_directory.NextChange,  () => _directory.All.Count > 0);
+        await Wait.WhenAsync(_directory.NextChange, () => _directory.All.Count > 0);
         return await _directory.AskAsync(Orders, new HeartbeatRequest(), 4, "client", "host");
     }
 

@@ -141,7 +141,7 @@ public sealed class FollowerSessionTests
         var answered = clock.GetTimestamp();
         var waiting = leader.FetchAsync(maxWaitMs: 60_000);
         leader.Hurry();
-        await Wait.UntilAsync( () =>
+        await Wait.UntilAsync(() =>
         {
             clock.Advance(TimeSpan.FromMilliseconds(1));
             return waiting.IsCompleted;

@@ -161,7 +161,7 @@ public sealed class PowerCutTests
             where TResponse : class, IResponseMessage
         {
             TResponse? response = null;
-            await Wait.WhenAsync(_directory.NextChange,  async () =>
+            await Wait.WhenAsync(_directory.NextChange, async () =>
                 (response = (await _directory.AskAsync(_partition, request, version, "test", "memory")).Response as TResponse) is not null);
             return response!;
         }

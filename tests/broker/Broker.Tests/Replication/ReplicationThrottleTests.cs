@@ -99,7 +99,7 @@ public sealed class ReplicationThrottleTests
             await cluster.SyncedAsync(Free);
         }
 
-        await Wait.UntilAsync( () =>
+        await Wait.UntilAsync(() =>
         {
             var (passed, fetched) = (clock.GetElapsedTime(began), BatchBytes * (cluster.Nodes[3].Find(Throttled)?.Log.LogEndOffset ?? 0));
             Assert.InRange(fetched, 0, (BytesPerSecond * Math.Max(1, passed.TotalSeconds)) + BatchBytes);
