@@ -1,12 +1,13 @@
 using System.CommandLine.Completions;
 using Milena.Client;
+using Milena.Operations;
 
 namespace Milena.Cli;
 
 /// <summary>Names of topics, groups and brokers for shell completion. Empty if the cluster does not answer quickly.</summary>
 internal static class ClusterNames
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Patience = ResponseTimeout.FromSeconds(2);
 
     public static IEnumerable<string> Topics(CompletionContext context) => Ask(context, async (session, cancellation) =>
         (await session.Admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(topic => topic.Name));

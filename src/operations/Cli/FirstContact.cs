@@ -1,3 +1,4 @@
+using Milena.Operations;
 using Milena.Wire;
 
 namespace Milena.Cli;
@@ -14,7 +15,7 @@ internal sealed class FirstContact(string server, SecurityOptions security, Task
     /// <summary>
     /// Even a busy broker completes the handshake sooner. A suspended broker never does, although its machine accepts the connection.
     /// </summary>
-    private static readonly TimeSpan MostForGreeting = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MostForGreeting = ResponseTimeout.FromSeconds(10);
 
     private readonly int _addresses = server.Split(',', StringSplitOptions.RemoveEmptyEntries).Length;
     private readonly TcpCarrier _inner = new(security);

@@ -9,7 +9,7 @@ namespace Milena.Operations.Mirrors;
 public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClient own, TimeProvider time, ILogger log) : IAsyncDisposable
 {
     /// <summary>Shorter than a request's default timeout, so that the operator who starts a mirror hears the reason.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan Patience = ResponseTimeout.FromSeconds(15);
 
     private readonly Lock _gate = new();
     private MilenaClient? _source;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Milena.Cli.Services;
+using Milena.Operations;
 using Milena.Operations.Records;
 using Milena.Schemas.Serdes;
 
@@ -39,7 +40,7 @@ internal static class RecordOptions
             {
                 // Fail fast, because a user is waiting. Records without a schema are shown without the registry.
                 Retries = 0,
-                RequestTimeout = TimeSpan.FromSeconds(5),
+                RequestTimeout = ResponseTimeout.FromSeconds(5),
                 BasicAuth = login.BasicAuth,
                 // A user in the address wins over the settings, as for other commands.
                 BearerToken = login.BasicAuth is null && !urls.Contains('@') ? login.BearerToken : null,

@@ -23,7 +23,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     private static readonly string[] Needed = ["min.insync.replicas", "cleanup.policy", "remote.storage.enable"];
 
     /// <summary>How long one broker, or the quorum, may take before it counts as silent.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Patience = ResponseTimeout.FromSeconds(10);
 
     /// <summary>The most groups whose unread records are read in one look, to learn their age.</summary>
     private const int MostAged = 200;

@@ -12,7 +12,7 @@ namespace Milena.Operations.Diagnostics;
 /// <param name="handler">Sends the requests to both. The caller disposes it.</param>
 public sealed class WorkReader(Func<Uri?> connect, Func<Uri?> sql, Func<HttpMessageHandler> handler)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Patience = ResponseTimeout.FromSeconds(5);
 
     public bool HasConnect => connect() is not null;
 

@@ -17,7 +17,7 @@ internal static class UnreadRecords
     private const int MostPartitionsOfEach = 8;
 
     /// <summary>A page does not wait longer for a leader that does not answer.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Patience = ResponseTimeout.FromSeconds(3);
 
     /// <summary>How often to check whether the reader has reached the end: only transaction markers may be left, which it never receives.</summary>
     private static readonly TimeSpan LookForEnd = TimeSpan.FromMilliseconds(100);

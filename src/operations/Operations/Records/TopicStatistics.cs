@@ -36,7 +36,7 @@ public sealed record TopicStatistics(
     private const int MostBytes = 64 << 20;
     private const int MostKeys = 10;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Patience = ResponseTimeout.FromSeconds(10);
 
     /// <summary>Looks at up to 10,000 records or 64 MiB, and reads for at most 10 seconds.</summary>
     /// <exception cref="Client.ClientException">There is no such topic, or the cluster does not answer.</exception>

@@ -1,4 +1,5 @@
 using Milena.Client.Sql;
+using Milena.Operations;
 using Milena.Operations.Diagnostics;
 using Milena.Operations.Services;
 using Milena.Operations.Sql;
@@ -14,7 +15,7 @@ namespace Milena.WebConsole.Components.Pages.Groups;
 internal sealed record Owners(IReadOnlyDictionary<string, GroupOwner> ByGroup, string? Problem = null)
 {
     /// <summary>Groups are shown even while these services do not answer.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Patience = ResponseTimeout.FromSeconds(3);
 
     public static Owners None { get; } = new(new Dictionary<string, GroupOwner>());
 

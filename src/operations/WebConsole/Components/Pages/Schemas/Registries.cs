@@ -1,3 +1,4 @@
+using Milena.Operations;
 using Milena.Operations.Schemas;
 using Milena.Schemas.Serdes;
 using Milena.WebConsole.Hosting;
@@ -18,7 +19,7 @@ internal static class Registries
         cluster.Ways.Registry is { } address
             ? new SchemaRegistryClient(
                 address.AbsoluteUri,
-                new SchemaRegistryOptions { Retries = 0, RequestTimeout = TimeSpan.FromSeconds(5), Handler = cluster.Ways.Handler })
+                new SchemaRegistryOptions { Retries = 0, RequestTimeout = ResponseTimeout.FromSeconds(5), Handler = cluster.Ways.Handler })
             : null;
 
     /// <summary>Where a subject has its page. Its name may hold any character.</summary>
