@@ -19,7 +19,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     private static readonly TimeSpan LeastForSealing = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a forced switch waits for a sign of the source, and then for the copiers.</summary>
-    private static readonly (TimeSpan Source, TimeSpan Copiers) ForcedLimits = (TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(10));
+    private static readonly (TimeSpan Source, TimeSpan Copiers) ForcedLimits = (TimeSpan.FromSeconds(2), ResponseTimeout.FromSeconds(10));
 
     public async Task RunAsync(CancellationToken stopping)
     {
@@ -78,7 +78,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
                 var moved = ends.MovedSince(last ?? ends);
                 (last, stillSince) = (ends, last is null || moved.Count > 0 ? link.Time.GetTimestamp() : stillSince);
                 // The last records of writers that were just stopped may still arrive. Only lasting movement means writers.
-                if (moved.Count > 0 && link.Time.GetElapsedTime(movingSince ??= stillSince) >= quiet)
+                if (moved.Count > 0 && link.Time.GetElapsedTime(movingSince ??= stillSince, stillSince) >= quiet)
                 {
                     throw new MirrorRefusedException(Writers(moved));
                 }
