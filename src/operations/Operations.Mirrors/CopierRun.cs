@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Model;
 
 namespace Milena.Operations.Mirrors;
 
@@ -6,6 +7,10 @@ namespace Milena.Operations.Mirrors;
 internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDisposable
 {
     private readonly SemaphoreSlim _turn = new(1);
+    private readonly ChangeSignal _requested = new();
+    private readonly ChangeSignal _completed = new();
+    private long _roundsBegun;
+    private long _lastCompleted;
     private volatile Outcome _last = new(null, null, []);
     private volatile TaskCompletionSource _interrupted = new();
 
@@ -29,22 +34,51 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
         {
             var changed = link.Host.Changed;
             await _turn.WaitAsync(stopping);
+            var requested = _requested.Next();
+            var number = Interlocked.Increment(ref _roundsBegun);
+            var before = _last;
+            MirrorContext? context;
             TimeSpan? took;
             try
             {
                 // Read within the turn: a round that began after a switch must not see the state before it.
-                took = link.FindContext() is { Stored.IsPaused: false } context ? await CopyAsync(context, stopping) : null;
+                context = link.FindContext();
+                took = context is { Stored.IsPaused: false } ? await CopyAsync(context, stopping) : null;
             }
             finally
             {
                 _turn.Release();
             }
 
+            if (context is { Stored.IsPaused: true } || _last.At != before.At)
+            {
+                Volatile.Write(ref _lastCompleted, number);
+                _completed.Notify();
+            }
+
             // A large source gets at least as much rest as work.
             var pause = copier.Interval;
-            await (took is { } time
-                ? Task.Delay(time > pause && pause > TimeSpan.Zero ? time : pause, link.Time, stopping)
-                : changed.WaitAsync(stopping));
+            var rest = took is { } time
+                ? requested.WaitAsync(time > pause && pause > TimeSpan.Zero ? time : pause, link.Time, stopping)
+                : Task.WhenAny(changed, requested).WaitAsync(stopping);
+            await rest.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            stopping.ThrowIfCancellationRequested();
+        }
+    }
+
+    /// <summary>Completes when a round that began after this call has succeeded, or has found the mirror paused.</summary>
+    /// <param name="skipPause">Ends the pause before that round.</param>
+    public async Task WhenRoundCompletesAsync(bool skipPause)
+    {
+        var begun = Volatile.Read(ref _roundsBegun);
+        if (skipPause)
+        {
+            _requested.Notify();
+        }
+
+        while (_completed.Next() is var completed && Volatile.Read(ref _lastCompleted) <= begun)
+        {
+            await completed;
         }
     }
 

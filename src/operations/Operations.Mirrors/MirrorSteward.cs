@@ -27,6 +27,12 @@ public sealed class MirrorSteward : IAsyncDisposable
 
     public IEnumerable<MirrorRound> Rounds => _runs.Select(run => run.Round);
 
+    /// <inheritdoc cref="CopierRun.WhenRoundCompletesAsync"/>
+    /// <param name="kind">The <see cref="IMirrorCopier.Kind"/>; null for all copiers.</param>
+    /// <remarks>The task stays incomplete if the steward is disposed first.</remarks>
+    internal Task WhenRoundCompletesAsync(string? kind, bool skipPause) =>
+        Task.WhenAll(_runs.Where(run => kind is null || run.Copier.Kind == kind).Select(run => run.WhenRoundCompletesAsync(skipPause)));
+
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();

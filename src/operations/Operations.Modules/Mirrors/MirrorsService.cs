@@ -36,6 +36,7 @@ internal sealed class MirrorsService(
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<string, MirrorLink> _links = new();
     private readonly ConcurrentDictionary<string, MirrorSteward> _stewards = new();
+    private readonly ChangeSignal _stewardsChanged = new();
     private MirrorsImage _known = MirrorsImage.Empty;
     private Task? _running;
 
@@ -44,6 +45,24 @@ internal sealed class MirrorsService(
     /// <summary>A mirror as it is now, with clients of both clusters, on any node.</summary>
     /// <returns>Null if there is no such mirror, and for a moment after its settings have changed.</returns>
     public MirrorContext? FindContext(string mirror) => _links.GetValueOrDefault(mirror)?.FindContext();
+
+    /// <summary>
+    /// Completes when a round with the mirror's present settings, which began on this node after this call, has succeeded or found the mirror paused.
+    /// </summary>
+    /// <param name="kind">The <see cref="IMirrorCopier.Kind"/>; null for a round of each copier.</param>
+    /// <param name="skipPause">Ends the pause before that round.</param>
+    public async Task WhenRoundCompletesAsync(string mirror, string? kind, bool skipPause)
+    {
+        while (true)
+        {
+            var changed = _stewardsChanged.Next();
+            var round = _stewards.GetValueOrDefault(mirror)?.WhenRoundCompletesAsync(kind, skipPause) ?? changed;
+            if (await Task.WhenAny(round, changed) != changed)
+            {
+                return;
+            }
+        }
+    }
 
     public async Task<bool> TryRefreshAsync(string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions) =>
         FindContext(mirror) is { } context && await _offsets.TryAsync(context, group, isShare, partitions);
@@ -132,6 +151,7 @@ internal sealed class MirrorsService(
                 if (isLeader && !_stewards.ContainsKey(mirror.Name))
                 {
                     _stewards[mirror.Name] = new MirrorSteward(link, more());
+                    _stewardsChanged.Notify();
                 }
             }
 
