@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Http;
+using Milena.Operations.Clusters;
 using Milena.Security;
 using Milena.WebConsole.Hosting;
 
@@ -19,6 +20,9 @@ public sealed class ConsoleServer : IAsyncDisposable
 
     /// <inheritdoc cref="HttpHost.Routes"/>
     public IEnumerable<string> Routes => _host.Routes;
+
+    /// <summary>The surveys that all pages share; null where each user has their own.</summary>
+    internal ClusterHistory? History => _cluster.Common?.History;
 
     /// <summary>Binds the address. Until <see cref="Open"/> is called, pages say that the node is starting.</summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>

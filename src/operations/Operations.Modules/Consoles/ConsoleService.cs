@@ -23,6 +23,8 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
 
     public ServicePort Port => ConsoleModule.Port;
 
+    public ConsoleServer? Server => _server;
+
     public Uri? Address => _server?.Address;
 
     public IEnumerable<string> Routes => _server?.Routes ?? [];

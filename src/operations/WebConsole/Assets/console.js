@@ -37,6 +37,9 @@ window.milena = {
     },
 };
 
+// What loads late above a row of tabs moves them. A tab that is pressed at that moment still gets the click.
+addEventListener('pointerdown', ({ target, pointerId }) => target.closest?.('[role=tab]')?.setPointerCapture(pointerId));
+
 // Other tabs have connections that are logged in already, so they leave too.
 const logouts = new BroadcastChannel('milena-logout');
 const leave = logouts.onmessage = () => {
