@@ -23,9 +23,8 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         there.Append(Keyed("a", "1"));
         there.Append(Keyed("b", "1"));
         await clusters.StartAsync(Name, Name);
-        await clusters.InStepAsync(Name);
-        await Own.PauseMirrorAsync(Name);
-        await clusters.UntilAsync(Name, status => status.Description.IsPaused);
+        await clusters.WhenCaughtUpAsync(Name);
+        await clusters.PauseAsync(Name);
 
         there.Append(Keyed("a", null));
         await Source.Admin.AlterConfigsAsync(
@@ -33,9 +32,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         UntilRemoved(there, offset: 2);
         await Own.ResumeMirrorAsync(Name);
 
-        var status = await clusters.UntilAsync(
-            Name, one => one.Description.Topics[0].Partitions is [{ EndOffset: > 2 } or { Error: not null }]);
-        Assert.Contains("lacks keys that have a value here", status.Description.Topics[0].Partitions[0].Error, StringComparison.Ordinal);
+        await clusters.WhenStoppedAsync(Name, "lacks keys that have a value here");
         await Own.StopMirrorAsync(Name, deleteTopics: true);
     }
 
@@ -59,7 +56,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         await using var open = await producer.BeginTransactionAsync();
         await producer.SendAsync(Name, "committed there", "1", Serdes.For<string>(), Serdes.For<string>());
         await clusters.StartAsync(Name, Name);
-        await clusters.InStepAsync(Name);
+        await clusters.WhenCaughtUpAsync(Name);
         await Own.SwitchMirrorAsync(Name, [Name], now: true, Wait.Timeout);
 
         there.Append(Keyed("z", "1"));

@@ -34,7 +34,7 @@ public sealed class CutoverTests(TwoClusters clusters)
         await Own.Admin.BeginMirrorSwitchAsync("together", topics, now: false, Wait.Timeout);
         await Own.Admin.ChangeMirrorAsync("together", new Dictionary<string, string?> { ["topics.exclude"] = "none" });
         await transaction.CommitAsync();
-        var status = await clusters.UntilAsync("together", one => one.Topics.All(topic => topic.State == MirrorState.Switched));
+        var status = await clusters.Own.WhenStoredAsync("together", one => one.Topics.All(topic => topic.State == MirrorState.Switched));
         Assert.Equal([1, 2], status.Topics.Select(topic => topic.Description.SwitchOffsets.Single()));
         Assert.Equal(2, (await Own.SendAsync(topics[1], "key", "here")).Offset);
 
@@ -62,7 +62,7 @@ public sealed class CutoverTests(TwoClusters clusters)
         Assert.Contains("The source still has writers on written.", refusal.Message, StringComparison.Ordinal);
 
         await transaction.CommitAsync();
-        await clusters.InStepAsync("written");
+        await clusters.WhenCaughtUpAsync("written");
         await Own.Admin.StopMirrorAsync("written", deleteTopics: true);
     }
 
@@ -82,12 +82,12 @@ public sealed class CutoverTests(TwoClusters clusters)
         });
         await source.Client.SendAsync("lost", "key", "value", timestamp: noon);
         await own.Client.Admin.StartMirrorAsync("lost", TwoClusters.SettingsOf(source, "lost"));
-        await TwoClusters.UntilAsync(own, "lost", one => one.Topics is [{ Description.Partitions: [{ EndOffset: 1 }] }]);
+        await own.WhenCopiedAsync("lost", end: 1);
         await source.KillAsync();
         await own.KillAsync();
         await own.RestartAsync();
 
-        var status = await TwoClusters.UntilAsync(own, "lost", one => one.Topics is [{ Description.Partitions: [{ EndOffset: 1 }] }]);
+        var status = await own.UntilAsync("lost", one => one.Topics is [{ Description.Partitions: [{ EndOffset: 1 }] }]);
         Assert.True(status is { Verdict: >= MirrorVerdict.Unknown, Topics: [{ RecordsBehind: null, TimeBehind: null }] }, status.Summary);
         var gap = Assert.Single(await own.Client.Admin.FindMirrorGapsAsync(status.Description.Topics));
         Assert.Equal((1, null, noon), (gap.EndOffset, gap.Missing, gap.Since));

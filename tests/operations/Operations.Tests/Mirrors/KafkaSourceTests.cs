@@ -41,9 +41,9 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
         }
 
         // The last marker is written after the commit has returned.
-        await UntilEndAsync(104);
+        await clusters.Own.WhenCopiedAsync(Topic, 104);
         var last = there.Append(Batches.Plain(records: 20, valueBytes: 100, time));
-        await UntilEndAsync(124);
+        await clusters.Own.WhenCopiedAsync(Topic, 124);
         Assert.Equal(there.Digest(5), here.Digest(5));
         Assert.Equal(there.Transactions(5), here.Transactions(5));
         Assert.Contains(
@@ -54,8 +54,7 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
             StringComparison.Ordinal);
 
         // Kafka removes the batch with which the log here ends, and leaves gaps after it.
-        await Own.PauseMirrorAsync(Topic);
-        await clusters.UntilAsync(Topic, status => status.Description.IsPaused);
+        await clusters.PauseAsync(Topic);
         await source.Admin.AlterConfigsAsync(
             ConfigResource.Topic(Topic),
             [ConfigChange.Set("cleanup.policy", "compact"), ConfigChange.Set("segment.ms", "1"), ConfigChange.Set("min.cleanable.dirty.ratio", "0")]);
@@ -68,12 +67,9 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
             },
             () => "Kafka has compacted the topic");
         await Own.ResumeMirrorAsync(Topic);
-        await UntilEndAsync(end);
+        await clusters.Own.WhenCopiedAsync(Topic, end);
         await Own.SwitchMirrorAsync(Topic, [Topic], now: false, Wait.Timeout);
         Assert.Equal(end, here.Append(Batches.Plain(timestampMs: time)));
         await Own.StopMirrorAsync(Topic);
     }
-
-    private Task<MirrorStatus> UntilEndAsync(long end) =>
-        clusters.UntilAsync(Topic, status => status.Description.Topics is [{ Partitions: [var partition] }] && partition.EndOffset == end);
 }

@@ -33,9 +33,12 @@ public sealed class MirroredAccessTests
         await CommitAsync(source, 5);
         await own.StartMirrorAsync(
             "old", TwoClusters.SettingsOf(sourceBroker, "orders", [("access", "true"), ("groups", "*"), .. Login("admin", "source-secret")]));
-        await Wait.UntilAsync(async () => (await own.DescribeScramUsersAsync()).Count == 3 && (await own.ListGroupOffsetsAsync("app")).Count == 1);
+        await ownBroker.WhenReportedAsync("old", RoundKinds.Topics, report => report.Topics.Count == 1);
+
         // A round that meets the topic while it is created takes it for this cluster's own, and leaves its rules to the next.
-        await Wait.UntilAsync(async () => (await own.DescribeAclsAsync()).Count >= 3);
+        await ownBroker.RunRoundAsync("old");
+        Assert.Equal(3, (await own.DescribeScramUsersAsync()).Count);
+        Assert.Single(await own.ListGroupOffsetsAsync("app"));
         Assert.Equal([Reads, both, revoked], [.. (await own.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
 
         await own.DeleteRuleAsync(revoked);
@@ -51,8 +54,8 @@ public sealed class MirroredAccessTests
         await source.DeleteUserAsync("eve");
         await ownBroker.RestartAsync();
 
-        var status = await TwoClusters.UntilAsync(
-            ownBroker, "old", status => status.Rounds.Count(round => round is { Kind: "access" or "groups", Age: not null }) == 2);
+        await ownBroker.RunRoundAsync("old");
+        var status = await ownBroker.StatusAsync("old");
         Assert.Equal([added, both], [.. (await own.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
         var quota = Assert.Single(await own.DescribeQuotasAsync());
         Assert.Equal(("bob", 2e6), (quota.Key.User, quota.Value.Single().Value));
@@ -76,17 +79,17 @@ public sealed class MirroredAccessTests
         await source.DeleteRuleAsync(added);
         await own.ReturnMirrorTopicsAsync("old", ["orders"], finish: false);
         (await source.CreateAclsAsync([last])).ThrowIfFailed();
-        await Wait.UntilAsync(async () => (await own.DescribeAclsAsync()).Contains(last));
+        await ownBroker.RunRoundAsync("old", MirrorEvents.Access);
         Assert.Equal(new HashSet<AclRule> { added, both, last }, (await own.DescribeAclsAsync()).ToHashSet());
 
         // A login that may change users, and is no broker, is not told their keys.
         (await source.CreateAclsAsync([new(AclResourceType.Topic, "*", "User:ann", AclOperation.All)])).ThrowIfFailed();
         await own.ChangeMirrorAsync("old", Login("ann", "second").ToDictionary(one => one.Name, string? (one) => one.Value));
-        // Ann may not read quotas. Until a round says so, one with the administrator's login could still copy a new user.
-        await TwoClusters.UntilAsync(ownBroker, "old", status => status.Rounds.SelectMany(round => round.Notes).Any(
+        // Ann may not read quotas. Until a round has run with her login, one with the administrator's could still copy a new user.
+        await ownBroker.WhenReportedAsync("old", MirrorEvents.Access, status => status.Rounds.SelectMany(round => round.Notes).Any(
             note => note is { Subject: "quotas", IsWarning: true }));
         await source.SetScramPasswordAsync("joe", "first", iterations: 4096);
-        await TwoClusters.UntilAsync(ownBroker, "old", status => status.Rounds.SelectMany(round => round.Notes).Any(
+        await ownBroker.WhenReportedAsync("old", MirrorEvents.Access, status => status.Rounds.SelectMany(round => round.Notes).Any(
             note => note is { Subject: "user joe", IsWarning: true } && note.Text.Contains("ClusterAction", StringComparison.Ordinal)));
 
         static Task LimitAsync(AdminClient admin, string user, double? rate) =>

@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Mirrors;
+using Milena.Protocol;
 using Milena.Support;
 using Milena.Testing;
 using Milena.Wire;
@@ -15,7 +16,6 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 
     private readonly CancellationToken _timeout = Wait.Token();
     private string? _mirror;
-    private int _rounds;
 
     private MilenaClient Source => clusters.Source.Client;
 
@@ -31,22 +31,22 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         var name = await StartAsync("g-follows");
         await CommitAsync(Source, name, name, new(7, "seventh", LeaderEpoch: 3));
         await CommitAsync(Source, "g-not-chosen", name, new(7));
-        await UntilAsync(Own, name, new(7, "seventh"));
+        await WhenCopiedAsync(Own, name, new(7, "seventh"));
         await CommitAsync(Source, name, name, new(2));
-        await UntilAsync(Own, name, new(2));
+        await WhenCopiedAsync(Own, name, new(2));
         Assert.Empty(await Own.Admin.ListGroupOffsetsAsync("g-not-chosen"));
 
         await CommitAsync(Own, name, name, new(1, "reset here"));
-        await RoundAsync(name);
+        await clusters.Own.RunRoundAsync(name);
         Assert.Equal(new(1, "reset here"), await OffsetAsync(Own, name, name));
 
         await CommitAsync(Own, name, name, new(8));
         await CommitAsync(Source, name, name, new(4));
-        await clusters.UntilAsync(name, status => HasWarning(status, "both clusters"));
+        await clusters.Own.WhenReportedAsync(name, MirrorEvents.Groups, status => HasWarning(status, "both clusters"));
         Assert.Equal(new(8), await OffsetAsync(Own, name, name));
 
         await CommitAsync(Source, name, name, new(9));
-        await UntilAsync(Own, name, new(9));
+        await WhenCopiedAsync(Own, name, new(9));
     }
 
     [Fact]
@@ -54,15 +54,16 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
     {
         var name = await StartAsync("g-hurries");
         await Own.Admin.CreateTopicAsync("g-other", partitions: 1);
-        await Own.Admin.PauseMirrorAsync(name);
+        await clusters.PauseAsync(name);
         await SendAsync(Source, name, 5);
         await using var consumer = Own.CreateConsumer<string, string>(["g-other"], name, Members);
         var first = consumer.NextAsync(_timeout).AsTask();
-        await Wait.UntilAsync(() => Task.FromResult(consumer.Assignment.Count == 1));
+        await Wait.WhenAsync(
+            clusters.Own.NextChangeAsync, async () => (await Own.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (name, "Stable")));
 
         await CommitAsync(Source, name, name, new(13));
         consumer.Subscribe(["g-other", name]);
-        await UntilAsync(Own, name, new(13));
+        await Wait.WhenAsync(clusters.Own.NextChangeAsync, () => OffsetAsync(Own, name, name), offset => offset == new CommittedOffset(13));
         await Own.Admin.ResumeMirrorAsync(name);
         Assert.Equal(13, (await first).Offset);
     }
@@ -76,13 +77,13 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await using var there = Source.CreateConsumer<string, string>([name], name, options);
         await using var here = Own.CreateConsumer<string, string>([name], name, options);
         var next = Task.WhenAll(there.NextAsync(_timeout).AsTask(), here.NextAsync(_timeout).AsTask());
-        await clusters.UntilAsync(name, status => HasWarning(status, "both clusters"));
+        await clusters.Own.WhenReportedAsync(name, MirrorEvents.Groups, status => HasWarning(status, "both clusters"));
 
         await SendAsync(Source, name, 3);
         await next;
         await here.CommitAsync(At(name, new(11)));
         await there.CommitAsync(At(name, new(13)));
-        await RoundAsync(name);
+        await clusters.Own.RunRoundAsync(name);
         Assert.Equal(11, (await OffsetAsync(Own, name, name)).Offset);
     }
 
@@ -91,8 +92,8 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
     {
         var name = await StartAsync("g-anew");
         await CommitAsync(Source, name, name, new(7));
-        await UntilAsync(Own, name, new(7));
-        await Own.Admin.PauseMirrorAsync(name);
+        await WhenCopiedAsync(Own, name, new(7));
+        await clusters.PauseAsync(name);
         await Source.Admin.DeleteTopicAsync(name);
         await Source.Admin.CreateTopicAsync(name, partitions: 1);
         await CommitAsync(Source, name, name, new(1));
@@ -105,12 +106,15 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
     {
         var name = await StartAsync("g-pending");
         await CommitAsync(Source, name, name, new(2));
-        await using var producer = Source.CreateProducer(new ProducerOptions { TransactionalId = name });
+        await using var producer = Source.CreateProducer(new() { TransactionalId = name, TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var transaction = await producer.BeginTransactionAsync();
         await transaction.AddOffsetsAsync(new ConsumerGroupMetadata(name, -1, "", null), At(name, new(6)));
-        await using var consumer = Own.CreateConsumer<string, string>(name);
+        Recorded<ApiKey> requests = [];
+        await using var client = MilenaClient.Connect(new WatchedCarrier { Asking = (key, _) => requests.Add(key) }, clusters.Own.BootstrapServers);
+        await using var consumer = client.CreateConsumer<string, string>(name);
         var asked = consumer.CommittedAsync([new(name, 0)], _timeout);
-        await RoundAsync(name);
+        await requests.WhenAsync(keys => keys.Count(key => key == ApiKey.OffsetFetch) >= 2);
+        await clusters.Own.RunRoundAsync(name);
         Assert.False(asked.IsCompleted);
         await transaction.CommitAsync();
         Assert.Equal(6, Assert.Single(await asked).Value.Offset);
@@ -126,18 +130,18 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 
         await SendAsync(Own, name, 5);
         await CommitAsync(Source, name, name, new(12));
-        await UntilAsync(Own, name, new(10));
+        await WhenCopiedAsync(Own, name, new(10));
         await CommitAsync(Source, name, name, new(10));
-        await RoundAsync(name);
+        await clusters.Own.RunRoundAsync(name);
         await CommitAsync(Own, name, name, new(14, "here"));
-        await RoundAsync(name);
+        await clusters.Own.RunRoundAsync(name);
         Assert.Equal(new(10), await OffsetAsync(Source, name, name));
 
         await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: false);
-        await UntilAsync(Source, name, new(14, "here"));
+        await WhenCopiedAsync(Source, name, new(14, "here"));
         await CommitAsync(Own, name, name, new(15));
         await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: true);
-        await clusters.UntilAsync(name, status => status.Topics[0].State == MirrorState.Following);
+        await clusters.Own.WhenStoredAsync(name, status => status.Topics[0].State == MirrorState.Following);
         Assert.Equal(new(15), await OffsetAsync(Source, name, name));
     }
 
@@ -146,9 +150,9 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
     {
         var name = await StartAsync("g-forced");
         await CommitAsync(Source, name, name, new(25));
-        await UntilAsync(Own, name, new(25));
+        await WhenCopiedAsync(Own, name, new(25));
         await CommitAsync(Source, $"{name}-here", name, new(5));
-        await UntilAsync(Own, name, new(5), $"{name}-here");
+        await WhenCopiedAsync(Own, name, new(5), $"{name}-here");
         await CommitAsync(Own, $"{name}-here", name, new(30));
         await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
         Assert.Equal((new(10), new(10)), (await OffsetAsync(Own, name, name), await OffsetAsync(Own, $"{name}-here", name)));
@@ -169,7 +173,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 
         await CommitAsync(Own, $"{name}-here", name, new(16));
         await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: false);
-        await RoundAsync(name);
+        await clusters.Own.RunRoundAsync(name);
         Assert.Equal((10, 4), ((await OffsetAsync(Own, name, name)).Offset, (await OffsetAsync(Source, $"{name}-here", name)).Offset));
         await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
     }
@@ -181,9 +185,9 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await clusters.SwitchAsync(name, name);
         await SendAsync(Own, name, 5);
         await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: false);
-        await Wait.UntilAsync(async () => (await Source.Admin.ListOffsetsAsync(name, OffsetSpec.Latest))[0].Offset == 15);
+        await clusters.Source.WhenCopiedAsync(name, end: 15);
         await CommitAsync(Source, name, name, new(13));
-        await UntilAsync(Own, name, new(13));
+        await WhenCopiedAsync(Own, name, new(13));
         await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
     }
 
@@ -193,10 +197,11 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         var name = await StartAsync("g-shares");
         await Source.Admin.AlterConfigAsync(ConfigResource.Group(name), "share.isolation.level", "read_committed");
         await StartAtAsync(Source, 3);
-        await Wait.UntilAsync(async () => await StartOffsetAsync() == 3
-            && (await Own.Admin.DescribeConfigsAsync(ConfigResource.Group(name)))["share.isolation.level"].Value == "read_committed");
+        await clusters.Own.RunRoundAsync(name);
+        Assert.Equal("read_committed", (await Own.Admin.DescribeConfigsAsync(ConfigResource.Group(name)))["share.isolation.level"].Value);
+        await clusters.Own.WhenRoundsYieldAsync(name, MirrorEvents.Groups, StartOffsetAsync, start => start == 3);
 
-        await Own.Admin.PauseMirrorAsync(name);
+        await clusters.PauseAsync(name);
         await StartAtAsync(Source, 6);
         await using (var consumer = Own.CreateShareConsumer<string, string>([name], name))
         {
@@ -205,7 +210,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         }
 
         await Own.Admin.ResumeMirrorAsync(name);
-        await RoundAsync(name);
+        await clusters.Own.RunRoundAsync(name);
         Assert.Equal(10, await StartOffsetAsync());
 
         async Task StartAtAsync(MilenaClient cluster, long offset) =>
@@ -222,10 +227,10 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await SendAsync(source.Client, Name, 3);
         await CommitAsync(source.Client, Name, Name, new(2));
         await Own.Admin.StartMirrorAsync(Name, TwoClusters.SettingsOf(source, Name, ("groups", $"{Name}.*"), ("groups.wait.ms", "1")));
-        await UntilAsync(Own, Name, new(2));
-        await Wait.UntilAsync(async () => (await Own.Admin.ListOffsetsAsync(Name, OffsetSpec.Latest))[0].Offset == 3);
+        await WhenCopiedAsync(Own, Name, new(2));
+        await clusters.Own.WhenCopiedAsync(Name, end: 3);
         await CommitAsync(source.Client, $"{Name}-ahead", Name, new(9));
-        await UntilAsync(Own, Name, new(9), $"{Name}-ahead");
+        await WhenCopiedAsync(Own, Name, new(9), $"{Name}-ahead");
         await source.KillAsync();
         await using var consumer = Own.CreateConsumer<string, string>(Name);
         Assert.Equal(2, Assert.Single(await consumer.CommittedAsync([new(Name, 0)], _timeout)).Value.Offset);
@@ -253,8 +258,9 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         }
     }
 
-    private static Task UntilAsync(MilenaClient cluster, string name, CommittedOffset expected, string? group = null) =>
-        Wait.UntilAsync(() => OffsetAsync(cluster, group ?? name, name), found => found == expected, found => $"{expected}, not {found}");
+    private Task<CommittedOffset> WhenCopiedAsync(MilenaClient cluster, string name, CommittedOffset expected, string? group = null) =>
+        clusters.Own.WhenRoundsYieldAsync(
+            name, MirrorEvents.Groups, () => OffsetAsync(cluster, group ?? name, name), found => found == expected, expected: $"{expected}");
 
     private async Task<string> StartAsync(string name)
     {
@@ -262,18 +268,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await SendAsync(Source, name, 10);
         await clusters.StartAsync(name, name, ("groups", $"{name}.*"));
         _mirror = name;
-        await clusters.InStepAsync(name);
+        await clusters.WhenCaughtUpAsync(name);
         return name;
-    }
-
-    /// <summary>Waits for a whole round that began after the call: of two that copy a commit each, the second did.</summary>
-    private async Task RoundAsync(string name)
-    {
-        for (var i = 0; i < 2; i++)
-        {
-            var offset = new CommittedOffset(1, $"round {++_rounds}");
-            await CommitAsync(Source, $"{name}-clock", name, offset);
-            await UntilAsync(Own, name, offset, $"{name}-clock");
-        }
     }
 }

@@ -34,17 +34,17 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         there.Append(Batches.Plain(valueBytes: 5 << 20, timestampMs: Now));
         await Source.AlterConfigsAsync(ConfigResource.Topic("bytes"), [ConfigChange.Set("max.message.bytes", "100000")]);
         await clusters.StartAsync("bytes", "bytes");
-        await using var producer = clusters.Source.Client.CreateProducer(new ProducerOptions { TransactionalId = "bytes" });
+        await using var producer = CreateProducer("bytes");
         await (await BeginAsync(producer, "bytes")).AbortAsync();
         await (await BeginAsync(producer, "bytes")).CommitAsync();
         await using var open = await BeginAsync(producer, "bytes");
-        await clusters.InStepAsync("bytes");
+        await clusters.WhenCaughtUpAsync("bytes");
 
         Assert.Equal(there.Digest(15), here.Digest(15));
         Assert.Equal("stable to 125, aborted from 121", here.Transactions(120));
-        await UntilStartAsync("bytes", 15);
+        await clusters.Own.WhenLeaderHasAsync("bytes", leader => leader.StartOffset == 15);
         await Source.DeleteRecordsAsync(new TopicPartition("bytes", 0), 100);
-        await UntilStartAsync("bytes", 100);
+        await clusters.Own.WhenLeaderHasAsync("bytes", leader => leader.StartOffset == 100);
         await Own.StopMirrorAsync("bytes", deleteTopics: true);
     }
 
@@ -54,7 +54,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         var (there, here) = await CreateAsync("closed");
         there.Append(Batches.Plain(timestampMs: Now));
         await clusters.StartAsync("closed", "closed");
-        await clusters.InStepAsync("closed");
+        await clusters.WhenCaughtUpAsync("closed");
 
         var refusal = await Assert.ThrowsAsync<ClientException>(() => clusters.Own.Client.SendAsync("closed", "k", "v").AsTask());
         Assert.Equal(ErrorCode.PolicyViolation, refusal.Code);
@@ -77,10 +77,10 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     public async Task Only_a_forced_switch_ends_a_transaction_of_the_source()
     {
         var (_, here) = await CreateAsync("forced");
-        await using var producer = clusters.Source.Client.CreateProducer(new ProducerOptions { TransactionalId = "forced" });
+        await using var producer = CreateProducer("forced");
         await using var open = await BeginAsync(producer, "forced");
         await clusters.StartAsync("forced", "forced");
-        await clusters.InStepAsync("forced");
+        await clusters.WhenCaughtUpAsync("forced");
 
         var partition = new TopicPartition("forced", 0);
         var foreign = Assert.Single((await Own.DescribeProducersAsync([partition]))[partition]);
@@ -101,8 +101,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         passed.Append(Batches.Plain(timestampMs: Now));
         other.Append(Batches.Plain(timestampMs: Now));
         await clusters.StartAsync("passed", "passed-.*");
-        await clusters.InStepAsync("passed");
-        await PauseAsync("passed");
+        await clusters.WhenCaughtUpAsync("passed");
+        await clusters.PauseAsync("passed");
         for (var i = 0; i < 2; i++)
         {
             passed.Append(Batches.Plain(records: 3, timestampMs: Now));
@@ -114,8 +114,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await Source.DeleteRecordsAsync(new TopicPartition("passed-b", 0), 2);
         await Own.ResumeMirrorAsync("passed");
 
-        await UntilErrorAsync("passed", "deleted the offsets 1 to 3 before they were copied");
-        await clusters.UntilAsync("passed", status => status.Description.Topics[1].Partitions is [{ EndOffset: 7 }]);
+        await clusters.WhenStoppedAsync("passed", "deleted the offsets 1 to 3 before they were copied");
+        await clusters.Own.WhenCopiedAsync("passed-b", end: 7);
         Assert.Equal(other.Digest(2), otherHere.Digest(2));
         await Own.StopMirrorAsync("passed", deleteTopics: true);
     }
@@ -130,11 +130,11 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         there.Append(Keyed(("a", "1")));
         there.Append(Keyed(("a", "2")));
         await clusters.StartAsync(name, name, ("bootstrap.servers", old.Address));
-        await clusters.InStepAsync(name);
+        await clusters.WhenCaughtUpAsync(name);
         Assert.Equal(Guid.Empty, (await Own.DescribeMirrorsAsync(name))[0].Topics[0].SourceTopicId);
         var first = there.Digest();
 
-        await PauseAsync(name);
+        await clusters.PauseAsync(name);
         await Source.DeleteTopicAsync(name);
         await CreateAsync(name);
         for (var i = 0; i < records; i++)
@@ -143,13 +143,13 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         }
 
         await Own.ResumeMirrorAsync(name);
-        await UntilErrorAsync(name, error);
+        await clusters.WhenStoppedAsync(name, error);
         Assert.Equal(first, here.Digest());
 
-        await PauseAsync(name);
+        await clusters.PauseAsync(name);
         old.StandBefore(clusters.Own.BootstrapServers);
         await Own.ResumeMirrorAsync(name);
-        await UntilErrorAsync(name, "The cluster at the source's address has the id");
+        await clusters.Own.UntilAsync(name, status => TwoClusters.HasError(status, "The cluster at the source's address has the id"));
         await Own.StopMirrorAsync(name, deleteTopics: true);
     }
 
@@ -163,10 +163,10 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         }
 
         await clusters.StartAsync("slow", "slow", ("max.bytes.per.second", "10"));
-        await clusters.UntilAsync("slow", status => status.Topics[0].RecordsBehind is > 0 and < 100);
+        await clusters.Own.WhenCopiedAsync("slow", end: 1);
         Assert.InRange(here.Read().Count, 1, 50);
         await Own.ChangeMirrorAsync("slow", new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
-        await clusters.InStepAsync("slow");
+        await clusters.WhenCaughtUpAsync("slow");
         await Own.StopMirrorAsync("slow", deleteTopics: true);
     }
 
@@ -181,7 +181,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         }
 
         await clusters.StartAsync("far", "far", ("bootstrap.servers", link.Address));
-        await clusters.InStepAsync("far");
+        await clusters.WhenCaughtUpAsync("far");
         Assert.Equal(there.Digest(), here.Digest());
         Assert.InRange(link.SentBytes, 0, 8_000_000);
         await Own.StopMirrorAsync("far", deleteTopics: true);
@@ -199,10 +199,9 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
             log.Append(Keyed(("a", "1"), ("b", "1")));
         }
 
-        await Own.StartMirrorAsync("keys", TwoClusters.SettingsOf(source, "keys-.*"));
-        await clusters.UntilAsync(
-            "keys", status => status.Description.Topics is [{ Partitions: [{ EndOffset: 2 }] }, { Partitions: [{ EndOffset: 2 }] }]);
-        await PauseAsync("keys");
+        await clusters.StartAsync("keys", "keys-.*");
+        await clusters.WhenCaughtUpAsync("keys");
+        await clusters.PauseAsync("keys");
         kept.Append(Keyed(("a", "2"), ("a", "3")));
         lost.Append(Keyed(("a", null), ("c", "1")));
         var end = 0L;
@@ -218,8 +217,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
             () => "the source has compacted both topics");
         await Own.ResumeMirrorAsync("keys");
 
-        await UntilErrorAsync("keys", "lacks keys that have a value here, such as that of offset 0");
-        await clusters.UntilAsync("keys", status => status.Description.Topics[0].Partitions is [var partition] && partition.EndOffset == end);
+        await clusters.WhenStoppedAsync("keys", "lacks keys that have a value here, such as that of offset 0");
+        await clusters.Own.WhenCopiedAsync("keys-kept", end);
         Assert.Equal(kept.Digest(2)[0], new WireLog(clusters.Own.BootstrapServers, "keys-kept").Digest(2)[0]);
         await Own.StopMirrorAsync("keys", deleteTopics: true);
     }
@@ -236,8 +235,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         there.Append(first);
         there.Append(Keyed(("z", "1")));
         await clusters.StartAsync(name, name, ("bootstrap.servers", old.Address));
-        await clusters.InStepAsync(name);
-        await PauseAsync(name);
+        await clusters.WhenCaughtUpAsync(name);
+        await clusters.PauseAsync(name);
 
         await Source.DeleteTopicAsync(name);
         await CreateAsync(name, compacted);
@@ -251,7 +250,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
             () => "the source has removed the batch at offset 1");
         await Own.ResumeMirrorAsync(name);
 
-        await (error is null ? clusters.InStepAsync(name) : UntilErrorAsync(name, error));
+        await (error is null ? clusters.WhenCaughtUpAsync(name) : clusters.WhenStoppedAsync(name, error));
         Assert.Equal(error is null, here.Fetch(0).HighWatermark > 2);
         await Own.StopMirrorAsync(name, deleteTopics: true);
     }
@@ -268,11 +267,11 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await Source.DeleteRecordsAsync(new TopicPartition("led", 0), 15);
         there.Append(Batches.Idempotent(Producer, epoch: 0, sequence: 0, timestampMs: Now));
         await admin.StartMirrorAsync("led", TwoClusters.SettingsOf(clusters.Source, "led"));
-        await UntilEndAsync(21);
+        await own.WhenCopiedAsync("led", end: 21);
 
         var first = await KillLeaderAsync();
         there.Append(Batches.Idempotent(Producer, 0, sequence: 1, timestampMs: Now));
-        await UntilEndAsync(22);
+        await own.WhenCopiedAsync("led", end: 22);
         await admin.SwitchMirrorAsync("led", ["led"], now: false, Wait.Timeout);
         Assert.Equal(there.Digest(15), here.Digest(15));
         var batch = Batches.Idempotent(Producer, 0, sequence: 0, timestampMs: Now);
@@ -283,9 +282,6 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await KillLeaderAsync();
         Assert.Equal(22, here.Append(batch));
         Assert.Equal(23, here.Append(Batches.Idempotent(Producer, 0, sequence: 1, timestampMs: Now)));
-
-        Task UntilEndAsync(long end) =>
-            TwoClusters.UntilAsync(own, "led", status => status.Description.Topics is [{ Partitions: [var one] }] && one.EndOffset == end);
 
         async Task<int> KillLeaderAsync()
         {
@@ -323,16 +319,6 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         return (new WireLog(clusters.Source.BootstrapServers, topic), new WireLog(clusters.Own.BootstrapServers, topic));
     }
 
-    private async Task PauseAsync(string mirror)
-    {
-        await Own.PauseMirrorAsync(mirror);
-        await clusters.UntilAsync(mirror, status => status.Description.IsPaused);
-    }
-
-    private Task<MirrorStatus> UntilErrorAsync(string mirror, string error) => clusters.UntilAsync(mirror, status =>
-        status.Description.Topics.SelectMany(topic => topic.Partitions).Any(one => one.Error?.Contains(error, StringComparison.Ordinal) == true));
-
-    private Task UntilStartAsync(string topic, long start) => Wait.UntilAsync(
-        async () => (await Own.ListOffsetsAsync(topic, OffsetSpec.Earliest))[0].Offset == start,
-        () => $"{topic} starts at {start}");
+    private Producer CreateProducer(string transactionalId) =>
+        clusters.Source.Client.CreateProducer(new() { TransactionalId = transactionalId, TransactionTimeout = TimeSpan.FromMinutes(10) });
 }

@@ -1,7 +1,6 @@
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Mirrors;
-using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors;
 
@@ -29,11 +28,12 @@ public sealed class MirroredTopicTests(TwoClusters clusters)
         await Source.CreatePartitionsAsync(topic.Name, 3);
         await Source.AlterConfigsAsync(topic, [ConfigChange.Reset("segment.ms"), ConfigChange.Set("retention.ms", "-1")]);
         await Source.CreateTopicAsync("grown-b", 1);
-        var status = await clusters.UntilAsync(
-            "grown", one => one.Topics is [{ Description.PartitionCount: 3 }, _] && one.Rounds[0].Notes.Count > 0);
+        var status = await clusters.Own.WhenReportedAsync(
+            "grown", RoundKinds.Topics, one => one.Topics is [{ Description.PartitionCount: 3 }, _] && one.Rounds[0].Notes.Count > 0);
         Assert.Equal(["grown-a", "grown-b"], status.Topics.Select(one => one.Name));
         Assert.Contains("min.insync.replicas=2 is not copied", status.Rounds[0].Notes.Single().Text, StringComparison.Ordinal);
-        await Wait.UntilAsync(async () => (settings = await Own.DescribeConfigsAsync(topic))["retention.ms"].Value == "-1", () => "retention.ms");
+        settings = await Own.DescribeConfigsAsync(topic);
+        Assert.Equal("-1", settings["retention.ms"].Value);
         Assert.True(settings["segment.ms"].IsDefault);
 
         Assert.Equal(ErrorCode.InvalidRequest, (await Assert.ThrowsAsync<ClientException>(() => Own.StopMirrorAsync("grown"))).Code);
@@ -65,18 +65,20 @@ public sealed class MirroredTopicTests(TwoClusters clusters)
         await Source.DeleteTopicAsync("again-a");
         var second = await Source.CreateTopicAsync("again-a", 2);
         await Source.CreateTopicAsync("again-b", 1);
-        var status = await clusters.UntilAsync(
-            "again", one => one.Rounds[0].Notes.Count == 2 && one.Topics[0].Problem?.Contains("created again", StringComparison.Ordinal) == true);
+        var status = await clusters.Own.WhenReportedAsync(
+            "again",
+            RoundKinds.Topics,
+            one => one.Rounds[0].Notes.Count == 2 && one.Topics[0].Problem?.Contains("created again", StringComparison.Ordinal) == true);
         Assert.Equal((MirrorVerdict.Failing, null), (status.Verdict, status.Topics.Single().RecordsBehind));
         Assert.Equal((first.Id, 1), (status.Topics[0].Description.Id, status.Topics[0].Description.PartitionCount));
         Assert.Equal(ours.Id, (await Own.DescribeTopicAsync("again-b")).Id);
 
         await Own.DeleteTopicAsync("again-a");
-        status = await clusters.UntilAsync(
-            "again", one => one.Rounds[0].Notes.Any(note => note.Text.Contains("deleted here", StringComparison.Ordinal)));
+        status = await clusters.Own.WhenReportedAsync(
+            "again", RoundKinds.Topics, one => one.Rounds[0].Notes.Any(note => note.Text.Contains("deleted here", StringComparison.Ordinal)));
         Assert.Empty(status.Topics);
         await Own.ResumeMirrorAsync("again", ["again-a"]);
-        status = await clusters.UntilAsync("again", one => one.Topics.Count == 1);
+        status = await clusters.Own.WhenReportedAsync("again", RoundKinds.Topics, one => one.Topics.Count == 1);
         Assert.Equal(second.Id, status.Topics[0].Description.SourceTopicId);
         await Own.StopMirrorAsync("again", deleteTopics: true);
     }

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Operations.Mirrors;
 using Milena.Support;
@@ -11,6 +12,8 @@ public sealed class TwoClusters : IAsyncLifetime
 {
     public const string Name = nameof(TwoClusters);
 
+    private readonly Recorded<string> _errors = [];
+
     public MilenaTestBroker Source { get; private set; } = null!;
 
     public MilenaTestBroker Own { get; private set; } = null!;
@@ -23,25 +26,21 @@ public sealed class TwoClusters : IAsyncLifetime
         return all;
     }
 
-    public static Task<MirrorStatus> UntilAsync(MilenaTestBroker own, string mirror, Func<MirrorStatus, bool> condition)
-    {
-        return Wait.UntilAsync(
-            async () => (await own.Client.Admin.MirrorStatusAsync(mirror))[0],
-            condition,
-            status => string.Join('\n', [status.Summary, .. status.Topics.Select(topic => $"{topic}"), .. status.Rounds.Select(Describe)]));
-
-        static string Describe(MirrorRound round) => $"{round.Kind}: {round.Error} {string.Join("; ", round.Notes)}";
-    }
-
     public async Task InitializeAsync()
     {
         var options = new TestBrokerOptions
         {
-            SchemaRegistry = true,
-            Settings = new Dictionary<string, string> { ["log.cleaner.backoff.ms"] = "200" },
+            Settings = new Dictionary<string, string>
+            {
+                ["log.cleaner.backoff.ms"] = "200",
+                ["group.consumer.min.heartbeat.interval.ms"] = "500",
+                ["group.consumer.heartbeat.interval.ms"] = "500",
+                ["group.share.min.heartbeat.interval.ms"] = "500",
+                ["group.share.heartbeat.interval.ms"] = "500",
+            },
         };
         Source = await MilenaTestBroker.StartAsync(options);
-        Own = await MilenaTestBroker.StartAsync(options);
+        Own = await MilenaTestBroker.StartAsync(options with { Log = _errors.Add, LogLevel = LogLevel.Error });
     }
 
     public async Task DisposeAsync()
@@ -54,21 +53,34 @@ public sealed class TwoClusters : IAsyncLifetime
     public async Task StartAsync(string mirror, string topics, params (string Name, string Value)[] settings)
     {
         var chosen = await Own.Client.Admin.StartMirrorAsync(mirror, SettingsOf(Source, topics, settings));
-        await UntilAsync(mirror, status => status.Rounds.Count > 0 && !chosen.Except(status.Topics.Select(topic => topic.Name)).Any());
+        await Own.WhenReportedAsync(mirror, RoundKinds.Topics, status => !chosen.Except(status.Topics.Select(topic => topic.Name)).Any());
     }
 
-    public Task<MirrorStatus> UntilAsync(string mirror, Func<MirrorStatus, bool> condition) => UntilAsync(Own, mirror, condition);
+    /// <summary>Pauses a mirror, and waits for the end of its rounds. One that had begun before would still see changes of the source.</summary>
+    public async Task PauseAsync(string mirror)
+    {
+        await Own.Client.Admin.PauseMirrorAsync(mirror);
+        await Own.RunRoundAsync(mirror);
+    }
 
     /// <summary>Waits until the topics that follow have all that the source has now.</summary>
-    public async Task InStepAsync(string mirror)
+    public async Task WhenCaughtUpAsync(string mirror)
     {
-        foreach (var topic in (await Own.Client.Admin.DescribeMirrorsAsync(mirror))[0].Topics.Where(topic => topic.State == MirrorState.Following))
+        foreach (var topic in (await Own.StatusAsync(mirror)).Topics.Where(topic => topic.State == MirrorState.Following))
         {
-            var ends = await Source.Client.Admin.ListOffsetsAsync(topic.Name, OffsetSpec.Latest);
-            await UntilAsync(mirror, status => status.Description.Topics.Single(one => one.Name == topic.Name).Partitions
-                .Count(partition => partition.EndOffset >= ends.GetValueOrDefault(partition.Partition)?.Offset) == ends.Count);
+            foreach (var (partition, end) in await Source.Client.Admin.ListOffsetsAsync(topic.Name, OffsetSpec.Latest))
+            {
+                await Own.WhenCopiedAsync(topic.Name, end.Offset!.Value, partition);
+            }
         }
     }
+
+    /// <summary>Waits until a partition has stopped following for good, which its leader logs as an error.</summary>
+    public Task WhenStoppedAsync(string mirror, string reason) =>
+        Wait.WhenAsync(_errors.NextChange, () => Own.StatusAsync(mirror), status => HasError(status, reason), MirrorEvents.Describe, reason);
+
+    public static bool HasError(MirrorStatus status, string text) => status.Description.Topics.SelectMany(topic => topic.Partitions)
+        .Any(partition => partition.Error?.Contains(text, StringComparison.Ordinal) == true);
 
     public Task SwitchAsync(string mirror, params string[] topics) => Own.Client.Admin.SwitchMirrorAsync(mirror, topics, now: false, Wait.Timeout);
 }

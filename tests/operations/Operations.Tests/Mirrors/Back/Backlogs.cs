@@ -14,9 +14,9 @@ internal static class Backlogs
     /// <summary>Batches of all codecs, between and within transactions that overlap, commit and abort.</summary>
     public static async Task WriteMixedAsync(MilenaClient client, string topic, int rounds = 2)
     {
-        await using var one = client.CreateProducer(new() { TransactionalId = $"{topic}-one", Linger = TimeSpan.Zero });
-        await using var two = client.CreateProducer(
-            new() { TransactionalId = $"{topic}-two", Linger = TimeSpan.Zero, Compression = CompressionCodec.Zstd });
+        var options = new ProducerOptions { Linger = TimeSpan.Zero, TransactionTimeout = TimeSpan.FromMinutes(10) };
+        await using var one = client.CreateProducer(options with { TransactionalId = $"{topic}-one" });
+        await using var two = client.CreateProducer(options with { TransactionalId = $"{topic}-two", Compression = CompressionCodec.Zstd });
         for (var round = 0; round < rounds; round++)
         {
             foreach (var codec in Enum.GetValues<CompressionCodec>())

@@ -16,7 +16,7 @@ public sealed class FailbackKillTests
         await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = [Name] });
         await using var own = await MilenaTestBroker.StartAsync();
         await own.Client.Admin.StartMirrorAsync(Name, TwoClusters.SettingsOf(source, Name, ("max.bytes.per.second", "16384")));
-        await TwoClusters.UntilAsync(own, Name, status => status.Topics.Count == 1);
+        await own.WhenStoredAsync(Name, status => status.Topics.Count == 1);
         await own.Client.Admin.SwitchMirrorAsync(Name, [Name], now: false, Wait.Timeout);
         await Backlogs.WriteMixedAsync(own.Client, Name, rounds: 100);
         var end = await Backlogs.EndOfAsync(own.Client, Name);
@@ -25,10 +25,8 @@ public sealed class FailbackKillTests
         for (var kill = 1; kill <= 8; kill++)
         {
             var from = end * kill / 10;
-            await Wait.UntilAsync(
-                async () => await Backlogs.EndOfAsync(source.Client, Name) is var flowed && flowed >= from
-                    && (flowed == end || await Backlogs.EndOfAsync(source.Client, Name, stable: true) < flowed),
-                () => $"an open transaction after offset {from}");
+            await source.WhenLeaderHasAsync(
+                Name, leader => leader.HighWatermark >= from && (leader.HighWatermark == end || leader.LastStableOffset < leader.HighWatermark));
             var victim = kill % 2 == 0 ? source : own;
             await victim.KillAsync();
             await victim.RestartAsync();

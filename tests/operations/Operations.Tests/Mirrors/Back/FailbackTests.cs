@@ -52,7 +52,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await FinishAsync(Name);
 
         await Backlogs.EndAsync(Source, Name);
-        await clusters.InStepAsync(Name);
+        await clusters.WhenCaughtUpAsync(Name);
         await Backlogs.AssertSameAsync(Own, Source, Name);
         Assert.Equal(3, await Backlogs.EndOfAsync(Source, Name, partition: 1));
         await Assert.ThrowsAsync<ClientException>(async () => await Own.SendAsync(Name, "too", "late"));
@@ -88,7 +88,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
         await FinishAsync(Name);
 
-        await clusters.InStepAsync(Name);
+        await clusters.WhenCaughtUpAsync(Name);
         await Backlogs.AssertSameAsync(Own, Source, Name);
     }
 
@@ -103,14 +103,14 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await using var open = await producer.BeginTransactionAsync();
         await Backlogs.SendAsync(producer, name, "open");
         await clusters.StartAsync(name, name);
-        await clusters.InStepAsync(name);
+        await clusters.WhenCaughtUpAsync(name);
         await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
         await Backlogs.EndAsync(Own, name);
         Assert.Contains("has yet to abort", await RefusalAsync(name), StringComparison.Ordinal);
         await Own.Admin.BeginMirrorSwitchAsync(name, [name], now: true, Wait.Timeout);
 
         await (commits ? open.CommitAsync() : open.AbortAsync());
-        await Wait.UntilAsync(async () => await Backlogs.EndOfAsync(Source, name, stable: true) >= 2, () => "the marker");
+        await clusters.Source.WhenLeaderHasAsync(name, leader => leader.LastStableOffset >= 2);
 
         if (commits)
         {
@@ -142,12 +142,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await FinishAsync(name);
         await Backlogs.AssertSameAsync(Own, Source, name);
 
-        async Task SetAsync(string value)
-        {
-            var topic = ConfigResource.Topic(name);
-            await Source.Admin.AlterConfigAsync(topic, setting, value);
-            await Wait.UntilAsync(async () => (await Source.Admin.DescribeConfigsAsync(topic))[setting].Value == value, () => setting);
-        }
+        Task SetAsync(string value) => Source.Admin.AlterConfigAsync(ConfigResource.Topic(name), setting, value);
     }
 
     [Fact]
@@ -181,7 +176,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await NoteAsync(Name, "The source is 12 behind");
 
         // The new setting brings a new steward, which begins at the checkpoint.
-        await clusters.UntilAsync(Name, status => status.Topics[0].Description.Marks.GetValueOrDefault("back.0") == "3");
+        await clusters.Own.WhenStoredAsync(Name, status => status.Topics[0].Description.Marks.GetValueOrDefault("back.0") == "3");
         await Own.Admin.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
         await FinishAsync(Name);
         await Backlogs.AssertSameAsync(Own, Source, Name);
@@ -202,7 +197,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
     private async Task<MirrorNote> NoteAsync(string name, string text)
     {
-        return Find(await clusters.UntilAsync(name, status => Find(status) is not null))!;
+        return Find(await clusters.Own.WhenReportedAsync(name, RoundKinds.Back, status => Find(status) is not null))!;
 
         MirrorNote? Find(MirrorStatus status) =>
             status.Rounds.SelectMany(round => round.Notes).FirstOrDefault(note => note.Text.Contains(text, StringComparison.Ordinal));

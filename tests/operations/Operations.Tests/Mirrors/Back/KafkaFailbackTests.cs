@@ -41,16 +41,16 @@ public sealed class KafkaFailbackTests(TwoClusters clusters)
         await Backlogs.EndAsync(source, name);
         var settings = TwoClusters.SettingsOf(clusters.Source, name, ("bootstrap.servers", servers));
         await Own.Admin.StartMirrorAsync(name, settings);
-        await clusters.UntilAsync(name, status => status.Topics.Count == 1);
+        await clusters.Own.WhenStoredAsync(name, status => status.Topics.Count == 1);
         await clusters.SwitchAsync(name, name);
         await Backlogs.WriteMixedAsync(Own, name);
 
         await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: true);
 
-        await clusters.UntilAsync(name, status => status.Topics[0].State == MirrorState.Following);
+        await clusters.Own.WhenStoredAsync(name, status => status.Topics[0].State == MirrorState.Following);
         await Backlogs.EndAsync(source, name);
         var end = await Backlogs.EndOfAsync(source, name);
-        await clusters.UntilAsync(name, status => status.Description.Topics[0].Partitions is [var only] && only.EndOffset == end);
+        await clusters.Own.WhenCopiedAsync(name, end);
         await Backlogs.AssertSameAsync(Own, source, name);
         await Own.Admin.StopMirrorAsync(name, deleteTopics: true);
     }

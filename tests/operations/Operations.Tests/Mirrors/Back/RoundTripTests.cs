@@ -27,7 +27,7 @@ public sealed class RoundTripTests(TwoClusters clusters)
         await source.Admin.DeleteRecordsAsync(new TopicPartition(Name, 1), before: await Backlogs.EndOfAsync(source, Name, partition: 1));
         await source.Admin.DeleteRecordsAsync(new TopicPartition(Name, 2), before: 1);
         await admin.StartMirrorAsync(Name, TwoClusters.SettingsOf(clusters.Source, Name));
-        await TwoClusters.UntilAsync(own, Name, status => status.Topics.Count == 1 && status.Verdict == MirrorVerdict.InStep);
+        await own.UntilAsync(Name, status => status.Topics.Count == 1 && status.Verdict == MirrorVerdict.InStep);
 
         // The topic of the transaction coordinators can be created only while all brokers run.
         (await admin.FenceProducersAsync([Name])).ThrowIfFailed();
@@ -49,12 +49,11 @@ public sealed class RoundTripTests(TwoClusters clusters)
         async Task AssertSameAsync()
         {
             var ends = await source.Admin.ListOffsetsAsync(Name, OffsetSpec.Latest);
-            await TwoClusters.UntilAsync(own, Name, status => status.Description.Topics[0].Partitions
+            await own.UntilAsync(Name, status => status.Description.Topics[0].Partitions
                 .Count(one => one.Error is null && one.EndOffset == ends[one.Partition].Offset) == Partitions);
             await Backlogs.AssertSameAsync(own.Client, source, Name);
-            await Wait.UntilAsync(
-                async () => (await admin.DescribeTopicAsync(Name)).Partitions.All(one => one.InSyncReplicas.Count == 3),
-                () => "all replicas in sync");
+            await Wait.WhenAsync(
+                own.NextChangeAsync, async () => (await admin.DescribeTopicAsync(Name)).Partitions.All(one => one.InSyncReplicas.Count == 3));
         }
     }
 
