@@ -24,6 +24,9 @@ public sealed class ClosedCluster() : MilenaFixture(new TestBrokerOptions
         ["sasl.jaas.config"] = $"org.apache.kafka.common.security.scram.ScramLoginModule required username=\"broker\" password=\"{Password}\";",
         ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         ["super.users"] = "User:broker;User:ANONYMOUS",
+
+        // No node fails here, so a pause of the machine must not look like a failure.
+        ["broker.session.timeout.ms"] = "60000",
     },
 })
 {
@@ -41,14 +44,12 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     {
         await MilenaAsync(["user", "set", "alice"], typed: "secret");
         await using var alice = Connect("alice", "secret");
-        await UntilAsync(() => SeesAsync(alice), "alice logs in, and sees nothing");
+        Assert.Empty(await alice.Admin.ListTopicsAsync());
         await MilenaAsync("acl", "allow", "alice", "produce", "--topic", "orders");
         await MilenaAsync("acl", "allow", "alice", "consume", "--topic", "orders", "--group", "billing");
-        await UntilAsync(() => SeesAsync(alice, "orders"), "alice sees her topic and no other");
-        await UntilAsync(() => SucceedsAsync(() => alice.SendAsync("orders", "a", "1").AsTask()), "alice writes");
-        string? read = null;
-        await UntilAsync(() => SucceedsAsync(async () => read = await ReadAsync(alice)), "alice reads");
-        Assert.Equal("1", read);
+        Assert.Equal("orders", Assert.Single(await alice.Admin.ListTopicsAsync()).Name);
+        await alice.SendAsync("orders", "a", "1");
+        Assert.Equal("1", await ReadAsync(alice));
         Assert.Equal(
             ErrorCode.TopicAuthorizationFailed, (await Assert.ThrowsAsync<ClientException>(() => alice.SendAsync("secret", "a", "1").AsTask())).Code);
         await using var stranger = Connect("alice", "guessed");
@@ -62,11 +63,11 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     {
         using var http = new HttpClient();
         await MilenaAsync("acl", "allow", "Service:rest-proxy", "produce", "--topic", "shared");
-        await UntilAsync(async () => await WrittenAsync() == 2, "the REST proxy writes to both nodes");
+        Assert.Equal(2, await WrittenAsync());
         await MilenaAsync("acl", "deny", "Service:rest-proxy", "write", "--topic", "shared");
-        await UntilAsync(async () => await WrittenAsync() == 0, "the REST proxy writes to neither node");
+        Assert.Equal(0, await WrittenAsync());
         await MilenaAsync("acl", "delete", "--yes", "--topic", "shared", "--only", "deny");
-        await UntilAsync(async () => await WrittenAsync() == 2, "the REST proxy writes as before");
+        Assert.Equal(2, await WrittenAsync());
 
         async Task<int> WrittenAsync()
         {
@@ -111,26 +112,20 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
                 .ThrowIfFailed();
             await admin.Admin.AlterConfigAsync(ConfigResource.Group("audit"), "consumer.session.timeout.ms", "50000");
             var manifest = Path.Combine(folder, "manifest.json");
-            await UntilAsync(
-                async () =>
-                {
-                    await MilenaAsync("backup", folder, "--topics", "orders");
-                    return (await File.ReadAllTextAsync(manifest)).Contains("\"50000\"", StringComparison.Ordinal);
-                },
-                "both nodes have heard of the group's setting");
+            await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+            await MilenaAsync("backup", folder, "--topics", "orders");
             await MilenaAsync(["user", "set", "bob"], typed: "secret");
             AclOperation[] allowed = [AclOperation.Read, AclOperation.DescribeConfigs];
             (await admin.Admin.CreateAclsAsync([.. allowed.Select(operation => new AclRule(AclResourceType.Topic, "orders", "User:bob", operation))]))
                 .ThrowIfFailed();
             await File.WriteAllTextAsync(
                 _settings, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=bob\nsasl.password=secret\n");
-            Run? run = null;
-            // Before the rules have come, there is no topic, and nothing to copy.
-            await UntilAsync(
-                async () => (run = await Run.OfAsync(["backup", folder, "--topics", "orders", "--server", cluster.Broker.BootstrapServers, "--command-config", _settings]))
-                    is { ExitCode: ExitCodes.Success } && run.Output.Contains(" of 1 topic ", StringComparison.Ordinal),
-                "bob copies the topic");
-            Assert.Contains("The settings of the group 'audit' in the backup are those of an earlier run", run!.Errors, StringComparison.Ordinal);
+            await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+            var run = await Run.OfAsync(
+                ["backup", folder, "--topics", "orders", "--server", cluster.Broker.BootstrapServers, "--command-config", _settings]);
+            Assert.Equal(ExitCodes.Success, run.ExitCode);
+            Assert.Contains(" of 1 topic ", run.Output, StringComparison.Ordinal);
+            Assert.Contains("The settings of the group 'audit' in the backup are those of an earlier run", run.Errors, StringComparison.Ordinal);
             var backup = await File.ReadAllTextAsync(manifest);
             Assert.Contains("""{"consumer.session.timeout.ms":"50000"}""", backup, StringComparison.Ordinal);
             Assert.Contains("\"audit\":{\"offset\":1,", backup, StringComparison.Ordinal);
@@ -153,14 +148,6 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
         return orders.Current.Value;
     }
 
-    /// <returns>False too where a node does not know the user yet.</returns>
-    private static async Task<bool> SeesAsync(MilenaClient client, params string[] topics)
-    {
-        List<string> seen = [];
-        return await SucceedsAsync(async () => seen.AddRange((await client.Admin.ListTopicsAsync()).Select(topic => topic.Name)))
-            && seen.SequenceEqual(topics);
-    }
-
     private Task MilenaAsync(params string[] arguments) => MilenaAsync(arguments, typed: null);
 
     /// <summary>Runs a command as the first user.</summary>
@@ -171,21 +158,6 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
             $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=broker\nsasl.password={ClosedCluster.Password}\n");
         var run = await Run.OfAsync([.. arguments, "--server", cluster.Broker.BootstrapServers, "--command-config", _settings], typed);
         Assert.True(run.ExitCode == ExitCodes.Success, run.Errors);
+        await cluster.Broker.WaitForMetadataAsync(Wait.Token());
     }
-
-    /// <returns>False where the cluster refuses: users and rules reach its nodes one after the other.</returns>
-    private static async Task<bool> SucceedsAsync(Func<Task> ask)
-    {
-        try
-        {
-            await ask();
-            return true;
-        }
-        catch (Exception e) when (e is ClientException or IOException)
-        {
-            return false;
-        }
-    }
-
-    private static Task UntilAsync(Func<Task<bool>> condition, string what) => Wait.UntilAsync(condition, expected: what);
 }

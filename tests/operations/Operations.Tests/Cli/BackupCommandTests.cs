@@ -187,9 +187,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         }
 
         // It is decided when the client is answered, and in the log when its coordinator has written so.
-        await Wait.UntilAsync(
-            async () => (await Client.Admin.DescribeTransactionsAsync(["billing"]))["billing"].State == "CompleteCommit",
-            () => "the transaction is complete");
+        await Wait.WhenAsync(
+            Broker.NextChangeAsync, async () => (await Client.Admin.DescribeTransactionsAsync(["billing"]))["billing"].State == "CompleteCommit");
         await CommitAsync("halfway", 0, 4);
         await CommitAsync("done", 0, await EndAsync("orders", 0));
         (await Client.Admin.AlterShareOffsetsAsync("sharers", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 4 })).ThrowIfFailed();

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Milena.Client;
 using Milena.Commands;
-using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
@@ -17,16 +16,14 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) :
         var topic = NewName("kept");
         (await RunAsync("topic", "create", topic)).Succeeded();
         (await RunAsync("config", "set", "topic", topic, "retention.ms=60000")).Succeeded();
-        var json = await RunUntilAsync(
-            run => run.Output.Contains("60000", StringComparison.Ordinal), "config", "describe", "topic", topic, "retention.ms", "--output", "json");
+        var json = await RunAsync("config", "describe", "topic", topic, "retention.ms", "--output", "json");
         Assert.Equal(
             """{"setting":"retention.ms","value":"60000","source":"topic","meaning":"How long records are kept."}""" + "\n", json.Succeeded());
         (await RunAsync("config", "reset", "topic", topic, "retention.ms")).Succeeded();
-        var reset = await RunUntilAsync(
-            run => run.Output.Contains("604800000", StringComparison.Ordinal), "config", "describe", "topic", topic, "retention.ms");
+        var reset = await RunAsync("config", "describe", "topic", topic, "retention.ms");
         Assert.Matches(@"retention\.ms +604800000 +default ", reset.Succeeded());
         (await RunAsync("config", "set", "broker", "all", "log.retention.ms=70000")).Succeeded();
-        var all = await RunUntilAsync(run => run.Output.Contains("70000", StringComparison.Ordinal), "config", "describe", "broker", "all");
+        var all = await RunAsync("config", "describe", "broker", "all");
         Assert.Matches(@"log\.retention\.ms +70000 +all brokers +How long records are kept\.", all.Succeeded());
         (await RunAsync("config", "reset", "broker", "all", "log.retention.ms")).Succeeded();
         var threads = await RunAsync("config", "set", "broker", "1", "num.io.threads=9");
@@ -39,11 +36,11 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) :
     [Fact]
     public async Task The_cluster_tells_its_brokers_and_what_they_agree_on()
     {
-        Assert.Equal(4, (await RunUntilAsync(run => run.Lines.Count == 4, "cluster", "brokers")).Lines.Count);
+        Assert.Equal(4, (await RunAsync("cluster", "brokers")).Lines.Count);
         Assert.Contains("metadata.version", (await RunAsync("cluster", "features")).Succeeded());
         using var quorum = JsonDocument.Parse((await RunAsync("cluster", "quorum", "--output", "json")).Succeeded());
         Assert.Equal(3, quorum.RootElement.GetProperty("nodes").GetArrayLength());
-        Assert.Equal(4, (await RunUntilAsync(run => run.Lines.Count == 4, "partition", "directories")).Lines.Count);
+        Assert.Equal(4, (await RunAsync("partition", "directories")).Lines.Count);
     }
 
     [Fact]
@@ -51,11 +48,8 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) :
     {
         var topic = NewName("moved");
         (await RunAsync("topic", "create", topic, "--partitions", "4", "--replicas", "1")).Succeeded();
-        (await RunUntilAsync(run => run.ExitCode == 0, "partition", "reassign", topic, "--brokers", "2,3", "--replicas", "2", "--wait")).Succeeded();
-        IReadOnlyList<PartitionDescription> partitions = [];
-        await Wait.UntilAsync(
-            async () => (partitions = (await Client.Admin.DescribeTopicAsync(topic)).Partitions).All(partition => partition.Replicas.Count == 2),
-            () => $"two replicas of each partition of {topic}");
+        (await RunAsync("partition", "reassign", topic, "--brokers", "2,3", "--replicas", "2", "--wait")).Succeeded();
+        var partitions = (await Client.Admin.DescribeTopicAsync(topic)).Partitions;
         Assert.All(partitions, partition => Assert.Equal([2, 3], partition.Replicas.Order()));
         Assert.Equal(2, partitions.Count(partition => partition.Replicas[0] == 2));
         (await RunAsync("partition", "elect", $"{topic}:0,1")).Succeeded();
@@ -69,7 +63,7 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) :
     {
         var topic = NewName("strict");
         (await RunAsync("topic", "create", topic, "--replicas", "3", "--set", "min.insync.replicas=3")).Succeeded();
-        var findings = (await RunUntilAsync(run => run.Output.Contains(topic, StringComparison.Ordinal), "doctor", "--json")).Lines.Select(line => JsonDocument.Parse(line).RootElement).ToList();
+        var findings = (await RunAsync("doctor", "--json")).Lines.Select(line => JsonDocument.Parse(line).RootElement).ToList();
         var strict = Assert.Single(
             findings, finding => finding.GetProperty("problem").GetString()!.EndsWith($": {topic}.", StringComparison.Ordinal));
         Assert.Equal("warning", strict.GetProperty("danger").GetString());
@@ -89,5 +83,11 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) :
             $"serious: The cluster at {silent.LocalEndPoint} cannot be looked at. No broker answers at {silent.LocalEndPoint}: ", run.Lines[0]);
     }
 
-    public sealed class ThreeNodes() : MilenaFixture(new TestBrokerOptions { Nodes = 3 });
+    public sealed class ThreeNodes() : MilenaFixture(new TestBrokerOptions
+    {
+        Nodes = 3,
+
+        // No node fails here, so a pause of the machine must not look like a failure.
+        Settings = new Dictionary<string, string> { ["broker.session.timeout.ms"] = "60000" },
+    });
 }

@@ -9,6 +9,8 @@ namespace Milena.Operations.Tests.Cli;
 /// <summary>Runs commands as the program does, against a broker that the tests of a class share.</summary>
 public abstract class CommandTest(MilenaFixture milena)
 {
+    protected MilenaTestBroker Broker => milena.Broker;
+
     protected MilenaClient Client => milena.Broker.Client;
 
     protected string Server => milena.Broker.BootstrapServers;
@@ -17,16 +19,15 @@ public abstract class CommandTest(MilenaFixture milena)
     protected static string NewName(string what) => $"{what}-{Guid.NewGuid():N}";
 
     /// <param name="typed">What the user answers to questions; null where there is no terminal.</param>
-    protected Task<Run> RunAsync(string[] arguments, string? typed = null) => Run.OfAsync([.. arguments, "--server", Server], typed);
+    /// <remarks>Any node may get the next request, so all of them have applied what the command changed when the task completes.</remarks>
+    protected async Task<Run> RunAsync(string[] arguments, string? typed = null)
+    {
+        var run = await Run.OfAsync([.. arguments, "--server", Server], typed);
+        await milena.Broker.WaitForMetadataAsync(Wait.Token());
+        return run;
+    }
 
     protected Task<Run> RunAsync(params string[] arguments) => RunAsync(arguments, typed: null);
-
-    /// <summary>
-    /// Runs a command again until it ends as expected. Any node of a cluster answers, and each hears of a change a moment after the one that decided
-    /// on it.
-    /// </summary>
-    protected Task<Run> RunUntilAsync(Func<Run, bool> expected, params string[] arguments) =>
-        Wait.UntilAsync(() => RunAsync(arguments), expected, run => $"milena {string.Join(' ', arguments)}: {run}");
 }
 
 /// <summary>What a command has written, and how it has ended.</summary>

@@ -15,6 +15,8 @@ public sealed partial class DocumentedCommandTests
     private static readonly string[] Endings =
         ["", ".cs", ".resx", ".razor", ".js", ".md", ".yml", ".yaml", ".json", ".sh", ".ps1", ".conf", ".service"];
 
+    private static readonly CommandList Commands = new(NodeModules.All, "");
+
     [Fact]
     public async Task Each_exists_with_its_options()
     {
@@ -111,7 +113,7 @@ public sealed partial class DocumentedCommandTests
     private static async Task<string?> HelpAsync(IEnumerable<string> words)
     {
         using var output = new StringWriter();
-        var exitCode = await new CommandList(NodeModules.All, "").RunAsync([.. words, "--help"], new Terminal(output, TextWriter.Null));
+        var exitCode = await Commands.RunAsync([.. words, "--help"], new Terminal(output, TextWriter.Null));
         return exitCode == 0 ? output.ToString() : null;
     }
 

@@ -19,7 +19,7 @@ public sealed class LiveBackupTests(MilenaFixture milena) : CommandTest(milena),
     {
         var topic = NewName("shared");
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
-        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = NewName("slow") });
+        await using var producer = Client.CreateProducer(new() { TransactionalId = NewName("slow"), TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(topic, "slow"u8.ToArray(), [], partition: 0);
         await Client.SendAsync(topic, "done", "a group has committed what this was made from");

@@ -2,6 +2,9 @@ using System.Text.Json;
 using Milena.Client;
 using Milena.Commands;
 using Milena.Model;
+using Milena.Operations.Mirrors;
+using Milena.Operations.Tests.Mirrors;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
@@ -34,10 +37,11 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         var offsets = new Dictionary<TopicPartition, CommittedOffset> { [new("orders", 0)] = new(1) };
         (await source.Client.Admin.AlterGroupOffsetsAsync("billing", offsets)).ThrowIfFailed();
         Assert.Equal(ExitCodes.Success, (await RunAsync([.. start, "--groups", "biling"])).ExitCode);
-        Assert.Matches("offsets are not copied: billing.", (await StatusWithAsync("billing")).Output);
+        Assert.Matches("offsets are not copied: billing.", (await StatusWithAsync(MirrorEvents.Groups, "billing")).Output);
 
-        var status = await RunUntilAsync(
-            run => run.Output.Contains("2 in step", StringComparison.Ordinal), "mirror", "status", "old", "--settings", "--partitions");
+        var status = await Wait.UntilAsync(
+            () => RunAsync("mirror", "status", "old", "--settings", "--partitions"),
+            run => run.Output.Contains("2 in step", StringComparison.Ordinal));
         Assert.Matches("(?m)^topics +paymnets +no +It matches no topic", status.Succeeded());
         Assert.Matches(@"(?m)^ssl.key.password +\(hidden\)$", status.Output);
         Assert.DoesNotContain(Secret, status.Output, StringComparison.Ordinal);
@@ -48,7 +52,8 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         var refused = await RunAsync("mirror", "switch", "old", "orders");
         Assert.Equal((ExitCodes.Failure, true), (refused.ExitCode, refused.Errors.Contains("'orders' is paused", StringComparison.Ordinal)));
         (await RunAsync("mirror", "resume", "old", "orders", "payments")).Succeeded();
-        using var switched = JsonDocument.Parse((await RunAsync("mirror", "switch", "old", "orders", "--output", "json")).Succeeded());
+        using var switched = JsonDocument.Parse(
+            (await RunAsync("mirror", "switch", "old", "orders", "--wait", "3m", "--output", "json")).Succeeded());
         Assert.Equal("[1]", switched.RootElement.GetProperty("offsets").GetRawText());
 
         await Client.SendAsync("orders", "key", "for the source");
@@ -57,18 +62,18 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
             "The source has all records of orders. Write there; this cluster follows.\n",
             (await RunAsync("mirror", "back", "old", "orders", "--finish", "--wait", "3m")).Succeeded());
         (await RunAsync("mirror", "back", "old", "--all", "--finish")).Succeeded();
-        (await RunAsync("mirror", "switch", "old", "orders")).Succeeded();
+        (await RunAsync("mirror", "switch", "old", "orders", "--wait", "3m")).Succeeded();
 
         Assert.Equal(ExitCodes.Failure, (await RunAsync("mirror", "stop", "old")).ExitCode);
         Assert.Equal(ExitCodes.Usage, (await RunAsync("mirror", "stop", "old", "--delete-topics")).ExitCode);
         await source.Client.SendAsync("orders", "key", "from a writer that was forgotten");
-        Assert.Equal(ExitCodes.Failure, (await StatusWithAsync("another writer")).ExitCode);
+        Assert.Equal(ExitCodes.Failure, (await StatusWithAsync(RoundKinds.Back, "another writer")).ExitCode);
         var stopped = await RunAsync("mirror", "stop", "old", "--delete-topics", "--yes");
         Assert.Equal("Stopped the mirror 'old', and deleted payments.\n", stopped.Output);
         Assert.Contains("Its records do not come here", stopped.Errors, StringComparison.Ordinal);
         Assert.Equal(2, (await Client.SendAsync("orders", "key", "here")).Offset);
 
-        Task<Run> StatusWithAsync(string words) =>
-            RunUntilAsync(run => run.Output.Contains(words, StringComparison.Ordinal), "mirror", "status", "old");
+        Task<Run> StatusWithAsync(string kind, string words) => Broker.WhenRoundsYieldAsync(
+            "old", kind, () => RunAsync("mirror", "status", "old"), run => run.Output.Contains(words, StringComparison.Ordinal));
     }
 }

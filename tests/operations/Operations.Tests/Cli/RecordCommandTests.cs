@@ -4,7 +4,6 @@ using System.Text;
 using System.Text.Json;
 using Milena.Client;
 using Milena.Commands;
-using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
@@ -125,7 +124,11 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         var topic = NewName("orphans");
         await Client.SendAsync(topic, "key", new byte[] { 0, 0, 0, 0, 7, 2, (byte)'a' });
         await Client.SendAsync(topic, "key", new byte[] { 0, 0, 0, 0, 7, 2, (byte)'b' });
-        var run = await RunAsync("consume", topic, "--from", "earliest", "--registry", $"http://127.0.0.1:{FreePorts.One()}");
+
+        // Bound and not listening: connections are refused, and no other process gets the port.
+        using var unused = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        unused.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var run = await RunAsync("consume", topic, "--from", "earliest", "--registry", $"http://{unused.LocalEndPoint}");
         Assert.Equal((ExitCodes.Success, 2), (run.ExitCode, run.Lines.Count));
         Assert.StartsWith("milena: The data seems to have schema 7, which cannot be read: ", run.Errors, StringComparison.Ordinal);
         Assert.Contains("--registry", Assert.Single(run.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)), StringComparison.Ordinal);

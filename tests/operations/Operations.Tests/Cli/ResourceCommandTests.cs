@@ -82,13 +82,20 @@ public sealed class ResourceCommandTests(WholeNode node)
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts a second node.");
         await ApplyGuideAsync(node);
-        using var empty = new WholeNode();
-        await empty.InitializeAsync();
         var text = Done(await node.RunAsync("export")).Output;
-        Assert.Equal(ExitCodes.Failure, (await empty.RunAsync("apply", empty.Write(text))).ExitCode);
-        empty.Write(Password, "secret");
-        Done(await empty.RunAsync("apply", empty.Write(Regex.Replace(text, @"\{env: \w+\}", "{file: secret}")), "--yes"));
-        Assert.Equal(Unnumbered(text), Unnumbered(Done(await empty.RunAsync("export")).Output));
+        var empty = new WholeNode();
+        await empty.InitializeAsync();
+        try
+        {
+            Assert.Equal(ExitCodes.Failure, (await empty.RunAsync("apply", empty.Write(text))).ExitCode);
+            empty.Write(Password, "secret");
+            Done(await empty.RunAsync("apply", empty.Write(Regex.Replace(text, @"\{env: \w+\}", "{file: secret}")), "--yes"));
+            Assert.Equal(Unnumbered(text), Unnumbered(Done(await empty.RunAsync("export")).Output));
+        }
+        finally
+        {
+            await empty.DisposeAsync();
+        }
     }
 
     [Theory]

@@ -51,7 +51,7 @@ public sealed class TransactionCommandTests(TransactionCommandTests.TrustingBrok
     {
         var (topic, id) = (NewName("paid"), NewName("shop"));
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
-        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = id });
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = id, TransactionTimeout = TimeSpan.FromMinutes(10) });
         var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(topic, "key"u8.ToArray(), "value"u8.ToArray());
         Assert.Matches($"(?m)^{id} +[0-9]+ +Ongoing$", (await RunAsync("transaction", "list", "--state", "Ongoing")).Succeeded());

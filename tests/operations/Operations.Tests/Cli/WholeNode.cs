@@ -1,36 +1,28 @@
 using Milena.Cli;
-using Milena.Commands;
+using Milena.Connect.Modules;
+using Milena.Data.Modules;
+using Milena.Sql.Modules;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>A node that runs as a program, with an authorizer, a registry, connectors, SQL and metrics, and a folder for the tests' files.</summary>
-public sealed class WholeNode : IAsyncLifetime, IDisposable
+/// <summary>A node with an authorizer, a registry, connectors, SQL and metrics, and a folder for the tests' files.</summary>
+public sealed class WholeNode : IAsyncLifetime
 {
-    private readonly NodeProcess _node = new();
-    private readonly int _port = FreePorts.InARow(5);
-
-    public WholeNode() => _node.Start(
-        "--registry-listen", Address(0), "--connect-listen", Address(1), "--sql-listen", Address(2), "--metrics-listen", Address(3),
-        "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        "--set", "allow.everyone.if.no.acl.found=true",
-        "--set", "super.users=User:ANONYMOUS;User:root",
-        "--set", "offsets.topic.num.partitions=1",
-        "--set", "group.initial.rebalance.delay.ms=0",
-        "--set", "ksql.server.command.response.timeout.ms=60000");
+    private ServiceNode _node = null!;
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("milena-resources-").FullName;
 
     public string Server => _node.Address;
 
-    public string Metrics => $"http://{Address(3)}";
+    public string Metrics => $"http://{_node.Health.Authority}";
 
     /// <summary>An address at which nothing listens.</summary>
-    public string Nowhere => Address(4);
+    public string Nowhere { get; } = $"127.0.0.1:{FreePorts.One()}";
 
     /// <summary>The options that name the brokers and all services.</summary>
     public string[] Options =>
-        ["--server", Server, "--registry", $"http://{Address(0)}", "--worker", $"http://{Address(1)}", "--sql", $"http://{Address(2)}"];
+        ["--server", Server, "--registry", $"{_node.Registry}", "--worker", $"{_node.Connect}", "--sql", $"{_node.Sql}"];
 
     public Task<Run> RunAsync(params string[] arguments) => Run.OfAsync([.. arguments, .. Options]);
 
@@ -42,18 +34,17 @@ public sealed class WholeNode : IAsyncLifetime, IDisposable
         return path;
     }
 
-    /// <summary>Waits until all services answer.</summary>
-    public Task InitializeAsync() => Wait.UntilAsync(async () => (await RunAsync("export")).ExitCode == ExitCodes.Success, () => _node.Output);
+    public async Task InitializeAsync() => _node = await ServiceNode.StartAsync(
+        [RegistryModule.Port, ConnectModule.Port, SqlModule.Port],
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found=true",
+        "super.users=User:ANONYMOUS;User:root");
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose()
+    public async Task DisposeAsync()
     {
-        _node.Dispose();
+        await _node.DisposeAsync();
         Directory.Delete(Folder, recursive: true);
     }
-
-    private string Address(int service) => $"127.0.0.1:{_port + service}";
 }
 
 [CollectionDefinition(nameof(WholeNode))]

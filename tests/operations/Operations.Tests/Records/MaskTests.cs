@@ -5,7 +5,6 @@ using Milena.Operations.Records;
 using Milena.Operations.Records.Masking;
 using Milena.Schemas;
 using Milena.Schemas.Serdes;
-using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Records;
@@ -111,7 +110,7 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
     [Fact]
     public async Task Data_whose_tags_cannot_be_known_is_masked_whole_and_not_quoted()
     {
-        using var away = new SchemaRegistryClient($"http://127.0.0.1:{FreePorts.One()}", new SchemaRegistryOptions { Retries = 0 });
+        using var away = new SchemaRegistryClient($"http://127.0.0.1:{Support.FreePorts.One()}", new SchemaRegistryOptions { Retries = 0 });
         var registry = new OneSchema(SchemaFormat.Json, """{"type":"object","additionalProperties":false}""");
         var data = """{"secret":1}"""u8.ToArray();
         foreach (var (asked, bytes) in new (ISchemaRegistry?, byte[])[]

@@ -33,7 +33,7 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
         await page.GetByRole(AriaRole.Tab, new() { Name = "Rules" }).ClickAsync();
         await ClickAsync(page, "Delete the rule: allow User:vera read on the group 'vera*'");
         await ClickAsync(page, "Delete");
-        await Expect(page.GetByText("The rule is deleted.")).ToBeVisibleAsync();
+        await page.WhenNoticeIsShownAsync("The rule is deleted.");
         var left = await own.Closed.Client.Admin.DescribeAclsAsync(new(Principal: "User:vera"));
         Assert.Equal(["orders", "vera-1"], left.Select(rule => rule.ResourceName).Order());
     }
@@ -65,7 +65,7 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
         await ClickAsync(page, "Delete the user ulla");
         await FillAsync(page, ("Type ulla to confirm", "ulla"));
         await ClickAsync(page, "Delete");
-        await Expect(page.GetByText("The user ulla is deleted.")).ToBeVisibleAsync();
+        await page.WhenNoticeIsShownAsync("The user ulla is deleted.");
         Assert.DoesNotContain("ulla", (await console.Client.Admin.DescribeScramUsersAsync()).Keys);
 
         await page.GetByRole(AriaRole.Tab, new() { Name = "Quotas" }).ClickAsync();
@@ -89,16 +89,16 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
     {
         foreach (var (label, text) in fields)
         {
-            await page.GetByLabel(label, new() { Exact = true }).FillAsync(text);
+            await page.GetByLabel(label, new() { Exact = true }).EnterAsync(text);
         }
     }
 
     /// <summary>A node whose rules no other class changes.</summary>
     public sealed class OwnNode : IAsyncLifetime
     {
-        public ClosedNode Closed { get; } = new();
+        public ClosedNode Closed { get; private set; } = null!;
 
-        public Task InitializeAsync() => Closed.StartAsync(open: $"127.0.0.1:{FreePorts.One()}");
+        public async Task InitializeAsync() => Closed = await ClosedNode.StartAsync(open: $"127.0.0.1:{FreePorts.One()}");
 
         public async Task DisposeAsync() => await Closed.DisposeAsync();
     }

@@ -1,24 +1,26 @@
 using Microsoft.Playwright;
 using Milena.Client;
+using Milena.Host.Configuration;
+using Milena.Operations.Modules.Consoles;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.WebConsole;
 
-/// <summary>A node whose console asks for a login. Anonymous Kafka clients are super users, and prepare the tests.</summary>
-/// <remarks>The console has two other clusters: "open" without logins, and "closed", which is this node's own listener with logins.</remarks>
+/// <summary>A node whose console asks for a login. Its client within the process is a super user, and prepares the tests.</summary>
+/// <remarks>The console has two other clusters: "open" without logins, and "closed", which is this node's own listener.</remarks>
 public sealed class ClosedNode : IAsyncDisposable
 {
     public const string Password = "wonderland";
     public const string Operator = "olga";
 
-    private readonly NodeProcess _node = new();
-    private readonly DirectoryInfo _files = Directory.CreateTempSubdirectory("milena-clusters-");
+    private readonly ServiceNode _node;
+    private readonly DirectoryInfo _files;
 
-    public ClosedNode() => Client = MilenaClient.Connect(_node.Address);
+    private ClosedNode(ServiceNode node, DirectoryInfo files) => (_node, _files) = (node, files);
 
-    public Uri Console { get; } = new($"http://127.0.0.1:{FreePorts.One()}");
+    public Uri Console => _node.Console;
 
-    public MilenaClient Client { get; }
+    public MilenaClient Client => _node.Client;
 
     /// <summary>The address of a page with a login in it, which the browser keeps as if the user had typed it.</summary>
     public string AddressOf(string user, string path) => $"http://{user}:{Password}@{Console.Authority}/{path}";
@@ -38,30 +40,33 @@ public sealed class ClosedNode : IAsyncDisposable
     }
 
     /// <param name="open">The address of a cluster without logins.</param>
-    public Task StartAsync(string open)
+    public static async Task<ClosedNode> StartAsync(string open)
     {
-        var sasl = $"127.0.0.1:{FreePorts.One()}";
-        string[] files = [Path.Combine(_files.FullName, "open.properties"), Path.Combine(_files.FullName, "closed.properties")];
-        File.WriteAllText(files[0], $"bootstrap.servers={open}\nread.only=true");
-        File.WriteAllText(files[1], $"bootstrap.servers={sasl}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN");
+        var address = $"127.0.0.1:{FreePorts.One()}";
+        var folder = Directory.CreateTempSubdirectory("milena-clusters-");
+        string[] files = [Path.Combine(folder.FullName, "open.properties"), Path.Combine(folder.FullName, "closed.properties")];
+        await File.WriteAllTextAsync(files[0], $"bootstrap.servers={open}\nread.only=true");
+        await File.WriteAllTextAsync(files[1], $"bootstrap.servers={address}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN");
         var users = string.Join(' ', "nora vera olga lena tina rita".Split(' ').Select(user => $"user_{user}=\"{Password}\""));
-        _node.Start(
-            "--console-listen", Console.Authority,
-            "--set", $"listeners=PLAINTEXT://{_node.Address},SASL_PLAINTEXT://{sasl}",
-            "--set", "sasl.enabled.mechanisms=PLAIN",
-            "--set", $"milena.console.clusters={string.Join(',', files)}",
-            "--set", "milena.console.mask.fields=elsewhere:card",
-            "--set", "milena.http.authentication=basic",
-            "--set", $"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required {users};",
-            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            "--set", $"super.users=User:ANONYMOUS;User:{Operator}");
-        return ConsoleFixture.WaitForConsoleAsync(_node, Console);
+        var login = $"username=\"{Operator}\" password=\"{Password}\"";
+        var node = await ServiceNode.StartAsync(
+            [ConsoleModule.Port],
+            $"{NodeKeys.Listen}={address}",
+            "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+            "sasl.enabled.mechanisms=PLAIN",
+            "sasl.mechanism.inter.broker.protocol=PLAIN",
+            $"milena.console.clusters={string.Join(',', files)}",
+            "milena.console.mask.fields=elsewhere:card",
+            "milena.http.authentication=basic",
+            $"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required {login} {users};",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            $"super.users=User:ANONYMOUS;User:{Operator}");
+        return new ClosedNode(node, folder);
     }
 
     public async ValueTask DisposeAsync()
     {
-        await Client.DisposeAsync();
-        _node.Dispose();
+        await _node.DisposeAsync();
         _files.Delete(recursive: true);
     }
 }

@@ -41,7 +41,7 @@ public sealed class ConnectorFormTests(ConsoleFixture console) : IDisposable
         await Expect(page.GetByRole(AriaRole.Row, new() { NameRegex = new("^0 Paused") })).ToBeVisibleAsync();
 
         await page.GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
-        await page.GetByRole(AriaRole.Dialog).GetByLabel("Type fruit to confirm").FillAsync("fruit");
+        await page.GetByRole(AriaRole.Dialog).GetByLabel("Type fruit to confirm").EnterAsync("fruit");
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Connectors" })).ToBeVisibleAsync();
     }
@@ -49,7 +49,7 @@ public sealed class ConnectorFormTests(ConsoleFixture console) : IDisposable
     private static async Task FillAsync(IPage page, string label, string value)
     {
         var field = page.GetByLabel(label).First;
-        await field.FillAsync(value);
+        await field.EnterAsync(value);
         await field.PressAsync("Tab");
     }
 }

@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Milena.Client;
+using Milena.Model;
 using Milena.Operations.Connectors;
-using Milena.Operations.Records;
 using Milena.Support;
 using static Microsoft.Playwright.Assertions;
 
@@ -29,7 +29,9 @@ public sealed class ConnectorOffsetTests(ConsoleFixture console) : IDisposable
         await File.WriteAllTextAsync(_file, "one\ntwo\n");
         await console.Client.Admin.CreateTopicAsync("moved-lines", 1);
         await CreateAsync("moved-source", "FileStreamSource", ("topic", "moved-lines"));
-        await WaitAsync(async () => (await new TopicReader(console.Client, null).SearchAsync(new RecordQuery("moved-lines"))).Records.Count == 2);
+        await using var lines = console.Client.CreateConsumer<string, string>();
+        lines.Assign(new Dictionary<TopicPartition, long> { [new("moved-lines", 0)] = 1 });
+        await lines.NextAsync(Wait.Token());
         var page = await console.OpenAsync("connector?name=moved-source");
         await Button(page, "Stop").ClickAsync();
         await page.GetByRole(AriaRole.Row, new() { Name = "position: 8" }).GetByRole(AriaRole.Button, new() { Name = "Move" }).ClickAsync();
@@ -37,16 +39,16 @@ public sealed class ConnectorOffsetTests(ConsoleFixture console) : IDisposable
         var dialog = page.GetByRole(AriaRole.Dialog);
         await Expect(dialog).ToContainTextAsync("writes records to its topics a second time");
         // The worker would take null as a deletion.
-        await dialog.GetByLabel("Offset").FillAsync("null");
+        await dialog.GetByLabel("Offset").EnterAsync("null");
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Move" }).ClickAsync();
         await Expect(dialog).ToContainTextAsync("An offset is a JSON object");
-        await dialog.GetByLabel("Offset").FillAsync("""{"position":4}""");
+        await dialog.GetByLabel("Offset").EnterAsync("""{"position":4}""");
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Move" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Cell, new() { Name = "position: 4" })).ToBeVisibleAsync();
 
         await Button(page, "Delete offsets").ClickAsync();
         await Expect(dialog).ToContainTextAsync("a second time");
-        await dialog.GetByLabel("Type moved-source to confirm").FillAsync("moved-source");
+        await dialog.GetByLabel("Type moved-source to confirm").EnterAsync("moved-source");
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Delete offsets" }).ClickAsync();
         await Expect(page.GetByText("The connector has stored no offsets.")).ToBeVisibleAsync();
         await Connectors.DeleteAsync("moved-source");
@@ -59,7 +61,7 @@ public sealed class ConnectorOffsetTests(ConsoleFixture console) : IDisposable
         await console.Client.SendAsync("moved-rows", "key", "one");
         await console.Client.SendAsync("moved-rows", "key", "two");
         await CreateAsync("moved-sink", "FileStreamSink", ("topics", "moved-rows"), ("consumer.override.group.id", "moved-readers"));
-        await WaitAsync(async () => (await File.ReadAllLinesAsync(_file)).Length == 2);
+        await Wait.UntilAsync(async () => (await File.ReadAllLinesAsync(_file)).Length == 2);
 
         var page = await console.OpenAsync("group?id=moved-readers");
         await Expect(page.GetByText("Belongs to the connector")).ToContainTextAsync("moved-sink · ", new() { UseInnerText = true });
@@ -80,7 +82,7 @@ public sealed class ConnectorOffsetTests(ConsoleFixture console) : IDisposable
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Reset offsets" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Cell, new() { Name = "kafka_offset: 0" })).ToBeVisibleAsync();
         await Button(page, "Resume").ClickAsync();
-        await WaitAsync(async () => await File.ReadAllLinesAsync(_file) is ["one", "two", "one", "two"]);
+        await Wait.UntilAsync(async () => await File.ReadAllLinesAsync(_file) is ["one", "two", "one", "two"]);
         await Connectors.DeleteAsync("moved-sink");
     }
 
@@ -101,8 +103,6 @@ public sealed class ConnectorOffsetTests(ConsoleFixture console) : IDisposable
     }
 
     private static ILocator Button(IPage page, string name) => page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
-
-    private static Task WaitAsync(Func<Task<bool>> isDone) => Wait.UntilAsync(isDone, () => "the connector's records");
 
     private Task CreateAsync(string name, string plugin, params (string Name, string Value)[] settings) => Connectors.CreateAsync(
         new Dictionary<string, string?>(settings.Select(one => KeyValuePair.Create(one.Name, (string?)one.Value)))

@@ -1,5 +1,9 @@
 using Microsoft.Playwright;
 using Milena.Client;
+using Milena.Connect.Modules;
+using Milena.Data.Modules;
+using Milena.Operations.Modules.Consoles;
+using Milena.Sql.Modules;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.WebConsole;
@@ -16,19 +20,19 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
     /// <summary>The headless shell comes first: it draws the same pages without a browser's own, for half of the processor time.</summary>
     private static readonly string[] BrowserNames = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome", "chrome"];
 
-    private readonly NodeProcess _node = new();
+    private ServiceNode _node = null!;
     private IPlaywright? _playwright;
     private IBrowser? _browser;
     private MilenaClient? _client;
     private ClosedNode? _closed;
 
-    public Uri Registry { get; } = FreeAddress();
+    public Uri Registry => _node.Registry;
 
-    public Uri Connect { get; } = FreeAddress();
+    public Uri Connect => _node.Connect;
 
-    public Uri Sql { get; } = FreeAddress();
+    public Uri Sql => _node.Sql;
 
-    public Uri Console { get; } = FreeAddress();
+    public Uri Console => _node.Console;
 
     public string Address => _node.Address;
 
@@ -50,12 +54,16 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
 
         Skip.If(BrowserPath is null, "No Chromium on PATH (Debian: apt-get install chromium-headless-shell).");
         _playwright ??= await Playwright.CreateAsync();
-        _browser ??= await _playwright.Chromium.LaunchAsync(new() { ExecutablePath = BrowserPath, Args = ["--no-sandbox"] });
+        _browser ??= await _playwright.Chromium.LaunchAsync(new() { ExecutablePath = BrowserPath, Args = ["--no-sandbox", "--disable-gpu"] });
         var window = await _browser.NewContextAsync(
             new() { ViewportSize = new() { Width = width, Height = height }, Locale = "en-GB", TimezoneId = zone });
         ClosesWindowsAttribute.Opened(window);
         window.SetDefaultTimeout((float)Wait.Timeout.TotalMilliseconds);
         Assertions.SetDefaultExpectTimeout((float)Wait.Timeout.TotalMilliseconds);
+        await window.AddInitScriptAsync(PageActions.SetupScript);
+
+        // A survey that the test before has left would lack this test's topics, until the page loads again.
+        _node.Node.Context.Get<ConsoleService>().Server!.History!.Changed();
         var page = await window.NewPageAsync();
         await page.GotoAsync(new Uri(Console, path).AbsoluteUri);
         return page;
@@ -69,25 +77,10 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
     }
 
     /// <summary>A second node, started for the first test that needs logins.</summary>
-    public async Task<ClosedNode> ClosedAsync()
-    {
-        if (_closed is null)
-        {
-            _closed = new ClosedNode();
-            await _closed.StartAsync(Address);
-        }
+    public async Task<ClosedNode> ClosedAsync() => _closed ??= await ClosedNode.StartAsync(open: Address);
 
-        return _closed;
-    }
-
-    public Task InitializeAsync()
-    {
-        _node.Start(
-            "--registry-listen", Registry.Authority, "--connect-listen", Connect.Authority, "--sql-listen", Sql.Authority, "--console-listen",
-            Console.Authority, "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4");
-        // The console is served a little later than Kafka clients.
-        return WaitForConsoleAsync(_node, Console);
-    }
+    public async Task InitializeAsync() => _node = await ServiceNode.StartAsync(
+        [RegistryModule.Port, ConnectModule.Port, SqlModule.Port, ConsoleModule.Port], "offsets.topic.num.partitions=4");
 
     public async Task DisposeAsync()
     {
@@ -95,27 +88,6 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
         await (_browser?.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_closed?.DisposeAsync() ?? ValueTask.CompletedTask);
         _playwright?.Dispose();
-        _node.Dispose();
-    }
-
-    private static Uri FreeAddress() => new($"http://127.0.0.1:{FreePorts.One()}");
-
-    internal static async Task WaitForConsoleAsync(NodeProcess node, Uri console)
-    {
-        using var http = new HttpClient { Timeout = Wait.Timeout };
-        await Wait.UntilAsync(RespondsAsync, () => node.Output);
-
-        async Task<bool> RespondsAsync()
-        {
-            try
-            {
-                using var response = await http.GetAsync(console);
-                return true;
-            }
-            catch (HttpRequestException) when (node.IsRunning)
-            {
-                return false;
-            }
-        }
+        await _node.DisposeAsync();
     }
 }

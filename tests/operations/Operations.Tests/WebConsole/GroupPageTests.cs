@@ -25,7 +25,7 @@ public sealed class GroupPageTests(ConsoleFixture console)
             .ThrowIfFailed();
 
         var page = await console.OpenAsync("groups", zone: "Europe/Berlin");
-        await page.GetByLabel("Search by name").FillAsync("lagging r");
+        await page.GetByLabel("Search by name").EnterAsync("lagging r");
         // The search stands in the address once it is under way.
         await page.WaitForURLAsync(address => address.Contains("lagging", StringComparison.Ordinal));
         await page.GetByRole(AriaRole.Row, new() { Name = "lagging readers/1 classic Empty 0 2 " }).GetByRole(AriaRole.Link).ClickAsync();
@@ -41,11 +41,11 @@ public sealed class GroupPageTests(ConsoleFixture console)
         await dialog.GetByLabel("Time (Berlin)").PressAsync("Tab");
         await Expect(dialog.GetByRole(AriaRole.Status)).ToHaveTextAsync("Records that are read again: 5. Passed over: 0.");
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Reset offsets" }).ClickAsync();
-        await Expect(page.GetByText("The offsets of lagging readers/1 are reset.")).ToBeVisibleAsync();
+        await page.WhenNoticeIsShownAsync("The offsets of lagging readers/1 are reset.");
         Assert.Equal(3, (await console.Client.Admin.ListGroupOffsetsAsync("lagging readers/1"))[partition].Offset);
 
         await page.GetByRole(AriaRole.Button, new() { Name = "Delete group" }).ClickAsync();
-        await dialog.GetByLabel("Type lagging readers/1 to confirm").FillAsync("lagging readers/1");
+        await dialog.GetByLabel("Type lagging readers/1 to confirm").EnterAsync("lagging readers/1");
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Delete group" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Groups" })).ToBeVisibleAsync();
         Assert.Empty(await console.Client.Admin.ListGroupOffsetsAsync("lagging readers/1"));

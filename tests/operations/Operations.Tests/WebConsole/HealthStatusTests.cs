@@ -1,12 +1,17 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Playwright;
 using Milena.Client;
+using Milena.Commands;
+using Milena.Connect.Modules;
 using Milena.Model;
+using Milena.Node;
+using Milena.Operations.Modules;
+using Milena.Operations.Modules.Consoles;
+using Milena.Sql.Modules;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.WebConsole;
@@ -16,20 +21,20 @@ namespace Milena.Operations.Tests.WebConsole;
 [Trait("Set", "Full")]
 public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposable
 {
-    private readonly NodeProcess _node = new();
     private readonly TestCertificates _certificates = new();
     private readonly BrokenServers _servers = new();
     private readonly HttpClient _http = new();
     private readonly ConcurrentDictionary<string, string> _firing = [];
-    private readonly string _connect = Free(), _sql = Free(), _console = Free(), _metrics = Free();
+    private readonly TestSignal _alerted = new();
+    private ServiceNode _node = null!;
 
     [SkippableFact]
     public async Task Commands_pages_probes_metrics_and_the_webhook_say_the_same_of_each_thing_that_breaks()
     {
         await using var webhook = await MockHttpServer.StartAsync(ReceiveAlertAsync);
-        Start(webhook.Address);
-        var page = await browser.OpenAsync($"http://{_metrics}/health/live");
-        await using var client = MilenaClient.Connect(_node.Address);
+        await using var node = _node = await StartAsync(webhook.Address);
+        var page = await browser.OpenAsync($"{node.Health}health/live");
+        var client = node.Client;
         await client.SendAsync<string, string>("orders", "a", """{"v": 60.0}""");
         await client.SendAsync<string, string>("orders", "a", """{"v": 50.0}""");
         await using (var producer = client.CreateProducer(new ProducerOptions()))
@@ -63,14 +68,15 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
                 "value.converter=io.confluent.connect.avro.AvroConverter",
             ]);
         await RunAsync(
-            "sql", $"http://{_sql}", "-e",
+            "sql", $"{node.Sql}", "-e",
             "SET 'auto.offset.reset'='earliest'; CREATE STREAM s (k STRING KEY, v DECIMAL(3, 1)) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON'); "
                 + "CREATE TABLE sums AS SELECT k, SUM(v) AS s FROM s GROUP BY k; "
                 + "CREATE STREAM gone (v INT) WITH (KAFKA_TOPIC='gone', VALUE_FORMAT='JSON', PARTITIONS=1); "
                 + "CREATE STREAM copy AS SELECT * FROM gone;");
         await client.Admin.DeleteTopicAsync("gone");
 
-        var (certificate, late) = ("warning: The certificate of the listener SSL of broker 1 expires", "warning: The group billing has no members");
+        var certificate = "warning: The certificate of the listener PLAINTEXT of broker 1 expires";
+        var late = "warning: The group billing has no members";
         await AllSayAsync(
             page,
             "serious: The connector store is retrying since",
@@ -81,14 +87,14 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
             "serious: The query CSAS_COPY_. has failed",
             certificate,
             late);
-        Assert.DoesNotContain("connect-password", await RunAsync("doctor", "--server", _node.Address));
+        Assert.DoesNotContain("connect-password", await DoctorAsync());
 
         // What is put right passes everywhere. A full disk comes last, because it refuses the records of connectors too.
-        await RunAsync("connect", "delete", "store", "database", "password", "--yes", "--worker", $"http://{_connect}");
-        await RunAsync("connect", "apply", "schema", "--set", "value.converter=StringConverter", "--worker", $"http://{_connect}");
-        await RunAsync("sql", $"http://{_sql}", "-e", "PAUSE ALL;");
+        await RunAsync("connect", "delete", "store", "database", "password", "--yes", "--worker", $"{_node.Connect}");
+        await RunAsync("connect", "apply", "schema", "--set", "value.converter=StringConverter", "--worker", $"{_node.Connect}");
+        await RunAsync("sql", $"{node.Sql}", "-e", "PAUSE ALL;");
         await Wait.UntilAsync(
-            async () => (await _http.GetStringAsync($"http://{_metrics}/metrics")).Contains("status=\"paused\"} 1", StringComparison.Ordinal),
+            async () => (await _http.GetStringAsync($"{_node.Health}metrics")).Contains("status=\"paused\"} 1", StringComparison.Ordinal),
             () => "the metrics call the query paused");
         await AllSayAsync(page, certificate, late, "warning: The group connect-password has no members");
         (await client.Admin.DeleteGroupsAsync(["billing", "connect-password"])).ThrowIfFailed();
@@ -100,13 +106,10 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
 
     public void Dispose()
     {
-        _node.Dispose();
         _servers.Dispose();
         _http.Dispose();
         _certificates.Dispose();
     }
-
-    private static string Free() => $"127.0.0.1:{FreePorts.One()}";
 
     /// <summary>The findings in order. Those of the machine's real disk are left out, and so are figures that change between two looks.</summary>
     private static List<string> Steady(IEnumerable<string> findings) =>
@@ -118,12 +121,11 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
 
     private static async Task<string> RunAsync(params string[] arguments)
     {
-        using var process = Process.Start(
-            new ProcessStartInfo(NodeProcess.Program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        var (output, errors) = (process.StandardOutput.ReadToEndAsync(), await process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0 || (process.ExitCode == 1 && errors.Length == 0), $"{string.Join(' ', arguments)}: {errors}");
-        return await output;
+        using var output = new StringWriter();
+        using var errors = new StringWriter();
+        var exitCode = await new CommandList(NodeModules.All, "").RunAsync(arguments, new Terminal(output, errors));
+        Assert.True(exitCode == 0 || (exitCode == 1 && $"{errors}".Length == 0), $"{string.Join(' ', arguments)}: {errors}");
+        return output.ToString();
     }
 
     private static string[] Lines(string text) => text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
@@ -136,32 +138,43 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         RegexOptions.Singleline)]
     private static partial Regex AlertMetric();
 
-    private void Start(Uri webhook) => _node.Start(
-        "--connect-listen", _connect, "--sql-listen", _sql, "--console-listen", _console, "--metrics-listen", _metrics,
-        "--set", $"listeners=PLAINTEXT://{_node.Address},SSL://{Free()}",
-        "--set", "ssl.keystore.type=PEM",
-        "--set", $"ssl.keystore.location={_certificates.IssueFile("node.pem", "CN=node", DateTimeOffset.UtcNow.AddYears(-1).AddDays(5))}",
-        "--set", $"milena.alerts.webhook.url={webhook}", "--set", "milena.alerts.interval-ms=500", "--set", "milena.alerts.hold-ms=0",
-        "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4");
+    private Task<ServiceNode> StartAsync(Uri webhook) => ServiceNode.StartAsync(
+        [ConnectModule.Port, SqlModule.Port, ConsoleModule.Port],
+        "listener.security.protocol.map=PLAINTEXT:SSL",
+        "ssl.keystore.type=PEM",
+        $"ssl.keystore.location={_certificates.IssueFile("node.pem", "CN=node", DateTimeOffset.UtcNow.AddYears(-1).AddDays(5))}",
+        "ssl.truststore.type=PEM",
+        $"ssl.truststore.location={_certificates.Authority}",
+        $"milena.alerts.webhook.url={webhook}",
+        "milena.alerts.interval-ms=500",
+        "milena.alerts.hold-ms=0");
+
+    private Task<string> DoctorAsync()
+    {
+        var settings = $"security.protocol=SSL\nssl.truststore.location={_certificates.Authority.Replace('\\', '/')}";
+        return RunAsync("doctor", "--server", _node.Address, "--config", _certificates.Write("client.properties", settings));
+    }
 
     private async Task CreateAsync(string name, string[] settings)
     {
         var config = settings.Select(one => one.Split('=', 2)).GroupBy(one => one[0]).ToDictionary(one => one.Key, one => one.Last()[1]);
-        using var answer = await _http.PutAsJsonAsync($"http://{_connect}/connectors/{name}/config", config);
+        using var answer = await _http.PutAsJsonAsync($"{_node.Connect}connectors/{name}/config", config);
         Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync());
     }
 
     /// <summary>Waits until the verdict has these findings and no others, and every place shows it word for word.</summary>
     private async Task AllSayAsync(IPage page, params string[] patterns)
     {
+        // The other places judge the cluster when they are asked, and announce nothing.
+        await _alerted.WhenAsync(() => Matches(Steady(_firing.Values)), () => string.Join('\n', _firing.Values), string.Join("; ", patterns));
         var seen = "";
         await Wait.UntilAsync(
             async () =>
             {
-                var ready = JsonNode.Parse(await _http.GetStringAsync($"http://{_metrics}/health/ready"))!["warnings"]?.AsArray() ?? [];
+                var ready = JsonNode.Parse(await _http.GetStringAsync($"{_node.Health}health/ready"))!["warnings"]?.AsArray() ?? [];
                 var verdict = Steady(ready.Select(one => (string)one!));
                 seen = $"/health/ready:\n{string.Join('\n', verdict)}";
-                if (verdict.Count != patterns.Length || !patterns.All(pattern => verdict.Exists(one => Regex.IsMatch(one, $"^{pattern}"))))
+                if (!Matches(verdict))
                 {
                     return false;
                 }
@@ -177,29 +190,33 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
                     return false;
                 }
 
-                var status = Lines(await RunAsync("connect", "status", "--worker", $"http://{_connect}"));
+                var status = Lines(await RunAsync("connect", "status", "--worker", $"{_node.Connect}"));
                 // The doctor adds what it thinks of the machine and of the setup.
-                var doctor = Lines(await RunAsync("doctor", "--server", _node.Address))
+                var doctor = Lines(await DoctorAsync())
                     .Where(line => !Regex.IsMatch(line, @"^(notice: |\w+: (A process may|The machine has))"));
                 var (alerts, overview) = (await PageAsync(page, "alerts"), await PageAsync(page, ""));
                 return Agrees("connect status", status.Where(line => line.Contains(": ")), verdict.Where(one => one.Contains("The connector")))
                     && Agrees("doctor", doctor, verdict)
                     && Agrees("alerts", alerts, verdict)
                     && Agrees("overview", overview, verdict.Intersect(Steady(overview)))
-                    && overview[0] == alerts[0];
+                    && overview is [var worst, ..] && worst == alerts[0];
             },
             () => $"all places say {string.Join("; ", patterns)}\n{seen}");
+
+        bool Matches(List<string> findings) =>
+            findings.Count == patterns.Length && patterns.All(pattern => findings.Exists(finding => Regex.IsMatch(finding, $"^{pattern}")));
     }
 
     private async Task<List<string>> MetricsAsync() =>
     [
-        .. AlertMetric().Matches(await _http.GetStringAsync($"http://{_metrics}/metrics"))
+        .. AlertMetric().Matches(await _http.GetStringAsync($"{_node.Health}metrics"))
             .Select(one => Regex.Unescape($"{one.Groups["danger"]}: {one.Groups["problem"]} {one.Groups["remedy"]}")),
     ];
 
     private async Task<string[]> PageAsync(IPage page, string path)
     {
-        await page.GotoAsync($"http://{_console}/{path}");
+        await page.GotoAsync($"{_node.Console}{path}");
+        await page.WhenInteractiveAsync();
         await page.Locator(".finding").First.WaitForAsync();
         return await page.Locator(".finding").EvaluateAllAsync<string[]>(
             "cards => cards.map(card => ['small span', 'a', 'p'].map(part => card.querySelector(part).textContent))"
@@ -217,5 +234,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         {
             _firing.TryRemove((string)alert["id"]!, out _);
         }
+
+        _alerted.Notify();
     }
 }

@@ -158,10 +158,10 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
         return page;
     }
 
-    private async Task StartAsync(Member member, bool hasFeed)
+    private Task StartAsync(Member member, bool hasFeed)
     {
         var users = $"user_{Installer}=\"{Password}\" user_sam=\"{Password}\"";
-        await Task.Run(() => member.Process.Start(
+        return Task.Run(() => member.Process.Start(
             "--node-id", $"{member.Id}", "--cluster-listen", member.Cluster, "--join", string.Join(',', _members[..3].Select(one => one.Cluster)),
             "--connect-listen", member.Connect.Authority, "--console-listen", member.Console.Authority,
             "--set", "milena.http.authentication=basic",
@@ -169,7 +169,6 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
             "--set", "milena.connect.hub.secret.key=0123456789abcdef0123456789abcdef",
             "--set", $"milena.connect.hub.installers=User:{Installer}",
             "--set", $"milena.connect.hub.feeds={(hasFeed ? _feed.FullName : "")}"));
-        await ConsoleFixture.WaitForConsoleAsync(member.Process, member.Console);
     }
 
     private sealed record Member(int Id)

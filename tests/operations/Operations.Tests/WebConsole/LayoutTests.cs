@@ -16,6 +16,7 @@ public sealed class LayoutTests(ConsoleFixture console)
     public async Task Every_entry_of_the_menu_leads_to_its_page()
     {
         var page = await console.OpenAsync("");
+        await page.WhenInteractiveAsync();
         foreach (var name in new[] { "Topics", "Groups", "Schemas", "Connectors", "SQL", "Flow", "Brokers", "Overview" })
         {
             await page.GetByRole(AriaRole.Navigation).GetByRole(AriaRole.Link, new() { Name = name, Exact = true }).ClickAsync();

@@ -2,9 +2,10 @@ using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text;
 using Microsoft.Playwright;
-using Milena.Client;
 using Milena.Client.Sql;
+using Milena.Data.Modules;
 using Milena.Operations.Connectors;
+using Milena.Operations.Modules.Consoles;
 using Milena.Operations.Records.Masking;
 using Milena.Operations.Services;
 using Milena.Support;
@@ -21,16 +22,13 @@ public sealed class MaskedFieldTests(ConsoleFixture console)
     [SkippableFact]
     public async Task A_user_sees_no_masked_value_unless_it_is_excepted()
     {
-        var (address, registry) = (new Uri($"http://127.0.0.1:{FreePorts.One()}"), new Uri($"http://127.0.0.1:{FreePorts.One()}"));
-        using var node = new NodeProcess().Start(
-            "--console-listen", address.Authority,
-            "--registry-listen", registry.Authority,
-            "--set", "milena.http.authentication=basic",
-            "--set", "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_mia=\"pw\" user_ada=\"pw\";",
-            "--set", "milena.console.mask.tags=PII",
-            "--set", "milena.console.mask.fields=peo*:key",
-            "--set", "milena.console.mask.except=User:ada");
-        await ConsoleFixture.WaitForConsoleAsync(node, address);
+        await using var node = await ServiceNode.StartAsync(
+            [ConsoleModule.Port, RegistryModule.Port],
+            "milena.http.authentication=basic",
+            "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_mia=\"pw\" user_ada=\"pw\";",
+            "milena.console.mask.tags=PII",
+            "milena.console.mask.fields=peo*:key",
+            "milena.console.mask.except=User:ada");
         using var http = new HttpClient();
         http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String("ada:pw"u8));
         var tagged = new
@@ -38,11 +36,10 @@ public sealed class MaskedFieldTests(ConsoleFixture console)
             schema = """{"type":"record","name":"Person","fields":[{"name":"email","type":"string"},{"name":"town","type":"string"}]}""",
             metadata = new { tags = new Dictionary<string, string[]> { ["Person.email"] = ["PII"] } },
         };
-        (await http.PostAsJsonAsync(new Uri(registry, "subjects/people-value/versions"), tagged)).EnsureSuccessStatusCode();
-        await using var client = MilenaClient.Connect(node.Address);
+        (await http.PostAsJsonAsync(new Uri(node.Registry, "subjects/people-value/versions"), tagged)).EnsureSuccessStatusCode();
         byte[] person = [0, 0, 0, 0, 1, 12, .. "secret"u8, 8, .. "Bern"u8];
-        await client.SendAsync("people", "secret", person);
-        await client.SendAsync("people", "secret", person);
+        await node.Client.SendAsync("people", "secret", person);
+        await node.Client.SendAsync("people", "secret", person);
 
         var page = await OpenAsync("mia", "topics/people?keys=hex&values=text");
         await Expect(page.GetByText("""{"email":"•••","town":"Bern"}""")).ToHaveCountAsync(2);
@@ -64,8 +61,8 @@ public sealed class MaskedFieldTests(ConsoleFixture console)
 
         async Task<IPage> OpenAsync(string user, string path)
         {
-            var opened = await console.OpenAsync($"http://{user}:pw@{address.Authority}/assets/milena.svg");
-            await opened.GotoAsync(new Uri(address, path).AbsoluteUri);
+            var opened = await console.OpenAsync($"http://{user}:pw@{node.Console.Authority}/assets/milena.svg");
+            await opened.GotoAsync(new Uri(node.Console, path).AbsoluteUri);
             return opened;
         }
     }

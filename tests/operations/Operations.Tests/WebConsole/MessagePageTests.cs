@@ -1,4 +1,5 @@
 using System.Net.Http.Json;
+using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Milena.Client;
 using static Microsoft.Playwright.Assertions;
@@ -24,10 +25,10 @@ public sealed class MessagePageTests(ConsoleFixture console)
         await Expect(page.Locator("#bold")).ToHaveCountAsync(0);
 
         await page.GetByRole(AriaRole.Button, new() { Name = "More filters" }).ClickAsync();
-        await page.GetByLabel("Condition").FillAsync("order.total >= 19");
+        await page.GetByLabel("Condition").EnterAsync("order.total >= 19");
         await page.GetByLabel("Condition").PressAsync("Enter");
         await Expect(page.GetByText("Messages shown: 1;")).ToBeVisibleAsync();
-        Assert.Contains("where=order.total", page.Url, StringComparison.Ordinal);
+        await Expect(page).ToHaveURLAsync(new Regex("where=order.total"));
 
         await page.GetByRole(AriaRole.Button, new() { Name = "Details of partition" }).ClickAsync();
         await Expect(page.GetByText("total", new() { Exact = true })).ToBeVisibleAsync();
@@ -94,12 +95,12 @@ public sealed class MessagePageTests(ConsoleFixture console)
         var page = await console.OpenAsync("topics/messages-produced?tab=messages");
         await page.GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
         var dialog = page.GetByRole(AriaRole.Dialog);
-        await dialog.GetByLabel("sku").FillAsync("W-100");
-        await dialog.GetByLabel("count").FillAsync("many");
+        await dialog.GetByLabel("sku").EnterAsync("W-100");
+        await dialog.GetByLabel("count").EnterAsync("many");
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
         await Expect(dialog.GetByText("'many' is no whole number.")).ToBeVisibleAsync();
 
-        await dialog.GetByLabel("count").FillAsync("3");
+        await dialog.GetByLabel("count").EnterAsync("3");
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
         await Expect(dialog.GetByText("Written to partition 0, offset 0.")).ToBeVisibleAsync();
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Close" }).Last.ClickAsync();

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Milena.Client;
+using Milena.Operations.Modules.Consoles;
 using Milena.Support;
 using Milena.WebConsole;
 using Milena.Wire;
@@ -22,14 +23,11 @@ public sealed class MirrorPageTests(ConsoleFixture console)
         // The shared node is the source, so that other tests see no mirror and none of its alerts.
         await console.Client.Admin.CreateTopicAsync("mirrored", 1);
         await console.Client.SendAsync("mirrored", "key", "from the source");
-        var (address, health) = (new Uri($"http://127.0.0.1:{FreePorts.One()}"), new Uri($"http://127.0.0.1:{FreePorts.One()}"));
-        using var node = new NodeProcess().Start(
-            "--console-listen", address.Authority, "--metrics-listen", health.Authority, "--set", "milena.alerts.interval-ms=500");
-        await using var client = MilenaClient.Connect(node.Address);
+        await using var node = await ServiceNode.StartAsync([ConsoleModule.Port], "milena.alerts.interval-ms=500");
+        var (client, address) = (node.Client, node.Console);
         await client.Admin.StartMirrorAsync(
             "old", new Dictionary<string, string> { ["bootstrap.servers"] = console.Address, ["topics"] = "mirrored", ["switch.quiet.ms"] = "100" });
-        await ConsoleFixture.WaitForConsoleAsync(node, address);
-        using var http = new HttpClient { BaseAddress = health };
+        using var http = new HttpClient { BaseAddress = node.Health };
         await UntilAsync(http, "metrics", "milena_mirror_lag_records{mirror=\"old\",topic=\"mirrored\"} 0\n");
 
         await page.GotoAsync(new Uri(address, "flow").AbsoluteUri);
@@ -52,7 +50,7 @@ public sealed class MirrorPageTests(ConsoleFixture console)
         }
 
         await Button(page, "Switch").ClickAsync();
-        await dialog.GetByLabel("Type mirrored to confirm").FillAsync("mirrored");
+        await dialog.GetByLabel("Type mirrored to confirm").EnterAsync("mirrored");
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Switch" }).ClickAsync();
         await Expect(row).ToContainTextAsync("Switched");
         await client.SendAsync("mirrored", "key", "written here");
@@ -77,7 +75,7 @@ public sealed class MirrorPageTests(ConsoleFixture console)
             () => $"{text} in {answer}");
     }
 
-    private async Task ShowsWithoutButtonsAsync(NodeProcess node)
+    private async Task ShowsWithoutButtonsAsync(ServiceNode node)
     {
         await using var client = MilenaClient.Connect(new ReadOnlyCarrier(new TcpCarrier()), node.Address);
         await using var server = await ConsoleServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));

@@ -24,7 +24,7 @@ public sealed class MultiClusterTests(ConsoleFixture console)
         await page.GetByText("open", new() { Exact = true }).ClickAsync();
         await Expect(page).ToHaveURLAsync(new Regex("/clusters/open/$"));
         await page.GetByRole(AriaRole.Navigation).GetByRole(AriaRole.Link, new() { Name = "Topics", Exact = true }).ClickAsync();
-        await page.GetByLabel("Search by name").FillAsync("elsewhere");
+        await page.GetByLabel("Search by name").EnterAsync("elsewhere");
         await Expect(page).ToHaveURLAsync(new Regex("/clusters/open/topics\\?q=elsewhere$"));
         await page.GetByRole(AriaRole.Link, new() { Name = "elsewhere" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "card" })).ToContainTextAsync(new Regex("card\\W+•••"));
@@ -52,8 +52,8 @@ public sealed class MultiClusterTests(ConsoleFixture console)
 
         async Task LogInAsync(string password)
         {
-            await page.GetByLabel("User", new() { Exact = true }).FillAsync("rita");
-            await page.GetByLabel("Password").FillAsync(password);
+            await page.GetByLabel("User", new() { Exact = true }).EnterAsync("rita");
+            await page.GetByLabel("Password").EnterAsync(password);
             await page.GetByRole(AriaRole.Button, new() { Name = "Log in" }).ClickAsync();
         }
     }

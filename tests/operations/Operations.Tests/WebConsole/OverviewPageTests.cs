@@ -12,6 +12,7 @@ public sealed class OverviewPageTests(ConsoleFixture console)
     public async Task Leads_to_the_brokers_and_their_disks()
     {
         var page = await console.OpenAsync("");
+        await page.WhenInteractiveAsync();
         await page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Link, new() { Name = "Brokers" }).ClickAsync();
         await page.GetByRole(AriaRole.Row).Filter(new() { HasText = "127.0.0.1" }).GetByRole(AriaRole.Link).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Broker 1", Level = 1 })).ToBeVisibleAsync();

@@ -1,9 +1,10 @@
 using Microsoft.Playwright;
 using Milena.Client;
 using Milena.Client.Sql;
+using Milena.Connect.Modules;
 using Milena.Operations.Connectors;
+using Milena.Operations.Modules.Consoles;
 using Milena.Operations.Services;
-using Milena.Support;
 using Milena.WebConsole;
 using Milena.WebConsole.Hosting;
 using Milena.Wire;
@@ -20,22 +21,17 @@ public sealed class ReadOnlyConsoleTests(ConsoleFixture console)
     [SkippableFact]
     public async Task Shows_records_and_offers_no_change()
     {
-        var address = new Uri($"http://127.0.0.1:{FreePorts.One()}");
-        var connect = new Uri($"http://127.0.0.1:{FreePorts.One()}");
-        using var node = new NodeProcess().Start(
-            "--console-listen", address.Authority, "--connect-listen", connect.Authority, "--set", "milena.console.read-only=true");
-        await using var client = MilenaClient.Connect(node.Address);
-        await client.SendAsync("orders", "key", "a value to look at");
-        await ConsoleFixture.WaitForConsoleAsync(node, address);
+        await using var node = await ServiceNode.StartAsync([ConsoleModule.Port, ConnectModule.Port], "milena.console.read-only=true");
+        await node.Client.SendAsync("orders", "key", "a value to look at");
 
-        var page = await console.OpenAsync(new Uri(address, "topics/orders").AbsoluteUri);
+        var page = await console.OpenAsync(new Uri(node.Console, "topics/orders").AbsoluteUri);
         await Expect(page.GetByText("a value to look at")).ToBeVisibleAsync();
         await Expect(page.GetByText("Read-only", new() { Exact = true })).ToBeVisibleAsync();
         await Expect(page.Locator(".page-actions button")).ToHaveCountAsync(0);
 
         // This console may not have settings checked, so it does not learn which of them are secrets.
         using var http = new HttpClient();
-        await new ConnectorAdministration(http, connect).CreateAsync(new Dictionary<string, string?>
+        await new ConnectorAdministration(http, node.Connect).CreateAsync(new Dictionary<string, string?>
         {
             ["name"] = "shown",
             ["connector.class"] = "FileStreamSource",
@@ -43,7 +39,7 @@ public sealed class ReadOnlyConsoleTests(ConsoleFixture console)
             ["file"] = Path.Combine(Path.GetTempPath(), "milena-never-written.txt"),
             ["key.converter"] = "org.apache.kafka.connect.storage.StringConverter",
         });
-        await page.GotoAsync(new Uri(address, "connector?name=shown").AbsoluteUri);
+        await page.GotoAsync(new Uri(node.Console, "connector?name=shown").AbsoluteUri);
         await Expect(page.GetByRole(AriaRole.Row, new() { Name = "key.converter" })).ToContainTextAsync("StringConverter");
     }
 

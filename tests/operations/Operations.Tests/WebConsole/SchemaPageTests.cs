@@ -17,20 +17,20 @@ public sealed class SchemaPageTests(ConsoleFixture console)
     {
         var page = await console.OpenAsync("schemas");
         await page.GetByRole(AriaRole.Link, new() { Name = "New schema" }).ClickAsync();
-        await page.GetByRole(AriaRole.Textbox, new() { Name = "Subject", Exact = true }).FillAsync("changing-value");
-        await page.GetByLabel("Schema", new() { Exact = true }).FillAsync(First);
+        await page.GetByRole(AriaRole.Textbox, new() { Name = "Subject", Exact = true }).EnterAsync("changing-value");
+        await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(First);
         await page.GetByRole(AriaRole.Button, new() { Name = "Register" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "changing-value" })).ToBeVisibleAsync();
 
         await page.GetByRole(AriaRole.Link, new() { Name = "New version" }).ClickAsync();
-        await page.GetByLabel("Schema", new() { Exact = true }).FillAsync(Broken);
+        await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(Broken);
         await page.GetByRole(AriaRole.Button, new() { Name = "Check" }).ClickAsync();
         await Expect(page.GetByText("The schema cannot be registered.")).ToBeVisibleAsync();
         // The reason stands below the line that it is about.
         await Expect(page.Locator("xpath=//tr[following-sibling::tr[1][contains(., 'has no default')]]"))
             .ToContainTextAsync("\"name\": \"mail\"");
 
-        await page.GetByLabel("Schema", new() { Exact = true }).FillAsync(Good);
+        await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(Good);
         await page.GetByRole(AriaRole.Button, new() { Name = "Register" }).ClickAsync();
         await Expect(page.GetByText("Version 2 is compatible with version 1, as BACKWARD asks for.")).ToBeVisibleAsync();
     }
@@ -39,9 +39,9 @@ public sealed class SchemaPageTests(ConsoleFixture console)
     public async Task A_context_is_made_by_its_first_schema_and_set_to_read_only()
     {
         var page = await console.OpenAsync("schema/edit");
-        await page.GetByRole(AriaRole.Textbox, new() { Name = "Subject", Exact = true }).FillAsync("frozen-value");
-        await page.GetByRole(AriaRole.Textbox, new() { Name = "Context", Exact = true }).FillAsync("frozen");
-        await page.GetByLabel("Schema", new() { Exact = true }).FillAsync(First);
+        await page.GetByRole(AriaRole.Textbox, new() { Name = "Subject", Exact = true }).EnterAsync("frozen-value");
+        await page.GetByRole(AriaRole.Textbox, new() { Name = "Context", Exact = true }).EnterAsync("frozen");
+        await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(First);
         await page.GetByRole(AriaRole.Button, new() { Name = "Register" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = ":.frozen:frozen-value" })).ToBeVisibleAsync();
 
@@ -53,7 +53,7 @@ public sealed class SchemaPageTests(ConsoleFixture console)
 
         await page.GetByRole(AriaRole.Link, new() { Name = ":.frozen:frozen-value" }).ClickAsync();
         await ChooseAsync("Mode of this subject", "READWRITE");
-        await Expect(page.GetByText("The mode is now READWRITE.")).ToBeVisibleAsync();
+        await page.WhenNoticeIsShownAsync("The mode is now READWRITE.");
 
         async Task ChooseAsync(string label, string value)
         {

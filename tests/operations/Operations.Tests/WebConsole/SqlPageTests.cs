@@ -18,8 +18,9 @@ public sealed class SqlPageTests(ConsoleFixture console)
         var page = await console.OpenAsync("sql");
         var editor = await ConsoleFixture.SqlEditorAsync(page);
         // What the page knows of streams comes a moment after it.
-        await Expect(page.GetByText("CSAS_ASKED_RED", new() { Exact = false }).First).ToBeVisibleAsync();
+        var terminate = await page.GetByRole(AriaRole.Button, new() { NameRegex = new("^Terminate CSAS_ASKED_RED") }).ElementHandleAsync();
         await editor.PressSequentiallyAsync("SELECT colr FROM ask");
+        await Expect(page.Locator(".sql-word").First).ToBeVisibleAsync();
         await editor.PressAsync("Control+Space");
         await page.GetByRole(AriaRole.Option, new() { Name = "ASKED stream", Exact = true }).ClickAsync();
         await Expect(editor).ToHaveValueAsync("SELECT colr FROM ASKED ");
@@ -36,24 +37,12 @@ public sealed class SqlPageTests(ConsoleFixture console)
         await page.GetByRole(AriaRole.Button, new() { Name = "Stop" }).ClickAsync();
         await Expect(page.GetByText("1 row in")).ToBeVisibleAsync();
 
-        // The list is drawn anew all the time, and a click may go to a button that is just replaced.
+        // The list was loaded again after each statement, and still has the button that it had at first.
+        await terminate.ClickAsync();
         var dialog = page.GetByRole(AriaRole.Dialog);
-        for (var tries = 0; tries < 20 && !await dialog.IsVisibleAsync(); tries++)
-        {
-            try
-            {
-                await page.GetByRole(AriaRole.Button, new() { NameRegex = new("^Terminate CSAS_ASKED_RED") }).ClickAsync(new() { Timeout = 5000 });
-            }
-            catch (TimeoutException)
-            {
-                // The dialog of the click before has come late, and lies above the button.
-            }
-
-            await Task.WhenAny(dialog.WaitForAsync(), Task.Delay(TimeSpan.FromSeconds(5)));
-        }
 
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Terminate" }).ClickAsync();
-        await Expect(page.GetByText("has ended.")).ToBeVisibleAsync();
+        await page.WhenNoticeIsShownAsync("has ended.");
         Assert.DoesNotContain(await sql.ListQueriesAsync(), query => query.Id.StartsWith("CSAS_ASKED_RED", StringComparison.Ordinal));
     }
 }

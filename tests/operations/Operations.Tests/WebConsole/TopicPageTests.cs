@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Milena.Client;
 using Milena.Model;
@@ -18,8 +19,8 @@ public sealed class TopicPageTests(ConsoleFixture console)
     {
         var page = await console.OpenAsync("topics");
         await page.GetByRole(AriaRole.Button, new() { Name = "Create topic" }).ClickAsync();
-        await page.GetByLabel("Name", new() { Exact = true }).FillAsync("journey-topic");
-        await page.GetByLabel("Partitions", new() { Exact = true }).FillAsync("2");
+        await page.GetByLabel("Name", new() { Exact = true }).EnterAsync("journey-topic");
+        await page.GetByLabel("Partitions", new() { Exact = true }).EnterAsync("2");
         await page.GetByRole(AriaRole.Button, new() { Name = "Create", Exact = true }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "journey-topic", Level = 1 })).ToBeVisibleAsync();
         await console.Client.SendAsync("journey-topic", "key", "value");
@@ -27,10 +28,10 @@ public sealed class TopicPageTests(ConsoleFixture console)
         // What the broker refuses is told at the field; what it takes stands there afterwards.
         await page.GetByRole(AriaRole.Tab, new() { Name = "Configuration" }).ClickAsync();
         await page.GetByRole(AriaRole.Button, new() { Name = "Change retention.ms" }).ClickAsync();
-        await page.GetByLabel("retention.ms", new() { Exact = true }).FillAsync("soon");
+        await page.GetByLabel("retention.ms", new() { Exact = true }).EnterAsync("soon");
         await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
         await Expect(page.GetByText("Invalid value soon")).ToBeVisibleAsync();
-        await page.GetByLabel("retention.ms", new() { Exact = true }).FillAsync("7200000");
+        await page.GetByLabel("retention.ms", new() { Exact = true }).EnterAsync("7200000");
         await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "retention.ms" }).Filter(new() { HasText = "this topic" }))
             .ToContainTextAsync("7200000");
@@ -38,11 +39,33 @@ public sealed class TopicPageTests(ConsoleFixture console)
         await page.GetByRole(AriaRole.Button, new() { Name = "Delete", Exact = true }).ClickAsync();
         var question = page.GetByRole(AriaRole.Dialog);
         await Expect(question).ToContainTextAsync("records: 1");
-        await question.GetByLabel("Type journey-topic to confirm").FillAsync("journey-topic");
+        await question.GetByLabel("Type journey-topic to confirm").EnterAsync("journey-topic");
         await question.GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Topics", Level = 1 })).ToBeVisibleAsync();
-        await page.GetByLabel("Search by name").FillAsync("journey-topic");
+        await page.GetByLabel("Search by name").EnterAsync("journey-topic");
         await Expect(page.GetByText("No topic has “journey-topic” in its name or note.")).ToBeVisibleAsync();
+    }
+
+    [SkippableFact]
+    public async Task No_click_on_a_tab_is_lost()
+    {
+        await console.Client.Admin.CreateTopicAsync("tabbed");
+        var page = await console.OpenAsync("topics/tabbed");
+        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Add a note" })).ToBeVisibleAsync();
+
+        // The note loads after the tabs, and moves them: here between the press and the release.
+        await page.GetByRole(AriaRole.Tab, new() { Name = "Partitions" }).HoverAsync();
+        await page.Mouse.DownAsync();
+        await page.Locator(".topic-note").EvaluateAsync("note => note.style.height = '200px'");
+        await page.Mouse.UpAsync();
+        await Expect(page).ToHaveURLAsync(new Regex("tab=partitions$"));
+
+        // The second click leads back to the tab that the address still names.
+        var entries = await page.GetByRole(AriaRole.Tab)
+            .EvaluateAllAsync<int>("tabs => { tabs[2].click(); tabs[1].click(); return history.length; }");
+        await page.WaitForFunctionAsync($"history.length === {entries + 2}");
+        await Expect(page).ToHaveURLAsync(new Regex("tab=partitions$"));
+        await Expect(page.GetByRole(AriaRole.Tab, new() { Selected = true })).ToHaveTextAsync("Partitions");
     }
 
     [SkippableFact]
@@ -52,10 +75,10 @@ public sealed class TopicPageTests(ConsoleFixture console)
         await admin.CreateTopicAsync(topic.Name);
         var page = await console.OpenAsync("topics/noted");
         await page.GetByRole(AriaRole.Button, new() { Name = "Add a note" }).ClickAsync();
-        await page.GetByLabel("Note", new() { Exact = true }).FillAsync(new string('x', 2001));
+        await page.GetByLabel("Note", new() { Exact = true }).EnterAsync(new string('x', 2001));
         await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
         await Expect(page.GetByText("A note may have 2000 characters")).ToBeVisibleAsync();
-        await page.GetByLabel("Note", new() { Exact = true }).FillAsync("Ask <b>treasury</b>");
+        await page.GetByLabel("Note", new() { Exact = true }).EnterAsync("Ask <b>treasury</b>");
         await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Change the note" })).ToBeVisibleAsync();
 

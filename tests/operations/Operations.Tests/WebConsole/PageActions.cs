@@ -1,0 +1,41 @@
+using Microsoft.Playwright;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+/// <summary>Keeps a page's own timing out of the tests. The driver acts faster than a user, and within the moments in which a page settles.</summary>
+internal static class PageActions
+{
+    /// <summary>Runs in each page before its own scripts.</summary>
+    public const string SetupScript = """
+        // Animations cost most of the browser's processor time, and the driver waits for their end.
+        const style = new CSSStyleSheet();
+        style.replaceSync(`
+            *, ::before, ::after { animation: none !important; transition: none !important; caret-color: transparent !important; }
+            .mud-snackbar { pointer-events: none !important; }`);
+        document.adoptedStyleSheets = [style];
+
+        // Content that loads may move an element between the press and the release. The console itself takes care of that for tabs.
+        addEventListener('pointerdown', ({ target, pointerId }) => target.closest('[role=tab]') || target.setPointerCapture(pointerId), true);
+
+        // A notice disappears after a few seconds.
+        window.notices = new Set();
+        new MutationObserver(() => document.querySelectorAll('.mud-snackbar').forEach(notice => notices.add(notice.textContent)))
+            .observe(document, { childList: true, subtree: true });
+        """;
+
+    /// <summary>Replaces a field's text. The driver's own way takes two steps, between which a new dialog or page may take the focus.</summary>
+    public static async Task EnterAsync(this ILocator field, string text)
+    {
+        await field.WaitForAsync();
+        await Assertions.Expect(field).ToBeEditableAsync();
+        await field.EvaluateAsync(
+            "(field, text) => { field.focus(); field.select(); document.execCommand(text ? 'insertText' : 'delete', false, text); }", text);
+    }
+
+    /// <summary>Completes when the page shows, or has shown, a notice with this text.</summary>
+    public static Task WhenNoticeIsShownAsync(this IPage page, string text) =>
+        page.WaitForFunctionAsync("text => [...notices].some(notice => notice.includes(text))", text);
+
+    /// <summary>The overview comes as plain HTML first. Its elements are replaced when the browser has connected.</summary>
+    public static Task WhenInteractiveAsync(this IPage page) => page.Locator("main[data-interactive]").WaitForAsync();
+}
