@@ -18,9 +18,9 @@ internal static class PageActions
         addEventListener('pointerdown', ({ target, pointerId }) => target.closest('[role=tab]') || target.setPointerCapture(pointerId), true);
 
         // A notice disappears after a few seconds.
-        window.notices = new Set();
-        new MutationObserver(() => document.querySelectorAll('.mud-snackbar').forEach(notice => notices.add(notice.textContent)))
-            .observe(document, { childList: true, subtree: true });
+        const notices = new Set();
+        new MutationObserver(() => document.querySelectorAll('.mud-snackbar').forEach(notice =>
+            document.body.dataset.notices = [...notices.add(notice.textContent)].join())).observe(document, { childList: true, subtree: true });
         """;
 
     /// <summary>Replaces a field's text. The driver's own way takes two steps, between which a new dialog or page may take the focus.</summary>
@@ -34,7 +34,7 @@ internal static class PageActions
 
     /// <summary>Completes when the page shows, or has shown, a notice with this text.</summary>
     public static Task WhenNoticeIsShownAsync(this IPage page, string text) =>
-        page.WaitForFunctionAsync("text => [...notices].some(notice => notice.includes(text))", text);
+        page.Locator($"body[data-notices*='{text}']").WaitForAsync(new() { State = WaitForSelectorState.Attached });
 
     /// <summary>The overview comes as plain HTML first. Its elements are replaced when the browser has connected.</summary>
     public static Task WhenInteractiveAsync(this IPage page) => page.Locator("main[data-interactive]").WaitForAsync();

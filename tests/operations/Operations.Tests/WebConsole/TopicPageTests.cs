@@ -61,9 +61,10 @@ public sealed class TopicPageTests(ConsoleFixture console)
         await Expect(page).ToHaveURLAsync(new Regex("tab=partitions$"));
 
         // The second click leads back to the tab that the address still names.
-        var entries = await page.GetByRole(AriaRole.Tab)
-            .EvaluateAllAsync<int>("tabs => { tabs[2].click(); tabs[1].click(); return history.length; }");
-        await page.WaitForFunctionAsync($"history.length === {entries + 2}");
+        Recorded<string> addresses = [];
+        page.FrameNavigated += (_, frame) => addresses.Add(frame.Url);
+        await page.GetByRole(AriaRole.Tab).EvaluateAllAsync<object>("tabs => { tabs[2].click(); tabs[1].click(); }");
+        await addresses.FirstAsync(address => address.EndsWith("tab=configuration", StringComparison.Ordinal));
         await Expect(page).ToHaveURLAsync(new Regex("tab=partitions$"));
         await Expect(page.GetByRole(AriaRole.Tab, new() { Selected = true })).ToHaveTextAsync("Partitions");
     }
