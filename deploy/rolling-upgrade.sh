@@ -1,3 +1,3 @@
 #!/bin/sh
 # Releases have documented this path.
-exec bash "$(dirname "$0")/scripts/rolling-upgrade.sh" "$@"
+exec bash "$(dirname "$(readlink -f "$0")")/scripts/rolling-upgrade.sh" "$@"

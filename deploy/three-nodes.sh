@@ -1,3 +1,3 @@
 #!/bin/sh
 # Releases have documented this path.
-exec sh "$(dirname "$0")/scripts/three-nodes.sh" "$@"
+exec sh "$(dirname "$(readlink -f "$0")")/scripts/three-nodes.sh" "$@"

@@ -1,3 +1,5 @@
 # Releases have documented this path.
 $ErrorActionPreference = 'Stop'
-& "$PSScriptRoot/scripts/windows-service.ps1" @args
+$file = Get-Item -LiteralPath $PSCommandPath
+while ($file.LinkType -eq 'SymbolicLink') { $file = Get-Item -LiteralPath ([IO.Path]::Combine($file.DirectoryName, @($file.Target)[0])) }
+& "$($file.DirectoryName)/scripts/windows-service.ps1" @args
