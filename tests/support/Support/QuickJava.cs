@@ -3,6 +3,14 @@ namespace Milena.Support;
 /// <summary>How tests start Java programs.</summary>
 public static class QuickJava
 {
-    /// <summary>Most run for seconds: the optimizing compiler and a collector with many threads would cost them more than they bring.</summary>
-    public static IReadOnlyList<string> Options { get; } = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
+    /// <summary>
+    /// Most run for seconds: the optimizing compiler, a collector with many threads, the verifier of classes and the file of counters would cost
+    /// them more than they bring.
+    /// </summary>
+    public static IReadOnlyList<string> Options { get; } =
+        ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", "-XX:-UsePerfData"];
+
+    /// <summary>For Kafka's clients and tools. Log4j's simple logger starts sooner, and keeps its errors out of the standard output.</summary>
+    public static IReadOnlyList<string> ClientOptions { get; } =
+        [.. Options, "-Dlog4j2.loggerContextFactory=org.apache.logging.log4j.simple.SimpleLoggerContextFactory"];
 }
