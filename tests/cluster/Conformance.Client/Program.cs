@@ -59,7 +59,7 @@ switch (args[0])
 void List()
 {
     using var admin = new AdminClientBuilder(connection).Build();
-    foreach (var topic in admin.GetMetadata(TimeSpan.FromSeconds(20)).Topics)
+    foreach (var topic in admin.GetMetadata(TimeSpan.FromSeconds(170)).Topics)
     {
         Console.WriteLine($"{topic.Topic}\t{topic.Partitions.Count}");
     }
@@ -115,7 +115,7 @@ IConsumer<byte[]?, byte[]?> Consumer(string group) => new ConsumerBuilder<byte[]
 bool IsNewer() => Environment.GetEnvironmentVariable("GROUP_PROTOCOL") == "consumer";
 
 ConsumeResult<byte[]?, byte[]?> Next(IConsumer<byte[]?, byte[]?> consumer) =>
-    consumer.Consume(TimeSpan.FromSeconds(30)) ?? throw new TimeoutException("no record");
+    consumer.Consume(TimeSpan.FromSeconds(170)) ?? throw new TimeoutException("no record");
 
 void Read(long count, string[] topics)
 {
@@ -143,7 +143,8 @@ void Seek(string topic, string kind, long place)
     using var consumer = Consumer("unused");
     var partition = new TopicPartition(topic, 0);
     consumer.Assign(kind == "timestamp"
-        ? consumer.OffsetsForTimes([new TopicPartitionTimestamp(partition, new Timestamp(place, TimestampType.CreateTime))], TimeSpan.FromSeconds(30))
+        ? consumer.OffsetsForTimes(
+            [new TopicPartitionTimestamp(partition, new Timestamp(place, TimestampType.CreateTime))], TimeSpan.FromSeconds(170))
         : [new TopicPartitionOffset(partition, place)]);
     Console.WriteLine(Next(consumer).Offset.Value);
 }

@@ -13,7 +13,7 @@ using Newtonsoft.Json.Linq;
 /// <param name="url">The registry's.</param>
 internal sealed class Registry(string address, string url) : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(170);
     private readonly CachedSchemaRegistryClient _client = new(new SchemaRegistryConfig { Url = url });
 
     public void Dispose() => _client.Dispose();

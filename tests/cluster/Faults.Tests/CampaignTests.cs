@@ -11,7 +11,9 @@ namespace Milena.Faults.Tests;
 [Trait("Set", "Full")]
 public sealed class CampaignTests(ITestOutputHelper output)
 {
-    private const int UsualSeconds = 30;
+    /// <summary>A count and not a time, so that a slow machine and a fast one inflict the same faults.</summary>
+    private const int UsualFaults = 2;
+
     private const int NightlySeconds = 600;
     private const int TopicsSeconds = 180;
     private const int NightlyMovingSeconds = 300;
@@ -27,7 +29,7 @@ public sealed class CampaignTests(ITestOutputHelper output)
     [Fact]
     public void Nothing_acknowledged_is_lost_whatever_happens_to_single_nodes_links_and_disks_seed_1()
     {
-        var result = Run(new FaultsOptions { Seconds = TestProfile.IsNightly ? NightlySeconds : UsualSeconds, Seed = 1 });
+        var result = Run(new FaultsOptions { Seconds = TestProfile.IsNightly ? NightlySeconds : 1, MinFaults = UsualFaults, Seed = 1 });
         Assert.Empty(result.Violations);
         Assert.True(result.Acknowledged > 0);
         // Two readers, each of which saw all of it.

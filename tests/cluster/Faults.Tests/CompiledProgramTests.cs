@@ -52,9 +52,9 @@ public sealed class CompiledProgramTests : IDisposable
         var akka = $"127.0.0.1:{FreePorts.InARow(2)}";
         var registry = FreeAddress();
         using var node = new NodeProcess().Start("--cluster-listen", akka, "--registry-listen", registry);
-        var run = Command.Run(
+        var run = ExternalProgram.Run(
             "dotnet", Path.Combine(application, "Compatibility.Application.dll"), node.Address, $"akka.tcp://milena@{akka}", $"http://{registry}");
-        run.AssertSucceeded();
+        run.EnsureSuccess();
         Assert.Equal(ApplicationOutput, run.Output);
     }
 
@@ -121,7 +121,7 @@ public sealed class CompiledProgramTests : IDisposable
     private string Compile(string project, ReleaseBuild release)
     {
         var output = Path.Combine(_folder, project, "output");
-        Command.Build(
+        ReleaseBuild.BuildProject(
             Checkout.PathOf("tests", "samples", "Compatibility", project),
             $"-p:MilenaFolder={release.Folder}", "--artifacts-path", Path.Combine(_folder, "artifacts"), "--output", output);
         return output;

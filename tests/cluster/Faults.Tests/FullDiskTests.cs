@@ -38,28 +38,26 @@ public sealed class FullDiskTests
                     {
                         Assert.Equal(ErrorCode.KafkaStorageError, error);
                         full.Add(partition);
+                        break;
                     }
-                    else
-                    {
-                        acknowledged[partition]++;
-                    }
+
+                    acknowledged[partition]++;
                 }
             }
 
             Assert.NotEmpty(full);
+            node.AwaitOutput("the log directory failed and is offline");
             for (var partition = 0; partition < Partitions; partition++)
             {
                 var isOnFullDisk = Directory.Exists(Path.Combine(disk.Folder, "data", $"{Topic}-{partition}"));
                 var error = Produce(client, partition);
-                Assert.Equal(isOnFullDisk ? ErrorCode.KafkaStorageError : ErrorCode.None, error);
+                // The partition has no leader once the controller has heard of the failure.
+                ErrorCode[] expected = isOnFullDisk ? [ErrorCode.KafkaStorageError, ErrorCode.NotLeaderOrFollower] : [ErrorCode.None];
+                Assert.Contains(error, expected);
                 acknowledged[partition] += error == ErrorCode.None ? 1 : 0;
             }
         }
 
-        // What it prints arrives when the system brings it, which may be after its answers.
-        Wait.Until(
-            () => node.Output.Contains("the log directory failed and is offline", StringComparison.Ordinal),
-            () => "the node says that a directory is offline");
         node.Kill();
         disk.Free();
         node.Start("--data", directories);
@@ -99,14 +97,17 @@ public sealed class FullDiskTests
         SmallDisk[] disks = [.. Enumerable.Range(0, RealCluster.Replicas).Select(_ => new SmallDisk(megabytes: 40))];
         try
         {
-            using var cluster = new RealCluster(disks: disks).Start();
+            // Only the disk is to cost the leader its place, and no pause of the machine.
+            using var cluster = new RealCluster(disks: disks, settings: ["broker.session.timeout.ms=120000"]).Start();
             cluster.CreateTopic(Topic, Partitions * 2);
             cluster.WaitUntilAllInSync(Topic);
-            var (partition, leader) = cluster.Describe(Topic).Select(one => (one.PartitionIndex, one.LeaderId))
-                .First(one => Directory.Exists(Path.Combine(disks[one.LeaderId - 1].Folder, "data", $"{Topic}-{one.PartitionIndex}")));
+            // The nodes create the folders after they know of the topic.
+            var led = cluster.Describe(Topic).Select(state => (Partition: state.PartitionIndex, Leader: state.LeaderId)).ToList();
+            Wait.Until(() => led.Exists(IsOnSmallDisk));
+            var (partition, leader) = led.Find(IsOnSmallDisk);
             using (var client = new WireClient("127.0.0.1", cluster.Node(leader).Port))
             {
-                Assert.Equal(ErrorCode.None, Produce(client, partition));
+                Wait.Until(() => Produce(client, partition) == ErrorCode.None);
                 disks[leader - 1].Fill(leaveKilobytes: 2 << 10);
                 var acknowledged = 1;
                 while (acknowledged < MaxBatches && Produce(client, partition) == ErrorCode.None)
@@ -114,9 +115,9 @@ public sealed class FullDiskTests
                     acknowledged++;
                 }
 
-                Wait.Until(() => ProduceAnywhere(cluster, partition, leader), () => "another node takes records of the partition");
-                using var successor = new WireClient("127.0.0.1", cluster.Node(cluster.Describe(Topic)[partition].LeaderId).Port);
-                Assert.InRange(EndOffset(successor, partition), acknowledged + 1, MaxBatches);
+                long? endOffset = null;
+                Wait.Until(() => (endOffset = ProduceElsewhere(cluster, partition, leader)) is not null, () => "another node takes records");
+                Assert.InRange(endOffset!.Value, acknowledged + 1, MaxBatches);
             }
 
             Assert.True(cluster.Node(leader).IsRunning);
@@ -129,6 +130,9 @@ public sealed class FullDiskTests
         {
             Array.ForEach(disks, disk => disk.Dispose());
         }
+
+        bool IsOnSmallDisk((int Partition, int Leader) replica) =>
+            Directory.Exists(Path.Combine(disks[replica.Leader - 1].Folder, "data", $"{Topic}-{replica.Partition}"));
     }
 
     [SkippableFact]
@@ -157,16 +161,17 @@ public sealed class FullDiskTests
         Assert.Equal(ErrorCode.None, Produce(later, 0));
     }
 
-    private static bool ProduceAnywhere(RealCluster cluster, int partition, int butAt)
+    /// <returns>The end offset at the new leader; null while no other node takes the record.</returns>
+    private static long? ProduceElsewhere(RealCluster cluster, int partition, int butAt)
     {
         var led = cluster.Describe(Topic)[partition].LeaderId;
         if (led <= 0 || led == butAt)
         {
-            return false;
+            return null;
         }
 
         using var client = new WireClient("127.0.0.1", cluster.Node(led).Port);
-        return Produce(client, partition) == ErrorCode.None;
+        return Produce(client, partition) == ErrorCode.None ? EndOffset(client, partition) : null;
     }
 
     /// <returns>KafkaStorageError also where the node ended instead of answering.</returns>
@@ -177,7 +182,7 @@ public sealed class FullDiskTests
         var request = new ProduceRequest
         {
             Acks = -1,
-            TimeoutMs = 10_000,
+            TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
             TopicData = [new() { Name = Topic, PartitionData = [new() { Index = partition, Records = new Records(builder.Build()) }] }],
         };
         return client.Ask(ApiKey.Produce, 12, request) is ProduceResponse answer

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Milena.Support;
 
@@ -33,13 +34,22 @@ internal sealed partial class ReleaseBuild : IDisposable
         var cached = Path.Combine(Cache, $"milena-{commit}");
         if (!Directory.Exists(cached))
         {
-            Skip.IfNot(Command.Run("git", "cat-file", "-e", commit).ExitCode == 0, $"this clone does not reach back to {version}");
+            var hasCommit = ExternalProgram.Run("git", "-C", Checkout.Root, "cat-file", "-e", commit).ExitCode == 0;
+            Skip.IfNot(hasCommit, $"this clone does not reach back to {version}");
             Build(commit, cached);
         }
 
         var release = new ReleaseBuild();
-        Command.Run("cp", "-R", $"{cached}/.", release.Folder).AssertSucceeded();
+        ExternalProgram.Run("cp", "-R", $"{cached}/.", release.Folder).EnsureSuccess();
         return release;
+    }
+
+    /// <summary>A Release build without analyzers. It leaves no build server behind, which would keep the output open.</summary>
+    public static void BuildProject(string project, params string[] arguments)
+    {
+        string[] build = ["build", project, "-c", "Release", "--disable-build-servers", "-p:RunAnalyzers=false", .. arguments];
+        ExternalProgram.Run(new ProcessStartInfo("dotnet", build) { WorkingDirectory = Checkout.Root }, timeout: TimeSpan.FromMinutes(35))
+            .EnsureSuccess();
     }
 
     public void Dispose() => Directory.Delete(Folder, recursive: true);
@@ -50,14 +60,14 @@ internal sealed partial class ReleaseBuild : IDisposable
         try
         {
             var archive = Path.Combine(sources, "sources.tar");
-            Command.Run("git", "archive", "--output", archive, commit).AssertSucceeded();
-            Command.Run("tar", "-xf", archive, "-C", sources).AssertSucceeded();
+            ExternalProgram.Run("git", "-C", Checkout.Root, "archive", "--output", archive, commit).EnsureSuccess();
+            ExternalProgram.Run("tar", "-xf", archive, "-C", sources).EnsureSuccess();
             // An advisory that is published after a release must not fail its build.
-            Command.Build(Path.Combine(sources, "src", "Node"), "-p:MilenaReadyToRun=false", "-p:NuGetAudit=false", $"-p:SourceRevisionId={commit}");
+            BuildProject(Path.Combine(sources, "src", "Node"), "-p:MilenaReadyToRun=false", "-p:NuGetAudit=false", $"-p:SourceRevisionId={commit}");
 
             // The folder gets its name last, so that an interrupted copy is not taken for a release.
             var partial = Directory.CreateDirectory($"{target}.partial").FullName;
-            Command.Run("cp", "-R", $"{sources}/src/Node/bin/Release/net10.0/.", partial).AssertSucceeded();
+            ExternalProgram.Run("cp", "-R", $"{sources}/src/Node/bin/Release/net10.0/.", partial).EnsureSuccess();
             Directory.Move(partial, target);
         }
         finally

@@ -52,12 +52,12 @@ public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
         await using var client = MilenaClient.Connect(cluster.Bootstrap);
         using var ending = new CancellationTokenSource();
         var user = AddUserAsync(client, ending.Token);
-        var script = Command.Run(Checkout.PathOf("deploy", "scripts", "rolling-upgrade.sh"), release.Program, NodeProcess.Program);
+        var script = ExternalProgram.Run(Checkout.PathOf("deploy", "scripts", "rolling-upgrade.sh"), release.Program, NodeProcess.Program);
         output.WriteLine(script.Output);
         var replaced = Replacement().Matches(script.Output);
         try
         {
-            script.AssertSucceeded();
+            script.EnsureSuccess();
             Assert.Equal(cluster.Ids.Count, replaced.Count);
             await user.InTime();
             load.WaitForMore();

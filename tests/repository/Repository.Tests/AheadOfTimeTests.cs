@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;
@@ -17,10 +16,7 @@ public sealed class AheadOfTimeTests
             "msbuild", Checkout.PathOf("src", "Node"), "-p:MilenaReadyToRun=true", $"-p:NuGetPackageRoot={folder}",
             "-t:FindAheadOfTimeInputs", "-getProperty:Crossgen2Tools",
         ];
-        var start = new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true };
-        // A process that stayed for later builds would hold the output open.
-        start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
-        using var build = Process.Start(start)!;
-        Assert.StartsWith("/packages/microsoft.netcore.app.crossgen2.", await build.StandardOutput.ReadToEndAsync(), StringComparison.Ordinal);
+        var build = await ExternalProgram.RunAsync("dotnet", arguments);
+        Assert.StartsWith("/packages/microsoft.netcore.app.crossgen2.", build.Output, StringComparison.Ordinal);
     }
 }

@@ -63,24 +63,11 @@ internal static class BuildScript
 
     public static async Task<Result> StartAsync(string program, params string[] arguments)
     {
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(program, arguments);
         start.Environment["POWERSHELL_TELEMETRY_OPTOUT"] = "1";
         start.Environment["POWERSHELL_UPDATECHECK"] = "Off";
-        // A process that stayed for later builds would hold the output open.
-        start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
-        using var process = Process.Start(start)!;
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        try
-        {
-            await Task.WhenAll(process.WaitForExitAsync(), output, error).InTime();
-        }
-        catch (TimeoutException)
-        {
-            process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {Wait.Timeout}.");
-        }
-
-        return new Result((await output).Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries), await error, process.ExitCode);
+        var result = await ExternalProgram.RunAsync(start);
+        return new Result(result.Output.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries), result.Error, result.ExitCode);
     }
 
     private static string Restore()

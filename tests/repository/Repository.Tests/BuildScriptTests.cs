@@ -22,17 +22,28 @@ public sealed class BuildScriptTests
         ("build -target:Rebuild -o here", "dotnet build Cluster.sln -c Release -o here -target:Rebuild"),
     ];
 
-    [Fact]
-    public async Task Without_a_target_or_asked_for_help_it_lists_its_targets() => Assert.All(await BuildScript.RunEachAsync(["", "help"]), result =>
+    /// <summary>The calls that change nothing, by their arguments. They share one PowerShell.</summary>
+    private static readonly Lazy<Task<Dictionary<string, BuildScript.Result>>> Harmless = new(async () =>
     {
+        string[] calls = ["", "help", "biuld", .. DryRuns.Select(run => $"{run.Arguments} -DryRun")];
+        return calls.Zip(await BuildScript.RunEachAsync(calls)).ToDictionary();
+    });
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("help")]
+    public async Task Without_a_target_or_asked_for_help_it_lists_its_targets(string arguments)
+    {
+        var result = (await Harmless.Value)[arguments];
         Assert.Equal(("", 0), (result.Error, result.ExitCode));
         Assert.All(Targets, target => Assert.Matches($@"(?m)^  {target}\s+\S", result.Text));
-    });
+    }
 
     [Fact]
     public async Task A_dry_run_prints_the_command_of_its_target()
     {
-        var results = await BuildScript.RunEachAsync([.. DryRuns.Select(run => $"{run.Arguments} -DryRun")]);
+        var calls = await Harmless.Value;
+        var results = Array.ConvertAll(DryRuns, run => calls[$"{run.Arguments} -DryRun"]);
         Assert.All(results, result => Assert.Equal(("", 0), (result.Error, result.ExitCode)));
         Assert.Equal(DryRuns.Select(run => run.Command), results.Select(result => result.Output[^1]));
     }
@@ -68,7 +79,7 @@ public sealed class BuildScriptTests
     {
         var named = Page.Readme.TheBlock("bash", "dotnet test").Lines
             .Single(line => line.Command.StartsWith("dotnet test", StringComparison.Ordinal)).Command;
-        Assert.StartsWith(named, (await BuildScript.RunAsync("test -DryRun")).Text, StringComparison.Ordinal);
+        Assert.StartsWith(named, (await Harmless.Value)["test -DryRun"].Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -119,7 +130,7 @@ public sealed class BuildScriptTests
             var notice = File.ReadAllText(Path.Combine(folder.FullName, "THIRD-PARTY-NOTICES.txt"));
             ReleaseTests.AssertNoticeCovers(File.ReadAllText(Path.Combine(folder.FullName, "milena.deps.json")), notice);
             Assert.Contains("\n.NET and ASP.NET Core", notice, StringComparison.Ordinal);
-            using var node = await StartedNode.StartAsync(Path.Combine(folder.FullName, program), "start");
+            using var node = new NodeProcess { Executable = Path.Combine(folder.FullName, program) }.Start();
             await ConfluentClient.AssertServesAsync(node.Address);
         }
         finally
@@ -142,7 +153,7 @@ public sealed class BuildScriptTests
     [Fact]
     public async Task An_unknown_target_is_one_line_and_exit_code_2()
     {
-        var result = await BuildScript.RunAsync("biuld");
+        var result = (await Harmless.Value)["biuld"];
         Assert.Equal(2, result.ExitCode);
         Assert.Empty(result.Output);
         Assert.Equal("build.ps1: there is no target 'biuld'. Try: ./build.ps1 help", result.Error.TrimEnd());

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Milena.Compatibility.Tests.Conformance;
+using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
@@ -31,7 +32,7 @@ internal static class ComposeFile
     public static void Complete(ContainerHost host, string path, string service)
     {
         var container = host.Start(SpecOf(host, service, Read(path)[service]!));
-        Assert.True(container.WaitForExit() == 0, container.Output);
+        Assert.True(container.WaitForExit() == 0, container.Text);
     }
 
     public static JsonObject Read(string path)

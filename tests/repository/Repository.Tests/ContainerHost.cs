@@ -27,6 +27,7 @@ internal sealed class ContainerHost : IDisposable
     public const string Address = "10.99.0.1";
 
     private readonly List<RunningProgram> _programs = [];
+    private readonly Dictionary<RunningProgram, string> _pidFiles = [];
     private readonly Dictionary<string, (string Address, string Network)> _known = [];
     private readonly ContainerImage _image;
     private readonly string _network;
@@ -37,7 +38,7 @@ internal sealed class ContainerHost : IDisposable
         Clients.Need("ip", "apt-get install iproute2");
         using (var probe = new RunningProgram("unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "ip", "link", "add", "type", "veth"))
         {
-            Skip.If(probe.WaitForExit() != 0, $"This machine permits no namespaces: {probe.Output}");
+            Skip.If(probe.WaitForExit() != 0, $"This machine permits no namespaces: {probe.Text}");
         }
 
         Folder = Directory.CreateTempSubdirectory("milena-containers-").FullName;
@@ -52,7 +53,7 @@ internal sealed class ContainerHost : IDisposable
 
     /// <summary>What the programs have printed last, for the message of a failure.</summary>
     public string Logs =>
-        string.Join("\n----\n", _programs.Select(program => program.Output).Select(text => text[Math.Max(0, text.Length - 3000)..]));
+        string.Join("\n----\n", _programs.Select(program => program.Text).Select(text => text[Math.Max(0, text.Length - 3000)..]));
 
     private string Hosts => Path.Combine(Folder, "hosts");
 
@@ -94,7 +95,17 @@ internal sealed class ContainerHost : IDisposable
         var root = Path.Combine(Folder, $"root-{_programs.Count}");
         Clients.Run("cp", null, ["-al", _image.Root, root]);
         var launch = _image.Launch(root, container with { Mounts = [new(Hosts, "/etc/hosts", IsReadOnly: true), .. container.Mounts] });
-        return Keep(new RunningProgram(["nsenter", "-n", "-t", _known[container.Name].Network, .. launch]) { PidFile = Path.Combine(root, "pid") });
+        var program = Keep(new RunningProgram(["nsenter", "-n", "-t", _known[container.Name].Network, .. launch]));
+        _pidFiles[program] = Path.Combine(root, "pid");
+        return program;
+    }
+
+    /// <summary>Stops a container as an engine does, by a signal to its first process.</summary>
+    /// <returns>Its exit code.</returns>
+    public int Stop(RunningProgram container)
+    {
+        Clients.Run("kill", null, ["-TERM", File.ReadAllText(_pidFiles[container]).Trim()]);
+        return container.WaitForExit();
     }
 
     /// <summary>Starts a program of the machine.</summary>
@@ -113,7 +124,7 @@ internal sealed class ContainerHost : IDisposable
         {
             using var attempt = new RunningProgram(OnMachine("bash", "-c", $"( set -eo pipefail; {script} ); [ $? = 0 ] || ! sleep 1"));
             var code = attempt.WaitForExit();
-            said = attempt.Output;
+            said = attempt.Text;
             return code == 0;
         }
     }

@@ -5,8 +5,12 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>The paths in <c>deploy</c> that the pages of releases name. Users have them in their own scripts.</summary>
-public sealed class DocumentedPathTests
+public sealed class DocumentedPathTests : IDisposable
 {
+    private readonly DirectoryInfo _links = Directory.CreateTempSubdirectory("milena-links-");
+
+    public void Dispose() => _links.Delete(recursive: true);
+
     [Theory]
     [InlineData("milena.service")]
     [InlineData("image/Dockerfile")]
@@ -37,20 +41,28 @@ public sealed class DocumentedPathTests
     [InlineData("package.sh", "no kind", 2, "package.sh file|tar|deb|rpm")]
     [InlineData("rolling-upgrade.sh", "no program", 2, "rolling-upgrade.sh OLD NEW")]
     [InlineData("three-nodes.sh", "a folder", 0, "--node-id 3 --data a folder/3")]
-    public async Task A_shell_script_gets_its_arguments_and_gives_its_exit_code(string script, string argument, int exitCode, string output)
+    public async Task A_shell_script_gets_its_arguments_and_gives_its_exit_code_also_behind_a_link(
+        string script, string argument, int exitCode, string output)
     {
-        var result = await BuildScript.StartAsync("env", "MILENA=echo", Checkout.PathOf("deploy", script), argument);
-        Assert.Contains(output, result.Text + result.Error, StringComparison.Ordinal);
-        Assert.Equal(exitCode, result.ExitCode);
+        foreach (var path in (string[])[Checkout.PathOf("deploy", script), LinkTo(script)])
+        {
+            var result = await ExternalProgram.RunAsync("env", "MILENA=echo", path, argument);
+            Assert.Contains(output, result.Text, StringComparison.Ordinal);
+            Assert.Equal(exitCode, result.ExitCode);
+        }
     }
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task The_script_for_Windows_gets_its_named_arguments()
+    public async Task The_script_for_Windows_gets_its_named_arguments_also_behind_a_link()
     {
-        var script = Checkout.PathOf("deploy", "windows-service.ps1");
+        // Windows permits links only to administrators.
+        var script = OperatingSystem.IsWindows() ? Checkout.PathOf("deploy", "windows-service.ps1") : LinkTo("windows-service.ps1");
         var result = await BuildScript.RunAsync("install -Program milena.exe -Data 'a folder' -DryRun", script);
         Assert.Equal("", result.Error);
         Assert.EndsWith("a folder\"", result.Output[0], StringComparison.Ordinal);
     }
+
+    private string LinkTo(string script) =>
+        File.CreateSymbolicLink(Path.Combine(_links.FullName, script), Checkout.PathOf("deploy", script)).FullName;
 }

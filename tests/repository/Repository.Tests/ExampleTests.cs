@@ -39,8 +39,7 @@ public sealed partial class ExampleTests
         await ConfluentClient.AssertServesAsync(node.Address);
         Assert.All(
             ["process.roles", "controller.quorum.voters", "controller.listener.names", "num.io.threads", "zookeeper.connect"],
-            name =>
-                Wait.Until(() => Regex.IsMatch(node.Output, $"Warning .*{Regex.Escape(name)}"), () => $"a warning of {name}: {node.Output}"));
+            name => node.AwaitMatch($"Warning .*{Regex.Escape(name)}"));
     }
 
     [Fact]

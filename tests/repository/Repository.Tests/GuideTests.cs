@@ -51,12 +51,12 @@ public sealed class GuideTests
     {
         Clients.Need("kcat", "apt-get install kcat");
         Clients.Need("bash", "the page's lines are bash");
-        using var node = new NodeProcess().Start();
+        using var node = new NodeProcess().Start([.. NodeProcess.SmallCoordinators]);
         var lines = Start.TheBlock("bash", "kcat -b").At(node).Lines.ToList();
         Assert.Equal(Tour.Keys, lines.Select(line => line.Comment));
         foreach (var line in lines)
         {
-            Tour[line.Comment](Clients.Run("bash", null, ["-o", "pipefail", "-c", line.Command]));
+            Tour[line.Comment](Clients.Run("bash", null, ["-o", "pipefail", "-c", $"{Clients.KcatFunction}\n{line.Command}"]));
         }
 
         Assert.Equal(("alice", "hello"), ConfluentClient.ReadFirst(node.Address, "chat"));
@@ -74,7 +74,7 @@ public sealed class GuideTests
     [SkippableFact]
     public void The_SQL_blocks_find_the_widgets()
     {
-        using var reader = new ReaderOfGuide(hasSql: true);
+        using var reader = new ReaderOfGuide(services: ["registry", "sql"]);
         var output = reader.Run($"milena sql --output csv <<'END'\n{Start.TheBlock("sql", "widgets").Text}END");
         Assert.Equal(
             ["Stream created", "COLOUR,WEIGHT_G", "RED,130", "Created query with ID CSAS_WIDGETS_RED_1", "ID,COLOUR,WEIGHT_G", "1,RED,130"],
@@ -94,7 +94,7 @@ public sealed class GuideTests
             .Where(block => block.Language == "bash" && !block.Text.Contains("exactly.once", StringComparison.Ordinal))
             .ToList();
         Assert.Equal(expected.Length, blocks.Count);
-        using var reader = new ReaderOfGuide();
+        using var reader = new ReaderOfGuide(services: ["registry", "rest", "connect"]);
         foreach (var (block, printed) in blocks.Zip(expected))
         {
             Assert.Contains(printed, reader.Run(block), StringComparison.Ordinal);

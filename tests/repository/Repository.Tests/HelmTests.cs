@@ -24,7 +24,7 @@ public sealed class HelmTests
         DeploymentTools.Need("helm");
         using var helm = new RunningProgram("helm", "template", "streams", Chart, "--set", values);
         Assert.Equal(1, helm.WaitForExit());
-        Assert.Contains(reason, helm.Output, StringComparison.Ordinal);
+        Assert.Contains(reason, helm.Text, StringComparison.Ordinal);
     }
 
     [SkippableFact]

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Milena.Compatibility.Tests.Conformance;
 using Milena.Support;
 
@@ -20,7 +19,7 @@ public sealed class ImageTests : IDisposable
     {
         Skip.If(OperatingSystem.IsWindows(), "The script is for bash.");
         var port = FreePorts.InARow(3);
-        using var process = Start(
+        using var node = Start(
             [],
             ("CLUSTER_ID", "4L6g3nShT-eMCtK--X86sw"),
             ("KAFKA_LISTENERS", $"PLAINTEXT://127.0.0.1:{port},BROKER://127.0.0.1:{port + 1},CONTROLLER://127.0.0.1:{port + 2}"),
@@ -38,18 +37,18 @@ public sealed class ImageTests : IDisposable
             ("KAFKA_TRANSACTION_STATE_LOG_MIN_ISR", "1"),
             ("KAFKA_LOG_FLUSH_INTERVAL_MESSAGES", $"{long.MaxValue}"),
             ("KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS", "0"));
-        await SaysAsync(process, "Transitioning from RECOVERY to RUNNING");
+        node.AwaitOutput("Transitioning from RECOVERY to RUNNING");
         await ConfluentClient.AssertServesAsync($"localhost:{port}");
-        await StopAsync(process);
+        Assert.Equal(0, node.Stop());
     }
 
     [SkippableFact]
-    public async Task Without_settings_clients_on_the_same_machine_reach_it_at_the_published_port()
+    public void Without_settings_clients_on_the_same_machine_reach_it_at_the_published_port()
     {
         Skip.If(OperatingSystem.IsWindows(), "The script is for bash.");
-        using var process = Start(["--listen", $"127.0.0.1:{FreePorts.One()}"]);
-        await SaysAsync(process, "kcat -b localhost:9092");
-        await StopAsync(process);
+        using var node = Start(["--listen", $"127.0.0.1:{FreePorts.One()}"]);
+        node.AwaitOutput("kcat -b localhost:9092");
+        Assert.Equal(0, node.Stop());
     }
 
     [SkippableFact]
@@ -87,11 +86,11 @@ public sealed class ImageTests : IDisposable
         var first = host.Start(broker);
         first.AwaitOutput("Kafka Server started");
         Kcat("echo hello | $kcat -P");
-        Assert.Equal(0, first.Stop());
+        Assert.Equal(0, host.Stop(first));
         Assert.Equal($"{ContainerImage.AppUser}\n", host.Run("stat -c %u volumes/data/meta.properties"));
-        Assert.Contains("of cluster MkU3OEVBNTcwNTJENDM2Qk", first.Output, StringComparison.Ordinal);
-        Assert.Contains("Milena.Node: This node has stopped", first.Output, StringComparison.Ordinal);
-        Assert.DoesNotMatch(@" Milena\.(?!Node)\w+: ", first.Output);
+        Assert.Contains("of cluster MkU3OEVBNTcwNTJENDM2Qk", first.Text, StringComparison.Ordinal);
+        Assert.Contains("Milena.Node: This node has stopped", first.Text, StringComparison.Ordinal);
+        Assert.DoesNotMatch(@" Milena\.(?!Node)\w+: ", first.Text);
 
         broker.Variables["CLUSTER_ID"] = "another";
         var second = host.Start(broker);
@@ -106,7 +105,7 @@ public sealed class ImageTests : IDisposable
             var client = host.Start(
                 new ContainerSpec("client") { Command = ["sh", "-c", script], Variables = { ["kcat"] = Client }, Mounts = [broker.Mounts[0]] });
             Assert.True(client.WaitForExit() == 0, host.Logs);
-            return client.Output;
+            return client.Text;
         }
     }
 
@@ -132,42 +131,18 @@ public sealed class ImageTests : IDisposable
             Variables = { ["CLUSTER_ID"] = $"id{id}", ["KAFKA_NODE_ID"] = id, ["KAFKA_CONTROLLER_QUORUM_VOTERS"] = "1@node1:9093,2@node2:9093" },
         }));
         Wait.Until(() => host.Logs.Contains("with milena.cluster-id=id2", StringComparison.Ordinal), () => host.Logs);
-        Assert.All(nodes, node => Assert.DoesNotContain("Kafka Server started", node.Output, StringComparison.Ordinal));
+        Assert.All(nodes, node => Assert.DoesNotContain("Kafka Server started", node.Text, StringComparison.Ordinal));
     }
 
-    private Process Start(string[] arguments, params (string Name, string Value)[] variables)
+    /// <summary>As in a container, the script's own process becomes the node's, and gets the signals.</summary>
+    private NodeProcess Start(string[] arguments, params (string Name, string Value)[] variables)
     {
-        var start = NodeProcess.WithoutHttp(new ProcessStartInfo("bash", [Checkout.PathOf("deploy", "image", "run"), .. arguments, "--cluster-listen", "127.0.0.1:0"])
-        {
-            WorkingDirectory = _folder.FullName,
-            RedirectStandardOutput = true,
-        });
-        start.Environment["PATH"] = $"{Path.GetDirectoryName(NodeProcess.Program)}:{start.Environment["PATH"]}";
+        var node = new NodeProcess(_folder.FullName) { WorkingDirectory = _folder.FullName };
         foreach (var (name, value) in variables)
         {
-            start.Environment[name] = value;
+            node.Variables[name] = value;
         }
 
-        return Process.Start(start)!;
-    }
-
-    private static async Task SaysAsync(Process process, string text)
-    {
-        var timeout = Wait.Token();
-        string? line;
-        do
-        {
-            line = await process.StandardOutput.ReadLineAsync(timeout);
-            Assert.True(line is not null, $"It ended without '{text}'.");
-        }
-        while (!line.Contains(text, StringComparison.Ordinal));
-    }
-
-    /// <summary>Like a container engine: the signal goes to the script's own process, which is the node's.</summary>
-    private static async Task StopAsync(Process process)
-    {
-        using var kill = Process.Start("kill", ["-TERM", $"{process.Id}"]);
-        await process.WaitForExitAsync().InTime();
-        Assert.Equal(0, process.ExitCode);
+        return node.StartCommand(["bash", Checkout.PathOf("deploy", "image", "run"), .. arguments, "--cluster-listen", "127.0.0.1:0"]);
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Milena.Model;
@@ -101,24 +100,14 @@ public sealed partial class LogTests
         }
     }
 
-    private static bool CanRun(string program, string[] arguments)
-    {
-        if (!OperatingSystem.IsLinux())
-        {
-            return false;
-        }
-
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
-        process.StandardError.ReadToEnd();
-        process.WaitForExit();
-        return process.ExitCode == 0;
-    }
+    private static bool CanRun(string program, string[] arguments) =>
+        OperatingSystem.IsLinux() && ExternalProgram.Run(program, arguments).ExitCode == 0;
 
     /// <returns>Null where the node closed the connection.</returns>
     private static ErrorCode? Produce(WireClient client, int valueBytes) => (client.Ask(ApiKey.Produce, 9, new ProduceRequest
     {
         Acks = -1,
-        TimeoutMs = 10_000,
+        TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
         TopicData = [new() { Name = Topic, PartitionData = [new() { Records = new Records(Batches.Plain(valueBytes: valueBytes)) }] }],
     }) as ProduceResponse)?.Responses[0].PartitionResponses[0].ErrorCode;
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;
@@ -13,16 +12,9 @@ public sealed class LoopbackTests : IDisposable
     private static readonly int[] HttpPorts = [8081, 8082, 8083, 8088, 9021, Metrics];
     private static readonly int[] Ports = [9092, 4054, 5432, .. HttpPorts];
 
-    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("milena-loopback-");
-    private Process? _node;
+    private readonly NodeProcess _node = new();
 
-    public void Dispose()
-    {
-        _node?.Kill();
-        _node?.WaitForExit();
-        _node?.Dispose();
-        _data.Delete(recursive: true);
-    }
+    public void Dispose() => _node.Dispose();
 
     [SkippableTheory]
     [InlineData(true)]
@@ -32,10 +24,11 @@ public sealed class LoopbackTests : IDisposable
         Skip.IfNot(hasIPv6 || TestProfile.IsNightly, "It starts another node.");
         var setup = hasIPv6 ? "ip address show lo | grep -q ::1" : "echo 1 > /proc/sys/net/ipv6/conf/lo/disable_ipv6";
         string[] machine = ["--user", "--map-root-user", "--net", "sh", "-c", $"ip link set lo up && {setup} && exec \"$@\"", "sh"];
-        Skip.If(!OperatingSystem.IsLinux() || Run("unshare", [.. machine, "true"]).ExitCode != 0, "Namespaces with IPv6 are not permitted here.");
-        string[] node = [NodeProcess.Program, "start", "--data", _data.FullName, "--metrics-listen", $"localhost:{Metrics}"];
-        _node = Process.Start(new ProcessStartInfo("unshare", [.. machine, .. node]) { RedirectStandardOutput = true })!;
-        Assert.NotNull(_node.StandardOutput.ReadLine());
+        Skip.If(
+            !OperatingSystem.IsLinux() || ExternalProgram.Run("unshare", [.. machine, "true"]).ExitCode != 0,
+            "Namespaces with IPv6 are not permitted here.");
+        _node.Variables.Clear();
+        _node.StartCommand(["unshare", .. machine, "milena", "start", "--data", _node.Data, "--metrics-listen", $"localhost:{Metrics}"]);
 
         string[] hosts = hasIPv6 ? ["127.0.0.1", "[::1]"] : ["127.0.0.1"];
         var expected = hosts.SelectMany(_ => Ports, (host, port) => $"{host}:{port}").Append($"127.0.0.1:{Akka}").ToHashSet();
@@ -49,18 +42,8 @@ public sealed class LoopbackTests : IDisposable
         }
     }
 
-    private static (int ExitCode, string Output) Run(string program, string[] arguments)
-    {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
-        var output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        return (process.ExitCode, output);
-    }
-
-    private string RunBesideNode(string script) => Run(
-        "nsenter",
-        ["--target", $"{_node!.Id}", "--user", "--net", "--preserve-credentials", "timeout", $"{Wait.Timeout.TotalSeconds}", "bash", "-c", script])
-        .Output;
+    private string RunBesideNode(string script) =>
+        ExternalProgram.Run("nsenter", "--target", $"{_node.ProcessId}", "--user", "--net", "--preserve-credentials", "bash", "-c", script).Output;
 
     private IEnumerable<string> Listening() => RunBesideNode("ss --listening --tcp --numeric --no-header")
         .Split('\n', StringSplitOptions.RemoveEmptyEntries)

@@ -30,7 +30,7 @@ public sealed class MirrorGuideTests
         using var kafka = new KafkaProcess(
             "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.replication.factor=1",
             "transaction.state.log.min.isr=1");
-        using var next = new ReaderOfGuide();
+        using var next = new ReaderOfGuide(services: ["registry", "connect"]);
         var unread = Guide.Blocks.ToHashSet();
         Run(next, """
             kafka-topics.sh --bootstrap-server kafka:9092 --create --topic orders --partitions 1
@@ -58,7 +58,7 @@ public sealed class MirrorGuideTests
 
         Assert.Contains("Stopped the mirror 'old'.", Step(next, "stop old"), StringComparison.Ordinal);
 
-        using var second = new ReaderOfGuide();
+        using var second = new ReaderOfGuide(services: ["registry", "connect"]);
         Step(second, "start first");
         Until(second, "first", @"(?s)verdict\W+in step.*payments");
         kafka.Stop();
@@ -89,7 +89,7 @@ public sealed class MirrorGuideTests
                 .Replace("milena:9092", reader.Node.Address, StringComparison.Ordinal));
     }
 
-    private static string Java => $"java {string.Join(' ', QuickJava.Options)} -Xmx256M -cp '{KafkaProcess.Libraries}/*'";
+    private static string Java => $"java {string.Join(' ', QuickJava.ClientOptions)} -Xmx256M -cp '{KafkaProcess.Libraries}/*'";
 
     private static string Lines(int first, int count) =>
         string.Concat(Enumerable.Range(first, count).Select(number => $"{number.ToString(CultureInfo.InvariantCulture)}\n"));

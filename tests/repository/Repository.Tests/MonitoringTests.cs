@@ -21,7 +21,7 @@ public sealed partial class MonitoringTests : IDisposable
         Clients.Need("prometheus", "apt-get install --no-install-recommends prometheus");
         using var node = new NodeProcess();
         var metrics = FreePorts.One();
-        node.Start("--metrics-listen", $"127.0.0.1:{metrics}", "--set", "group.initial.rebalance.delay.ms=0");
+        node.Start(["--metrics-listen", $"127.0.0.1:{metrics}", .. NodeProcess.SmallCoordinators]);
         Clients.Kcat("a\nb\nc\n"u8.ToArray(), "-b", node.Address, "-t", "orders", "-P");
         Clients.Kcat(null, "-b", node.Address, "-G", "billing", "-q", "-c", "2", "-X", "auto.offset.reset=earliest", "orders");
 

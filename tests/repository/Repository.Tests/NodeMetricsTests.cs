@@ -12,7 +12,7 @@ public sealed class NodeMetricsTests
     public async Task Certificates_schemas_and_HTTP_requests_are_measured()
     {
         using var certificates = new TestCertificates();
-        var keys = certificates.IssueFile("node.pem", "CN=localhost", DateTimeOffset.UtcNow.AddYears(-1).AddDays(10));
+        var keys = certificates.IssueFile("node.pem", "CN=localhost", DateTimeOffset.UtcNow.AddDays(10).AddYears(-1));
         var (plain, tls, metrics, registry) = (FreePorts.One(), FreePorts.One(), FreePorts.One(), FreePorts.One());
         using var node = new NodeProcess().Start(
             "--metrics-listen", $"127.0.0.1:{metrics}", "--registry-listen", $"127.0.0.1:{registry}",
@@ -38,6 +38,7 @@ public sealed class NodeMetricsTests
             "\nkafka_schema_registry_master_slave_role 1\nkafka_schema_registry_registered_count 1\nmilena_schema_registry_subjects 1\n",
             Regex.Replace(page, "(?m)^#.*\n", ""),
             StringComparison.Ordinal);
-        Assert.Matches("(?m)^milena_certificate_days_left{listener=\"SSL\"} (9\\.\\d+|10)$", page);
+        // A certificate that is to end on 29 February ends a day sooner.
+        Assert.Matches("(?m)^milena_certificate_days_left{listener=\"SSL\"} ([89]\\.\\d+|10)$", page);
     }
 }

@@ -10,6 +10,7 @@ namespace Milena.Repository.Tests;
 public sealed class OpenTelemetryTests
 {
     private readonly ConcurrentDictionary<string, string> _received = [];
+    private readonly TestSignal _arrived = new();
 
     [SkippableFact]
     public async Task Metrics_traces_and_logs_arrive_where_the_standard_variables_say()
@@ -24,6 +25,8 @@ public sealed class OpenTelemetryTests
                 "env", $"OTEL_EXPORTER_OTLP_ENDPOINT=http://{collector.Address.Authority}", "OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf",
                 "OTEL_SERVICE_NAME=streams-of-a-test",
                 "OTEL_METRIC_EXPORT_INTERVAL=200", "OTEL_BSP_SCHEDULE_DELAY=100", "OTEL_BLRP_SCHEDULE_DELAY=100",
+                // An export that times out is dropped.
+                $"OTEL_EXPORTER_OTLP_TIMEOUT={(int)Wait.Timeout.TotalMilliseconds}",
             ],
         }.Start("--registry-listen", $"127.0.0.1:{registry}");
         using var client = new WireClient("127.0.0.1", node.Port);
@@ -32,13 +35,15 @@ public sealed class OpenTelemetryTests
         Assert.Equal("[]", await http.GetStringAsync(new Uri($"http://127.0.0.1:{registry}/subjects")));
 
         // Texts stand in these messages as they are.
-        Expect("/v1/metrics", "streams-of-a-test", "kafka_controller_kafkacontroller_activecontrollercount", "http.server.request.duration");
-        Expect("/v1/traces", "streams-of-a-test", "Milena.Node", "Metadata", "Microsoft.AspNetCore", "http.route", "http.response.status_code");
-        Expect("/v1/logs", "streams-of-a-test", "Milena.Metadata", "leads the metadata quorum");
+        await WhenReceivedAsync(
+            "/v1/metrics", "streams-of-a-test", "kafka_controller_kafkacontroller_activecontrollercount", "http.server.request.duration");
+        await WhenReceivedAsync(
+            "/v1/traces", "streams-of-a-test", "Milena.Node", "Metadata", "Microsoft.AspNetCore", "http.route", "http.response.status_code");
+        await WhenReceivedAsync("/v1/logs", "streams-of-a-test", "Milena.Metadata", "leads the metadata quorum");
         Assert.Equal(0, node.Stop());
     }
 
-    private void Expect(string path, params string[] texts) => Wait.Until(
+    private Task WhenReceivedAsync(string path, params string[] texts) => _arrived.WhenAsync(
         () => _received.TryGetValue(path, out var body) && texts.All(text => body.Contains(text, StringComparison.Ordinal)),
         () =>
             $"{path} gets {string.Join(", ", texts.Where(text => !_received.GetValueOrDefault(path, "").Contains(text, StringComparison.Ordinal)))}");
@@ -49,6 +54,7 @@ public sealed class OpenTelemetryTests
         await context.Request.Body.CopyToAsync(body);
         var text = Encoding.Latin1.GetString(body.ToArray());
         _received.AddOrUpdate(context.Request.Path, text, (_, before) => before + text);
+        _arrived.Notify();
         context.Response.ContentType = "application/x-protobuf";
     }
 }

@@ -19,7 +19,7 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         Clients.Need("curl", "apt-get install curl");
         using var bucket = await store.CreateBucketAsync();
         using var reader = new ReaderOfGuide(Operate.TheBlock("bash", "s3://").With("=...", $"={ObjectServer.Key}")
-            .With("s3://bucket", $"s3://{bucket.Name}").With("http://127.0.0.1:9000", bucket.Url));
+            .With("s3://bucket", $"s3://{bucket.Name}").With("http://127.0.0.1:9000", bucket.Url), "connect");
         reader.Run(Operate.TheBlock("bash", "milena topic create"));
         reader.Run("""seq 1000 | sed 's/.*/customer-&|{"id": &}/' | milena produce orders --separator '|'""");
 
@@ -66,7 +66,7 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         using var receiver = new TcpListener(IPAddress.Loopback, 0);
         receiver.Start();
         using var old = new ReaderOfGuide(Operate.TheBlock("bash", "WEBHOOK").With("https://hooks.example.com", $"http://{receiver.LocalEndpoint}"));
-        using var next = new ReaderOfGuide(Page.Guide("connect").TheBlock("bash", "exactly.once"));
+        using var next = new ReaderOfGuide(Page.Guide("connect").TheBlock("bash", "exactly.once"), "connect");
         old.Run("milena topic create orders; milena produce orders --key alice --value '2 apples'");
         var steps = Page.Guide("migrate").Quotations.Where(text => text.Contains(" /backups/", StringComparison.Ordinal));
         old.Run(new CodeBlock("bash", string.Join('\n', steps))

@@ -118,28 +118,18 @@ public sealed partial class PackagesTests : IDisposable
 
         var order = Path.Combine(_folder, "Shop", "Schemas", "Order.avsc");
         await File.WriteAllTextAsync(order, ShopSample.Files["Shop/Schemas/Order.avsc"].Replace("customer", "buyer", StringComparison.Ordinal));
-        var (exitCode, refused, _) = await TryRunAsync("dotnet", "build", "Shop", "--no-restore", $"-p:MilenaSchemaRegistry=http://{registry}");
+        var (_, exitCode, refused, _) = await TryRunAsync("dotnet", "build", "Shop", "--no-restore", $"-p:MilenaSchemaRegistry=http://{registry}");
         Assert.NotEqual(0, exitCode);
         Assert.All(["release 1", "version 1 of 'shop-orders-value'"], (string earlier) => Assert.Contains(
             $"Order.avsc(3): error MILENA002: Field 'buyer': this schema cannot read data of {earlier}", refused, StringComparison.Ordinal));
     }
 
     /// <returns>What it printed.</returns>
-    private async Task<string> RunAsync(string program, params string[] arguments)
-    {
-        var (exitCode, output, error) = await TryRunAsync(program, arguments);
-        Assert.True(exitCode == 0, $"{program} {string.Join(' ', arguments)}: {output}{error}");
-        return output;
-    }
+    private async Task<string> RunAsync(string program, params string[] arguments) => (await TryRunAsync(program, arguments)).EnsureSuccess();
 
-    private async Task<(int ExitCode, string Output, string Error)> TryRunAsync(string program, params string[] arguments)
+    private Task<ProgramResult> TryRunAsync(string program, params string[] arguments)
     {
-        var start = new ProcessStartInfo(program, arguments)
-        {
-            WorkingDirectory = _folder,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true
-        };
+        var start = new ProcessStartInfo(program, arguments) { WorkingDirectory = _folder };
         if (arguments[0] is not ("nuget" or "pack"))
         {
             start.Environment["NUGET_PACKAGES"] = Path.Combine(_folder, "cache");
@@ -151,21 +141,7 @@ public sealed partial class PackagesTests : IDisposable
             start.Environment.Remove(variable);
         }
 
-        start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
-        using var process = Process.Start(start)!;
-        var timeout = Wait.Token();
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(timeout), process.StandardError.ReadToEndAsync(timeout));
-        try
-        {
-            await process.WaitForExitAsync(timeout);
-        }
-        catch (OperationCanceledException)
-        {
-            process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {Wait.Timeout}.");
-        }
-
-        return (process.ExitCode, await output, await error);
+        return ExternalProgram.RunAsync(start);
     }
 
     /// <returns>The names, without their extension, of what the package gives to the compiler and editor.</returns>

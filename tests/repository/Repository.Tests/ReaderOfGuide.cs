@@ -13,8 +13,8 @@ internal sealed class ReaderOfGuide : IDisposable
     private readonly DirectoryInfo _folder;
 
     /// <param name="start">A block that ends by starting a node, which then gets free ports and data of its own. Null for a plain node.</param>
-    /// <param name="hasSql">Off by default, since it takes its time to start.</param>
-    public ReaderOfGuide(CodeBlock? start = null, bool hasSql = false)
+    /// <param name="services">Those that it serves: <c>registry</c>, <c>rest</c>, <c>connect</c> or <c>sql</c>.</param>
+    public ReaderOfGuide(CodeBlock? start = null, params string[] services)
     {
         Clients.Need("bash", "the page's lines are bash");
         // The script's arguments are the program, the word start, and the test's options.
@@ -23,8 +23,9 @@ internal sealed class ReaderOfGuide : IDisposable
             milena() { exec "$0" "$@" "${own[@]}"; }
             {{start?.Text ?? "milena start"}}
             """;
+        var addresses = new Dictionary<string, string> { ["registry"] = _registry, ["rest"] = _rest, ["connect"] = _connect, ["sql"] = _sql };
         Node = new NodeProcess { Launcher = ["bash", "-e", "-c", script.ReplaceLineEndings("\n")] }
-            .Start("--registry-listen", _registry, "--rest-listen", _rest, "--connect-listen", _connect, "--sql-listen", hasSql ? _sql : "none");
+            .Start([.. NodeProcess.SmallCoordinators, .. services.SelectMany(service => new[] { $"--{service}-listen", addresses[service] })]);
         _folder = Directory.CreateTempSubdirectory("milena-guide-");
     }
 
@@ -39,6 +40,7 @@ internal sealed class ReaderOfGuide : IDisposable
         var script = $$"""
             cd '{{_folder.FullName}}'
             export MILENA_SERVER={{Node.Address}}
+            {{Clients.KcatFunction}}
             milena() {
               case $1 in produce|consume|schema) set -- "$@" --registry http://{{_registry}};; sql) set -- "$@" --server http://{{_sql}};; esac
               '{{NodeProcess.Program}}' "$@"

@@ -26,8 +26,14 @@ public sealed class ReadmeTests
         var command = Page.Readme.TheBlock("bash", StartMark).Lines.First().Command
             .Replace("Release", Checkout.Configuration, StringComparison.Ordinal).Split(' ');
         var console = $"127.0.0.1:{FreePorts.One()}";
-        using var node = await StartedNode.StartAsync(command[0], [.. command[1..], "--no-build", "--", "--console-listen", console]);
-        Assert.Matches($"(?m)^  console +http://{console}$", node.Printed);
+        using var node = new NodeProcess { WorkingDirectory = Checkout.Root };
+        node.StartCommand(
+        [
+            .. command, "--no-build", "--",
+            "--data", node.Data, "--listen", node.Address, "--cluster-listen", "127.0.0.1:0", "--console-listen", console,
+        ]);
+        node.AwaitOutput("  try ");
+        Assert.Matches($"(?m)^  console +http://{console}$", node.Greeting);
         await ConfluentClient.AssertServesAsync(node.Address);
     }
 
@@ -42,7 +48,7 @@ public sealed class ReadmeTests
     [Fact]
     public async Task The_CSharp_block_compiles_and_prints_the_order()
     {
-        using var node = new NodeProcess().Start();
+        using var node = new NodeProcess().Start([.. NodeProcess.SmallCoordinators]);
         var output = await CSharpProgram.RunAsync(Page.Readme.TheBlock("csharp", Page.Address).At(node).Text);
         Assert.Equal("alice: 2 apples" + Environment.NewLine, output);
     }

@@ -13,17 +13,11 @@ namespace Milena.Repository.Tests;
 public sealed class SecuredClusterTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-secured-").FullName;
-    private readonly List<Process> _nodes = [];
+    private readonly List<NodeProcess> _nodes = [];
 
     public void Dispose()
     {
-        foreach (var node in _nodes)
-        {
-            node.Kill();
-            node.WaitForExit();
-            node.Dispose();
-        }
-
+        _nodes.ForEach(node => node.Dispose());
         Directory.Delete(_folder, recursive: true);
     }
 
@@ -34,12 +28,10 @@ public sealed class SecuredClusterTests : IDisposable
         var (ports, cluster) = (FreePorts.InARow(6), FreePorts.InARow(6));
         await Task.WhenAll(Enumerable.Range(1, 3).Select(number => StartAsync(number, ports, cluster)));
         var server = string.Join(',', Enumerable.Range(0, 3).Select(node => $"127.0.0.1:{ports + node}"));
-        await MilenaAsync("topic", "create", "orders", "--server", server, "--command-config", "client.properties");
+        string[] client = ["--server", server, "--command-config", "client.properties"];
+        await UntilPrintedAsync("orders", ["topic", "create", "orders", "--if-not-exists", .. client]);
         // Any of the three answers, and the last hears of the topic a moment later.
-        await Wait.UntilAsync(
-            async () => (await MilenaAsync("topic", "list", "--server", server, "--command-config", "client.properties"))
-                .Contains("orders", StringComparison.Ordinal),
-            () => "orders is listed");
+        await UntilPrintedAsync("orders", ["topic", "list", .. client]);
 
         var password = (await File.ReadAllLinesAsync(Path.Combine(_folder, "librdkafka.properties")))
             .Single(line => line.StartsWith("sasl.password=", StringComparison.Ordinal)).Split('=')[1];
@@ -55,12 +47,12 @@ public sealed class SecuredClusterTests : IDisposable
                 },
             },
         });
-        Assert.Equal(HttpStatusCode.Unauthorized, await SubjectsAsync(http, "guessed", ports + 3));
         var status = HttpStatusCode.OK;
         await Wait.UntilAsync(
             async () => (status = await SubjectsAsync(http, password, ports + 3)) < HttpStatusCode.InternalServerError,
             () => $"the registry knows its cluster: {status}");
         Assert.Equal(HttpStatusCode.OK, status);
+        Assert.Equal(HttpStatusCode.Unauthorized, await SubjectsAsync(http, "guessed", ports + 3));
 
         // The services have the rights that they need, and the commands trust their certificates.
         string[] worker = ["--worker", $"https://127.0.0.1:{ports + 4}", "--config", "client.properties"];
@@ -93,71 +85,39 @@ public sealed class SecuredClusterTests : IDisposable
         return response.StatusCode;
     }
 
-    private async Task StartAsync(int number, int ports, int cluster)
+    private Task<NodeProcess> StartAsync(int number, int ports, int cluster)
     {
-        var start = NodeProcess.WithoutHttp(new ProcessStartInfo(NodeProcess.Program, ["start", "--config", $"node-{number}.properties"])
+        var node = new NodeProcess(_folder)
         {
             WorkingDirectory = _folder,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        });
-        start.Environment["KAFKA_LISTENERS"] = $"CLIENTS://127.0.0.1:{ports + number - 1}";
-        start.Environment["MILENA_CLUSTER_LISTEN"] = $"127.0.0.1:{cluster + (2 * (number - 1))}";
-        start.Environment["MILENA_JOIN"] = $"127.0.0.1:{cluster},127.0.0.1:{cluster + 2},127.0.0.1:{cluster + 4}";
-        start.Environment["MILENA_METRICS_LISTEN"] = "none";
+            Variables =
+            {
+                ["KAFKA_LISTENERS"] = $"CLIENTS://127.0.0.1:{ports + number - 1}",
+                ["MILENA_CLUSTER_LISTEN"] = $"127.0.0.1:{cluster + (2 * (number - 1))}",
+                ["MILENA_JOIN"] = $"127.0.0.1:{cluster},127.0.0.1:{cluster + 2},127.0.0.1:{cluster + 4}",
+                ["MILENA_METRICS_LISTEN"] = "none",
+                // No pause of the machine is to fence a broker.
+                ["KAFKA_BROKER_SESSION_TIMEOUT_MS"] = "120000",
+            },
+        };
         if (number == 1)
         {
-            start.Environment["MILENA_REGISTRY_LISTEN"] = $"127.0.0.1:{ports + 3}";
-            start.Environment["MILENA_CONNECT_LISTEN"] = $"127.0.0.1:{ports + 4}";
-            start.Environment["MILENA_SQL_LISTEN"] = $"127.0.0.1:{ports + 5}";
+            node.Variables["MILENA_REGISTRY_LISTEN"] = $"127.0.0.1:{ports + 3}";
+            node.Variables["MILENA_CONNECT_LISTEN"] = $"127.0.0.1:{ports + 4}";
+            node.Variables["MILENA_SQL_LISTEN"] = $"127.0.0.1:{ports + 5}";
         }
 
-        var node = Process.Start(start)!;
-        lock (_nodes)
-        {
-            _nodes.Add(node);
-        }
-
-        var log = node.StandardError.ReadToEndAsync();
-        var timeout = Wait.Token();
-        var greeting = await node.StandardOutput.ReadLineAsync(timeout);
-        Assert.True(greeting is not null, greeting is null ? await log : "");
+        _nodes.Add(node);
+        string[] command = [NodeProcess.Program, "start", "--config", $"node-{number}.properties", .. NodeProcess.SmallCoordinators];
+        return Task.Run(() => node.StartCommand(command));
     }
 
-    /// <summary>Runs a command again while its service is still starting.</summary>
-    private async Task UntilPrintedAsync(string pattern, string[] arguments)
-    {
-        var last = "";
-        await Wait.UntilAsync(
-            async () =>
-            {
-                var (_, output, errors) = await RunAsync(arguments);
-                last = $"{output}{errors}";
-                return Regex.IsMatch(output, pattern);
-            },
-            () => $"milena {string.Join(' ', arguments)}: {last}");
-    }
+    /// <summary>Runs a command again while its service is still starting, or the cluster elects a controller.</summary>
+    private async Task UntilPrintedAsync(string pattern, string[] arguments) =>
+        await Wait.UntilAsync(() => RunAsync(arguments), result => Regex.IsMatch(result.Output, pattern), expected: pattern);
 
-    private async Task<string> MilenaAsync(params string[] arguments)
-    {
-        var (exitCode, output, errors) = await RunAsync(arguments);
-        Assert.True(exitCode == 0, $"milena {string.Join(' ', arguments)}: {errors}");
-        return output;
-    }
+    private async Task MilenaAsync(params string[] arguments) => (await RunAsync(arguments)).EnsureSuccess();
 
-    private async Task<(int ExitCode, string Output, string Errors)> RunAsync(string[] arguments)
-    {
-        using var process = Process.Start(
-            new ProcessStartInfo(NodeProcess.Program, arguments)
-            {
-                WorkingDirectory = _folder,
-                RedirectStandardOutput = true,
-                RedirectStandardError = true
-            })!;
-        var timeout = Wait.Token();
-        var errors = process.StandardError.ReadToEndAsync(timeout);
-        var output = await process.StandardOutput.ReadToEndAsync(timeout);
-        await process.WaitForExitAsync(timeout);
-        return (process.ExitCode, output, await errors);
-    }
+    private Task<ProgramResult> RunAsync(string[] arguments) =>
+        ExternalProgram.RunAsync(new ProcessStartInfo(NodeProcess.Program, arguments) { WorkingDirectory = _folder });
 }

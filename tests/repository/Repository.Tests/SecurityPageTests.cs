@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Milena.Compatibility.Tests.Conformance;
 using Milena.Support;
@@ -21,39 +20,17 @@ public sealed partial class SecurityPageTests : IDisposable
         var page = await File.ReadAllTextAsync(Checkout.PathOf("deploy", "security.md"));
         var blocks = BashBlock().Matches(page.ReplaceLineEndings("\n")).Select(block => block.Groups["text"].Value).ToList();
         Assert.Equal(2, blocks.Count);
-        using var node = Run(blocks[0]);
-        var log = node.StandardError.ReadToEndAsync();
-        try
-        {
-            var timeout = Wait.Token();
-            var greeting = await node.StandardOutput.ReadLineAsync(timeout);
-            Assert.True(greeting?.StartsWith("Milena ", StringComparison.Ordinal), $"the node prints '{greeting}'");
-            using var client = Run(blocks[1]);
-            var errors = client.StandardError.ReadToEndAsync(timeout);
-            var output = await client.StandardOutput.ReadToEndAsync(timeout);
-            await client.WaitForExitAsync(timeout);
-            Assert.True(client.ExitCode == 0, $"{output}{await errors}");
-            Assert.Contains("orders", output, StringComparison.Ordinal);
-        }
-        finally
-        {
-            node.Kill(entireProcessTree: true);
-            await node.WaitForExitAsync();
-            await log;
-        }
-    }
-
-    private Process Run(string commands)
-    {
-        var start = NodeProcess.WithoutHttp(new ProcessStartInfo("bash", ["-e", "-c", commands.Replace("9092", $"{_port}", StringComparison.Ordinal)])
+        var port = $"{_port}";
+        using var node = new NodeProcess(_folder.FullName)
         {
             WorkingDirectory = _folder.FullName,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        });
-        start.Environment["PATH"] = $"{Path.GetDirectoryName(NodeProcess.Program)}{Path.PathSeparator}{Environment.GetEnvironmentVariable("PATH")}";
-        start.Environment["MILENA_CLUSTER_LISTEN"] = "127.0.0.1:0";
-        return Process.Start(start)!;
+            Variables = { ["MILENA_CLUSTER_LISTEN"] = "127.0.0.1:0" },
+        };
+        node.StartCommand("bash", "-e", "-c", blocks[0].Replace("9092", port, StringComparison.Ordinal));
+        Assert.StartsWith("Milena ", node.Greeting, StringComparison.Ordinal);
+
+        var client = $"milena() {{ '{NodeProcess.Program}' \"$@\"; }}\n{blocks[1].Replace("9092", port, StringComparison.Ordinal)}";
+        Assert.Contains("orders", Clients.Run("env", null, ["-C", _folder.FullName, "bash", "-e", "-c", client]), StringComparison.Ordinal);
     }
 
     [GeneratedRegex(@"^```bash\n(?<text>.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]

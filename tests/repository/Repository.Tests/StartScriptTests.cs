@@ -1,3 +1,4 @@
+using Milena.Compatibility.Tests.Conformance;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;
@@ -67,10 +68,10 @@ public sealed class StartScriptTests : IDisposable
         }
 
         var node = Path.Combine(_folder.FullName, "milena");
-        File.WriteAllText(node, "#!/bin/bash\nexec env\n");
-        File.SetUnixFileMode(node, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        // Not written by this process: a child that another test starts meanwhile would hold it open, and it could not be run.
+        Clients.Run("sh", "#!/bin/bash\nexec env\n"u8.ToArray(), ["-ec", """cat >"$0"; chmod +x "$0" """, node]);
         using var script = new RunningProgram(
             ["env", "-i", $"PATH={_folder.FullName}:/usr/bin:/bin", .. variables, "bash", Checkout.PathOf("deploy", "image", "run")]);
-        return (script.WaitForExit(), script.Output);
+        return (script.WaitForExit(), script.Text);
     }
 }

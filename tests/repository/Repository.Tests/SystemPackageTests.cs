@@ -220,23 +220,6 @@ public sealed class SystemPackageTests : IDisposable
     }
 
     /// <returns>What it printed.</returns>
-    private static async Task<string> RunAsync(string program, params string[] arguments)
-    {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        try
-        {
-            await process.WaitForExitAsync().InTime();
-        }
-        catch (TimeoutException)
-        {
-            process.Kill(entireProcessTree: true);
-            throw;
-        }
-
-        // A process that it left behind may hold them open.
-        await Task.WhenAll(output, error).InTime();
-        Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)}: {await output}{await error}");
-        return await output;
-    }
+    private static async Task<string> RunAsync(string program, params string[] arguments) =>
+        (await ExternalProgram.RunAsync(program, arguments)).EnsureSuccess();
 }

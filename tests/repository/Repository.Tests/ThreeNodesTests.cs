@@ -20,43 +20,33 @@ public sealed class ThreeNodesTests : IDisposable
         Skip.If(OperatingSystem.IsWindows(), "The script is for a POSIX shell.");
         var port = FreePorts.InARow(Ports);
         using var script = Start(port);
-        try
-        {
-            var created = await CreateAsync(port, script);
-            Assert.Equal((3, 3), (created.NumPartitions, (int)created.ReplicationFactor));
-            await NodeHealth.ReadyAsync(port + 5);
-            using var client = new HttpClient();
-            await AnswerAsync("[]", () => client.GetAsync(new Uri($"http://127.0.0.1:{port + 26}/subjects")));
-            await AnswerAsync("""{"drained":true}""", () => client.PostAsync(new Uri($"http://127.0.0.1:{port + 5}/drain"), null));
-        }
-        finally
-        {
-            using var kill = Process.Start("kill", ["-TERM", $"{script.Id}"]);
-            await kill.WaitForExitAsync();
-            await script.WaitForExitAsync().InTime();
-        }
+        script.AwaitOutput(() => script.Output.Split("Kafka clients").Length > 3, "three greetings");
+        AssertCreatesThreeCopies(port);
+        await NodeHealth.ReadyAsync(port + 5);
+        using var client = new HttpClient { Timeout = Wait.Timeout };
+        await AnswerAsync("[]", () => client.GetAsync(new Uri($"http://127.0.0.1:{port + 26}/subjects")));
+        await AnswerAsync("""{"drained":true}""", () => client.PostAsync(new Uri($"http://127.0.0.1:{port + 5}/drain"), null));
+        script.Stop();
 
         Assert.All([port, port + 1, port + 2], one => Assert.Throws<SocketException>(() => new WireClient("127.0.0.1", one)));
     }
 
     [SkippableFact]
-    public async Task The_script_ends_with_the_reason_where_a_port_is_taken()
+    public void The_script_ends_with_the_reason_where_a_port_is_taken()
     {
         Skip.If(OperatingSystem.IsWindows(), "The script is for a POSIX shell.");
         var port = FreePorts.InARow(Ports);
         // The second node's for other nodes.
         using var listener = new TcpListener(IPAddress.Loopback, port + 12);
         listener.Start();
-        using var script = Start(port, readsErrors: true);
-        var errors = await script.StandardError.ReadToEndAsync().InTime();
-        await script.WaitForExitAsync().InTime();
-        Assert.Matches($"(?m)^milena: .*127.0.0.1:{port + 12}.*Stop what listens there", errors);
-        Assert.Equal(2, script.ExitCode);
+        using var script = Start(port);
+        Assert.Equal(2, script.WaitForExit());
+        Assert.Matches($"(?m)^milena: .*127.0.0.1:{port + 12}.*Stop what listens there", script.Error);
     }
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    private Process Start(int port, bool readsErrors = false) => Process.Start(new ProcessStartInfo(
+    private RunningProgram Start(int port) => new(new ProcessStartInfo(
         "sh", [Path.Combine(AppContext.BaseDirectory, "deploy", "scripts", "three-nodes.sh"), _folder.FullName])
     {
         Environment =
@@ -64,9 +54,10 @@ public sealed class ThreeNodesTests : IDisposable
             ["MILENA"] = NodeProcess.Program, ["PORT"] = $"{port}", ["HEALTH_PORT"] = $"{port + 4}", ["CLUSTER_PORT"] = $"{port + 10}",
             ["REGISTRY_PORT"] = $"{port + 16}", ["REST_PORT"] = $"{port + 17}", ["CONNECT_PORT"] = $"{port + 18}",
             ["SQL_PORT"] = $"{port + 19}", ["CONSOLE_PORT"] = $"{port + 20}",
+            // No pause of the machine is to fence a broker.
+            ["KAFKA_BROKER_SESSION_TIMEOUT_MS"] = "120000",
         },
-        RedirectStandardError = readsErrors,
-    })!;
+    });
 
     /// <summary>Asks until it is told so: a node whose cluster elects somebody at the moment refuses.</summary>
     private static async Task AnswerAsync(string expected, Func<Task<HttpResponseMessage>> ask)
@@ -82,25 +73,22 @@ public sealed class ThreeNodesTests : IDisposable
             () => $"{expected}, not {told}");
     }
 
-    /// <summary>Asks until all three are there: a topic with three copies needs them.</summary>
-    private static async Task<CreateTopicsResponse.CreatableTopicResult> CreateAsync(int port, Process script)
+    private static void AssertCreatesThreeCopies(int port)
     {
-        var request = new CreateTopicsRequest { TimeoutMs = 60_000, Topics = [new() { Name = "copied", NumPartitions = 3, ReplicationFactor = -1 }] };
-        return (await Wait.UntilAsync(() => Task.FromResult(TryCreate()), topic => topic is { ErrorCode: Model.ErrorCode.None }))!;
-
-        CreateTopicsResponse.CreatableTopicResult? TryCreate()
-        {
-            Assert.False(script.HasExited, "The script has ended: a node refuses its settings.");
-            try
+        using var client = new WireClient("127.0.0.1", port);
+        var create = new CreateTopicsRequest { TimeoutMs = 60_000, Topics = [new() { Name = "copied", NumPartitions = 3, ReplicationFactor = -1 }] };
+        var describe = new MetadataRequest { Topics = [new() { Name = "copied" }], AllowAutoTopicCreation = false };
+        List<MetadataResponse.MetadataResponsePartition> partitions = [];
+        IResponseMessage? created = null;
+        // During an election the request may fail, and the topic be created all the same.
+        Wait.Until(
+            () =>
             {
-                using var client = new WireClient("127.0.0.1", port);
-                return (client.Ask(ApiKey.CreateTopics, 7, request) as CreateTopicsResponse)?.Topics[0];
-            }
-            catch (SocketException)
-            {
-                // Not listening yet.
-                return null;
-            }
-        }
+                created = client.Ask(ApiKey.CreateTopics, 7, create);
+                partitions = ((MetadataResponse)client.Ask(ApiKey.Metadata, 12, describe)!).Topics[0].Partitions;
+                return partitions.Count > 0;
+            },
+            () => $"{(created as CreateTopicsResponse)?.Topics[0].ErrorMessage}");
+        Assert.Equal([3, 3, 3], partitions.Select(partition => partition.ReplicaNodes.Count));
     }
 }

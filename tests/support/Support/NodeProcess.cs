@@ -1,14 +1,29 @@
 using System.Diagnostics;
-using System.Text;
+using System.Text.RegularExpressions;
 
 namespace Milena.Support;
 
 /// <summary>A real <c>milena</c> process on free ports, with a data directory of its own. Found by MILENA, else in Node's output.</summary>
 public sealed class NodeProcess : IDisposable
 {
+    private static readonly Dictionary<string, string> WithoutHttpVariables = new()
+    {
+        // Not as arguments, which builds from before these settings would refuse.
+        ["MILENA_REGISTRY_LISTEN"] = "none",
+        ["MILENA_REST_LISTEN"] = "none",
+        ["MILENA_CONNECT_LISTEN"] = "none",
+        ["MILENA_SQL_LISTEN"] = "none",
+        ["MILENA_CONSOLE_LISTEN"] = "none",
+        // The first statement waits for the start of SQL and of the worker, which may take a busy machine more than the default 5 s.
+        ["KSQL_KSQL_SERVER_COMMAND_RESPONSE_TIMEOUT_MS"] = "60000",
+        ["KSQL_KSQL_CONNECT_REQUEST_TIMEOUT_MS"] = "60000",
+        // How full the disk of the machine is, or one that a test fills, says nothing of what is tested.
+        ["MILENA_DISK_RESERVE_BYTES"] = "0",
+    };
+
     private readonly bool _ownsData;
-    private readonly StringBuilder _output = new();
-    private Process? _process;
+    private RunningProgram? _program;
+    private bool _isReady;
 
     /// <param name="port">0 for any that is free.</param>
     public NodeProcess(string? data = null, int port = 0)
@@ -44,36 +59,27 @@ public sealed class NodeProcess : IDisposable
     /// <summary>Takes each line that it prints of what happens, as it prints it.</summary>
     public Action<string>? OnLine { get; init; }
 
-    /// <summary>Everything it printed since its last start.</summary>
-    public string Output
-    {
-        get
-        {
-            lock (_output)
-            {
-                return _output.ToString();
-            }
-        }
-    }
+    /// <summary>Its environment, beside that of the tests. At first it has what <see cref="WithoutHttp"/> sets.</summary>
+    public Dictionary<string, string> Variables { get; } = new(WithoutHttpVariables);
 
-    /// <summary>
-    /// Waits until it has printed this since its last start: its words come through a pipe, which may be after it says on another that it is ready.
-    /// </summary>
-    public void AwaitOutput(string text)
-    {
-        lock (_output)
-        {
-            var began = Stopwatch.StartNew();
-            while (!Output.Contains(text, StringComparison.Ordinal))
-            {
-                var left = Timeout - began.Elapsed;
-                if (left <= TimeSpan.Zero || !Monitor.Wait(_output, left))
-                {
-                    throw new TimeoutException($"Not within {Timeout}: milena prints '{text}'; it printed: {Output}");
-                }
-            }
-        }
-    }
+    /// <summary>Its log, which is its standard error, since its last start.</summary>
+    public string Output => _program?.Error ?? "";
+
+    /// <summary>Its standard output since its last start.</summary>
+    public string Greeting => _program?.Output ?? "";
+
+    /// <summary>Arguments with which groups begin at once, and the coordinators' topics have few partitions in place of 50.</summary>
+    public static IReadOnlyList<string> SmallCoordinators { get; } =
+    [
+        "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4",
+        "--set", "transaction.state.log.num.partitions=4", "--set", "share.coordinator.state.topic.num.partitions=4",
+    ];
+
+    /// <summary>Waits until it has printed this since its last start, in its log or its greeting.</summary>
+    public void AwaitOutput(string text) => _program!.AwaitOutput(text);
+
+    /// <summary>Waits until its log, since its last start, has a match.</summary>
+    public void AwaitMatch(string pattern) => _program!.AwaitOutput(() => Regex.IsMatch(Output, pattern), pattern);
 
     public static string Program => Environment.GetEnvironmentVariable("MILENA") ?? Path.GetFullPath(Path.Combine(
         AppContext.BaseDirectory, "../../../../../../src/Node/bin", Configuration, "net10.0", OperatingSystem.IsWindows() ? "milena.exe" : "milena"));
@@ -84,18 +90,44 @@ public sealed class NodeProcess : IDisposable
             : "Debug";
 
     /// <summary>Starts the program and waits for the line that it prints when clients may come.</summary>
-    public NodeProcess Start(params string[] more)
+    public NodeProcess Start(params string[] more) => StartCommand(CommandWith(more));
+
+    /// <summary>As <see cref="Start"/>, with a script or another whole command that starts a node. It finds <c>milena</c> on its path.</summary>
+    /// <remarks>The command gets nothing added: it has to name <see cref="Data"/> and <see cref="Address"/> itself.</remarks>
+    public NodeProcess StartCommand(params string[] command)
     {
-        var (process, firstLine) = Launch(more);
-        _process = process;
-        if (firstLine is null)
+        var program = Launch(command);
+        try
         {
-            // Without a time limit the wait includes what is still to come of its output.
-            process.WaitForExit();
+            program.AwaitOutput(() => program.Output.Length > 0, "a greeting");
+        }
+        catch (InvalidOperationException)
+        {
+            program.WaitForExit();
             throw new InvalidOperationException($"milena ended before it was ready: {Output}");
         }
+        catch (TimeoutException)
+        {
+            program.Kill();
+            throw;
+        }
 
+        _isReady = true;
         return this;
+    }
+
+    /// <summary>Starts the program, and ends it after some time, whether it takes clients by then or not.</summary>
+    /// <param name="signal"><c>TERM</c> or <c>KILL</c>.</param>
+    public void StartAndEnd(TimeSpan after, string signal, params string[] more)
+    {
+        var program = Launch(CommandWith(more));
+        if (program.TryWaitForExit(after) is { } exitCode)
+        {
+            throw new InvalidOperationException($"milena ended by itself while it started, with exit code {exitCode}: {Output}");
+        }
+
+        program.Signal(signal);
+        program.WaitForExit();
     }
 
     /// <summary>
@@ -104,141 +136,83 @@ public sealed class NodeProcess : IDisposable
     /// </summary>
     public static ProcessStartInfo WithoutHttp(ProcessStartInfo start)
     {
-        // Not as arguments, which builds from before these settings would refuse.
-        start.Environment["MILENA_REGISTRY_LISTEN"] = start.Environment["MILENA_REST_LISTEN"] = start.Environment["MILENA_CONNECT_LISTEN"] = start.Environment["MILENA_SQL_LISTEN"] =
-            start.Environment["MILENA_CONSOLE_LISTEN"] = "none";
-        // The first statement waits for the start of SQL and of the worker, which may take a busy machine more than the default 5 s.
-        start.Environment["KSQL_KSQL_SERVER_COMMAND_RESPONSE_TIMEOUT_MS"] = start.Environment["KSQL_KSQL_CONNECT_REQUEST_TIMEOUT_MS"] = "60000";
-        // How full the disk of the machine is, or one that a test fills, says nothing of what is tested.
-        start.Environment["MILENA_DISK_RESERVE_BYTES"] = "0";
+        foreach (var (name, value) in WithoutHttpVariables)
+        {
+            start.Environment[name] = value;
+        }
+
         return start;
     }
+
+    /// <summary>Runs a command of <c>milena</c> to its end.</summary>
+    public static ProgramResult Run(params string[] arguments) => RunAsync(arguments).GetAwaiter().GetResult();
+
+    /// <inheritdoc cref="Run"/>
+    public static Task<ProgramResult> RunAsync(params string[] arguments) => ExternalProgram.RunAsync(Program, arguments);
 
     /// <summary>Runs the program with arguments that must make it give up.</summary>
     public static (int ExitCode, string Error) RunToFailure(params string[] arguments)
     {
-        using var process = Process.Start(
-            WithoutHttp(new ProcessStartInfo(Program, arguments) { RedirectStandardError = true, RedirectStandardOutput = true }))!;
-        var error = process.StandardError.ReadToEndAsync();
-        if (!process.WaitForExit(Wait.Timeout))
-        {
-            process.Kill();
-            throw new TimeoutException($"milena {string.Join(' ', arguments)} goes on running: {error.Result}");
-        }
-
-        return (process.ExitCode, error.Result);
+        var result = ExternalProgram.Run(WithoutHttp(new ProcessStartInfo(Program, arguments)));
+        return (result.ExitCode, result.Error);
     }
 
     /// <summary>Freezes it (SIGSTOP) or lets it go on (SIGCONT).</summary>
-    public void Pause(bool paused)
-    {
-        using var kill = Process.Start(
-            "kill", [paused ? "-STOP" : "-CONT", _process!.Id.ToString(System.Globalization.CultureInfo.InvariantCulture)]);
-        kill.WaitForExit();
-    }
+    public void Pause(bool paused) => _program!.Signal(paused ? "STOP" : "CONT");
 
     /// <summary>The system's id of the process that runs, or ran last.</summary>
-    public int ProcessId => _process!.Id;
+    public int ProcessId => _program!.Id;
 
     /// <summary>What it has in memory at the moment, shared pages among it.</summary>
     public long MemoryBytes
     {
         get
         {
-            _process!.Refresh();
-            return _process.WorkingSet64;
+            using var process = Process.GetProcessById(ProcessId);
+            return process.WorkingSet64;
         }
     }
 
-    public bool IsRunning => _process is { HasExited: false };
+    /// <summary>False while it starts.</summary>
+    public bool IsRunning => _isReady && !_program!.HasExited;
 
     /// <summary>As <c>kill -9</c>.</summary>
-    public void Kill()
-    {
-        _process!.Kill();
-        _process.WaitForExit();
-    }
+    public void Kill() => _program!.Kill();
 
     /// <summary>As SIGTERM; waits for the end.</summary>
-    public int Stop()
-    {
-        using var kill = Process.Start("kill", ["-TERM", _process!.Id.ToString(System.Globalization.CultureInfo.InvariantCulture)]);
-        kill.WaitForExit();
-        return WaitForExit();
-    }
+    public int Stop() => _program!.Stop();
 
     /// <summary>Waits until it ends by itself.</summary>
-    public int WaitForExit()
-    {
-        // Without a time limit the wait includes what is still to come of its output.
-        if (!_process!.WaitForExit(Timeout))
-        {
-            throw new TimeoutException("milena goes on running.");
-        }
-
-        _process.WaitForExit();
-        return _process.ExitCode;
-    }
+    public int WaitForExit() => _program!.WaitForExit();
 
     public void Dispose()
     {
-        if (_process is { HasExited: false })
-        {
-            Kill();
-        }
-
-        _process?.Dispose();
+        _isReady = false;
+        _program?.Dispose();
         if (_ownsData)
         {
             Directory.Delete(Data, recursive: true);
         }
     }
 
-    private (Process Process, string? FirstLine) Launch(string[] more)
+    private string[] CommandWith(string[] more)
     {
         // The short form for one plain listener would win over several.
         string[] listen = Array.Exists(more, argument => argument.StartsWith("listeners=", StringComparison.Ordinal)) ? [] : ["--listen", Address];
-        string[] arguments = ["start", "--data", Data, .. listen, "--cluster-listen", $"{Host}:{FreePorts.One()}", .. more];
-        string[] command = [.. Launcher, Executable, .. arguments];
-        lock (_output)
-        {
-            _output.Clear();
-        }
-
-        var process = Process.Start(WithoutHttp(new ProcessStartInfo(command[0], command[1..])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            WorkingDirectory = WorkingDirectory,
-        }))!;
-        // From the beginning: a node that writes more than a pipe holds before it is ready would wait for a reader, and what one says that is never
-        // ready is wanted most.
-        process.ErrorDataReceived += (_, line) => Take(line.Data);
-        process.BeginErrorReadLine();
-        var first = process.StandardOutput.ReadLineAsync();
-        if (!first.Wait(Timeout))
-        {
-            process.Kill();
-            throw new TimeoutException($"milena was not ready within {Timeout}: {Output}");
-        }
-
-        return (process, first.Result);
+        return [.. Launcher, Executable, "start", "--data", Data, .. listen, "--cluster-listen", $"{Host}:{FreePorts.One()}", .. more];
     }
 
-    /// <param name="line">Null at the end of what it prints.</param>
-    private void Take(string? line)
+    private RunningProgram Launch(string[] command)
     {
-        if (line is null)
+        var start = new ProcessStartInfo(command[0], command[1..]) { WorkingDirectory = WorkingDirectory };
+        start.Environment["PATH"] = $"{Path.GetDirectoryName(Program)}{Path.PathSeparator}{start.Environment["PATH"]}";
+        foreach (var (name, value) in Variables)
         {
-            return;
+            start.Environment[name] = value;
         }
 
-        lock (_output)
-        {
-            _output.Append(line).Append('\n');
-            Monitor.PulseAll(_output);
-        }
-
-        OnLine?.Invoke(line);
+        _isReady = false;
+        _program = new RunningProgram(start, OnLine) { Timeout = Timeout };
+        return _program;
     }
 }

@@ -109,18 +109,35 @@ public static class Wait
 
     /// <inheritdoc cref="UntilAsync(Func{Task{bool}}, Func{string}?, string?)"/>
     public static void Until(
-        Func<bool> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null)
+        Func<bool> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Until(condition, Timeout, () => $"{expected}\n{describe?.Invoke()}");
+
+    /// <summary>For a fault campaign, whose limits are part of what it checks.</summary>
+    /// <exception cref="TimeoutException">The condition did not hold within <paramref name="limit"/>.</exception>
+    public static void Until(Func<bool> condition, TimeSpan limit, Func<string> expected)
+    {
+        if (!TryUntil(condition, limit))
+        {
+            throw new TimeoutException($"Not within {limit}: {expected()}");
+        }
+    }
+
+    /// <summary>For a fault campaign, which goes on after a limit is missed.</summary>
+    /// <returns>False if the condition did not hold within <paramref name="limit"/>.</returns>
+    public static bool TryUntil(Func<bool> condition, TimeSpan limit)
     {
         var began = Stopwatch.StartNew();
         while (!condition())
         {
-            if (began.Elapsed > Timeout)
+            if (began.Elapsed > limit)
             {
-                throw TimedOut($"{expected}\n{describe?.Invoke()}");
+                return false;
             }
 
             Thread.Sleep(Pause(began.Elapsed));
         }
+
+        return true;
     }
 
     /// <summary>A long wait asks less often, and leaves the CPU to what it waits for.</summary>

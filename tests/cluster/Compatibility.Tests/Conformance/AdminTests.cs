@@ -5,12 +5,13 @@ using Milena.Support;
 namespace Milena.Compatibility.Tests.Conformance;
 
 [Trait("Set", "Full")]
-public sealed class AdminTests
+public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
 {
+    private readonly NodeProcess _node = started.Node;
+
     [SkippableFact]
     public void Confluents_python_client_creates_grows_configures_and_deletes_a_topic()
     {
-        using var node = new NodeProcess().Start();
         var output = Clients.Python(
             """
             import sys
@@ -34,7 +35,7 @@ public sealed class AdminTests
             wait(admin.delete_topics(['made']))
             print('made' in admin.list_topics(timeout=120).topics)
             """,
-            node.Address);
+            _node.Address);
         Assert.Equal(
             "5\n1000000 1 1073741824 True\nTOPIC_ALREADY_EXISTS\nTOPIC_EXCEPTION\nINVALID_REPLICATION_FACTOR\nINVALID_CONFIG\nFalse\n", output);
     }
@@ -42,27 +43,21 @@ public sealed class AdminTests
     [Fact]
     public void Confluents_dotnet_client_lists_all_topics()
     {
-        using var node = new NodeProcess().Start();
-        using (var client = new WireClient("127.0.0.1", node.Port))
+        using (var client = new WireClient("127.0.0.1", _node.Port))
         {
-            client.Ask(ApiKey.CreateTopics, 7, new CreateTopicsRequest
-            {
-                TimeoutMs = 60_000,
-                Topics = [new() { Name = "listed", NumPartitions = 3, ReplicationFactor = 1 }],
-            });
+            client.CreateTopic("listed", partitions: 3);
         }
 
-        Assert.Equal(["listed\t3"], ClientPrograms.Run("confluent-dotnet", "list", node.Address));
+        Assert.Contains("listed\t3", ClientPrograms.Run("confluent-dotnet", "list", _node.Address));
     }
 
     [SkippableFact]
     public void A_client_that_sends_rubbish_loses_its_connection_and_nobody_else_does()
     {
-        using var node = new NodeProcess().Start();
         var random = new Random(7);
         for (var round = 0; round < 50; round++)
         {
-            using var hostile = new System.Net.Sockets.TcpClient("127.0.0.1", node.Port);
+            using var hostile = new System.Net.Sockets.TcpClient("127.0.0.1", _node.Port);
             var bytes = new byte[random.Next(4, 400)];
             random.NextBytes(bytes);
             bytes[0] = (byte)(round % 2 == 0 ? 0x7F : 0);
@@ -74,16 +69,15 @@ public sealed class AdminTests
             Assert.True(IsClosed(stream), $"round {round}: the connection is still open");
         }
 
-        Clients.Kcat("still here\n"u8.ToArray(), "-b", node.Address, "-t", "after", "-P");
-        Assert.Equal("still here\n", Clients.Kcat(null, "-b", node.Address, "-t", "after", "-C", "-e", "-q"));
+        Clients.Kcat("still here\n"u8.ToArray(), "-b", _node.Address, "-t", "after", "-P");
+        Assert.Equal("still here\n", Clients.Kcat(null, "-b", _node.Address, "-t", "after", "-C", "-e", "-q"));
     }
 
     [Fact]
     public void A_taken_port_a_taken_directory_and_an_unknown_setting_are_told_in_one_line()
     {
-        using var node = new NodeProcess().Start();
-        AssertOneLine("Cannot listen on", "--data", Path.Combine(node.Data, "other"), "--listen", node.Address, "--cluster-listen", "127.0.0.1:0");
-        AssertOneLine("in use by another process", "--data", node.Data, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0");
+        AssertOneLine("Cannot listen on", "--data", Path.Combine(_node.Data, "other"), "--listen", _node.Address, "--cluster-listen", "127.0.0.1:0");
+        AssertOneLine("in use by another process", "--data", _node.Data, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0");
         AssertOneLine("The nearest known one is 'log.retention.ms'", "--set", "log.retentoin.ms=5");
         AssertOneLine("Unknown option '--what'", "--what");
     }
@@ -97,11 +91,7 @@ public sealed class AdminTests
             using var node = new NodeProcess { WorkingDirectory = folder.FullName }.Start();
             using (var client = new WireClient("127.0.0.1", node.Port))
             {
-                client.Ask(ApiKey.CreateTopics, 7, new CreateTopicsRequest
-                {
-                    TimeoutMs = 60_000,
-                    Topics = [new() { Name = "made", NumPartitions = 2, ReplicationFactor = 1 }],
-                });
+                client.CreateTopic("made", partitions: 2);
             }
 
             node.Stop();
@@ -116,8 +106,7 @@ public sealed class AdminTests
     [Fact]
     public void An_empty_list_of_settings_asks_for_all_of_them_and_documentation_is_for_clients_that_ask()
     {
-        using var node = new NodeProcess().Start();
-        using var client = new WireClient("127.0.0.1", node.Port);
+        using var client = new WireClient("127.0.0.1", _node.Port);
         DescribeConfigsResponse.DescribeConfigsResult Describe(params string[]? names) => ((DescribeConfigsResponse)client.Ask(ApiKey.DescribeConfigs, 4, new DescribeConfigsRequest
         {
             Resources = [new() { ResourceType = 4, ResourceName = "1", ConfigurationKeys = names?.ToList() }],
@@ -131,13 +120,8 @@ public sealed class AdminTests
     [Fact]
     public void Elections_and_departures_are_asked_of_the_controller()
     {
-        using var node = new NodeProcess().Start();
-        using var client = new WireClient("127.0.0.1", node.Port);
-        client.Ask(ApiKey.CreateTopics, 7, new CreateTopicsRequest
-        {
-            TimeoutMs = 60_000,
-            Topics = [new() { Name = "led", NumPartitions = 1, ReplicationFactor = 1 }],
-        });
+        using var client = new WireClient("127.0.0.1", _node.Port);
+        client.CreateTopic("led", partitions: 1);
         var elected = client.Ask(
             ApiKey.ElectLeaders, 2, new ElectLeadersRequest { TopicPartitions = [new() { Topic = "led", Partitions = [0, 1] }] });
         var results = Assert.Single(Assert.IsType<ElectLeadersResponse>(elected).ReplicaElectionResults).PartitionResult;
@@ -149,8 +133,7 @@ public sealed class AdminTests
     [Fact]
     public void A_name_as_long_as_a_string_may_be_is_refused_and_the_connection_stays()
     {
-        using var node = new NodeProcess().Start();
-        using var client = new WireClient("127.0.0.1", node.Port);
+        using var client = new WireClient("127.0.0.1", _node.Port);
         var name = new string('x', short.MaxValue);
         var created = client.Ask(ApiKey.CreateTopics, 7, new CreateTopicsRequest
         {

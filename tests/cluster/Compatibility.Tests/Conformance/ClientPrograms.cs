@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Text.Json.Nodes;
 using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
@@ -52,13 +53,10 @@ public static class ClientPrograms
     {
         Clients.Need("go", "apt-get install golang-go golang-github-confluentinc-confluent-kafka-go-dev golang-github-shopify-sarama-dev");
         var program = Path.Combine(Directory.CreateTempSubdirectory("milena-go-").FullName, "client");
-        var build = new ProcessStartInfo("go", ["build", "-o", program, source]) { RedirectStandardError = true };
+        var build = new ProcessStartInfo("go", ["build", "-ldflags=-s -w", "-o", program, source]);
         build.Environment["GO111MODULE"] = "off";
         build.Environment["GOPATH"] = "/usr/share/gocode";
-        using var process = Process.Start(build)!;
-        var errors = process.StandardError.ReadToEnd();
-        process.WaitForExit();
-        Assert.True(process.ExitCode == 0, $"{source} does not build: {errors}");
+        ExternalProgram.Run(build).EnsureSuccess();
         return program;
     }
 
@@ -118,12 +116,31 @@ public static class ClientPrograms
             var installed = Path.Combine(path, "node_modules", ".package-lock.json");
             if (File.GetLastWriteTimeUtc(installed) < File.GetLastWriteTimeUtc(Path.Combine(path, "package-lock.json")))
             {
-                Clients.Run("npm", null, ["ci", "--prefix", path, "--no-audit", "--no-fund"], 3 * Wait.Timeout);
+                AddDownloadAddresses(Path.Combine(path, "package-lock.json"));
+                Clients.Run("npm", null, ["ci", "--prefix", path, "--no-audit", "--no-fund", "--ignore-scripts"], 3 * Wait.Timeout);
             }
 
             return [];
         });
         return ["node", Path.Combine(path, program)];
+    }
+
+    /// <summary>
+    /// The lock files name no registry, so that any mirror serves them. Without an address, npm would first download and parse the list of all
+    /// versions of each package. It still checks the files against the lock file's hashes.
+    /// </summary>
+    private static void AddDownloadAddresses(string lockFile)
+    {
+        const string Folder = "node_modules/";
+        var registry = Clients.Run("npm", null, ["config", "get", "registry"]).Trim().TrimEnd('/');
+        var content = JsonNode.Parse(File.ReadAllText(lockFile))!;
+        foreach (var (place, package) in content["packages"]!.AsObject().Where(entry => entry.Key.Length > 0))
+        {
+            var name = (string?)package!["name"] ?? place.Split(Folder)[^1];
+            package["resolved"] = $"{registry}/{name}/-/{name.Split('/')[^1]}-{package["version"]}.tgz";
+        }
+
+        File.WriteAllText(lockFile, content.ToJsonString());
     }
 
     private static string[] CompileJava(string program)
@@ -135,6 +152,6 @@ public static class ClientPrograms
         string[] quick = [.. QuickJava.Options.Select(option => $"-J{option}"), "-proc:none"];
         var source = Path.Combine(Sources, "java", $"{program}.java");
         Clients.Run("javac", null, [.. quick, "-encoding", "UTF-8", "-cp", $"{libraries}/*", "-d", classes, source]);
-        return ["java", .. QuickJava.Options, "-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-cp", $"{classes}:{libraries}/*", program];
+        return ["java", .. QuickJava.ClientOptions, "-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-cp", $"{classes}:{libraries}/*", program];
     }
 }

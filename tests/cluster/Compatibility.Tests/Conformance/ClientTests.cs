@@ -42,7 +42,7 @@ public sealed class WrittenByEveryClient : IDisposable
         {
             return TopicsOf(client);
         }
-        catch (Exception e) when (e is Xunit.SkipException or XunitException or TimeoutException)
+        catch (Exception e) when (e is Xunit.SkipException or XunitException or InvalidOperationException or TimeoutException)
         {
             // The tests of this writer say so; the others go on without it.
             return [];

@@ -6,6 +6,12 @@ namespace Milena.Compatibility.Tests.Conformance;
 /// <summary>Outside clients, as a user runs them. One that is missing skips its test on a laptop and fails it in CI.</summary>
 internal static class Clients
 {
+    /// <summary>For kcat's option <c>-m</c>. By default it gives up when metadata takes 5 s.</summary>
+    public static string KcatTimeout { get; } = $"{(int)Wait.Timeout.TotalSeconds}";
+
+    /// <summary>Gives that timeout to each kcat of the lines of bash that follow.</summary>
+    public static string KcatFunction { get; } = $"kcat() {{ command kcat -m {KcatTimeout} \"$@\"; }}";
+
     public static void Need(string program, string hint)
     {
         var found = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
@@ -17,17 +23,14 @@ internal static class Clients
     public static void NeedPythonModules(string hint, params string[] modules)
     {
         Need("python3", hint);
-        using var import = Process.Start(
-            new ProcessStartInfo("/usr/bin/python3", ["-c", $"import {string.Join(", ", modules)}"]) { RedirectStandardError = true })!;
-        var error = import.StandardError.ReadToEnd();
-        import.WaitForExit();
-        Need(import.ExitCode == 0, $"{error.Split('\n', StringSplitOptions.RemoveEmptyEntries).LastOrDefault()}: {hint}");
+        var import = ExternalProgram.Run("/usr/bin/python3", "-c", $"import {string.Join(", ", modules)}");
+        Need(import.ExitCode == 0, $"{import.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries).LastOrDefault()}: {hint}");
     }
 
     public static string Kcat(byte[]? input, params string[] arguments)
     {
         Need("kcat", "apt-get install kcat");
-        return Run("kcat", input, arguments);
+        return Run("kcat", input, ["-m", KcatTimeout, .. arguments]);
     }
 
     public static string Python(string script, params string[] arguments)
@@ -36,33 +39,10 @@ internal static class Clients
         return Run("/usr/bin/python3", null, ["-c", script, .. arguments]);
     }
 
-    /// <param name="timeout">For a download or a release build, which may need more than <see cref="Wait.Timeout"/>.</param>
-    public static string Run(string program, byte[]? input, string[] arguments, TimeSpan? timeout = null)
-    {
-        var start = new ProcessStartInfo(program, arguments)
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true
-        };
-        using var process = Process.Start(start)!;
-        var output = process.StandardOutput.ReadToEndAsync();
-        var errors = process.StandardError.ReadToEndAsync();
-        if (input is not null)
-        {
-            process.StandardInput.BaseStream.Write(input);
-        }
-
-        process.StandardInput.Close();
-        if (!process.WaitForExit(timeout ?? Wait.Timeout))
-        {
-            process.Kill();
-            throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {timeout ?? Wait.Timeout}.");
-        }
-
-        Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}: {errors.Result}");
-        return output.Result;
-    }
+    /// <summary>Runs a program that has to succeed.</summary>
+    /// <returns>Its standard output.</returns>
+    public static string Run(string program, byte[]? input, string[] arguments, TimeSpan? timeout = null) =>
+        ExternalProgram.Run(new ProcessStartInfo(program, arguments), input, timeout).EnsureSuccess();
 
     private static void Need(bool found, string reason)
     {

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Milena.Model;
+using Milena.Protocol;
 using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
@@ -123,7 +125,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
     private sealed class Flow(NodeProcess node, string topic)
     {
         private readonly HashSet<string> _places = [];
-        private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TestSignal _changes = new();
 
         public int Count
         {
@@ -148,11 +150,13 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
             var member = new Member(client, group, this, protocol);
             try
             {
-                for (var waited = Stopwatch.StartNew(); !member.Reads;)
-                {
-                    Assert.True(waited.Elapsed < Wait.Timeout, $"{client} gets no records");
-                    await WriteAsync(60);
-                }
+                await Wait.UntilAsync(
+                    async () =>
+                    {
+                        await WriteAsync(Partitions);
+                        return member.Reads;
+                    },
+                    () => $"{client} gets no records");
 
                 return member;
             }
@@ -163,11 +167,22 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
             }
         }
 
-        /// <summary>Returns when the members have seen all records so far.</summary>
+        /// <summary>Writes equally many to each partition, and returns when the members have seen all records so far.</summary>
         public async Task WriteAsync(int records)
         {
-            var lines = string.Concat(Enumerable.Range(0, records).Select(i => $"k{i}|v{i}\n"));
-            Conformance.Clients.Kcat(System.Text.Encoding.ASCII.GetBytes(lines), "-b", node.Address, "-t", topic, "-P", "-K", "|");
+            // Retention would delete records with an old timestamp.
+            var batch = Batches.Plain(records / Partitions, timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            var batches = Enumerable.Range(0, Partitions)
+                .Select(partition => new ProduceRequest.PartitionProduceData { Index = partition, Records = new(batch) });
+            using var client = new WireClient("127.0.0.1", node.Port);
+            client.AwaitLeaders(topic, Partitions);
+            var response = (ProduceResponse)client.Ask(ApiKey.Produce, 12, new ProduceRequest
+            {
+                Acks = -1,
+                TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
+                TopicData = [new() { Name = topic, PartitionData = [.. batches] }],
+            })!;
+            Assert.All(response.Responses[0].PartitionResponses, partition => Assert.Equal(ErrorCode.None, partition.ErrorCode));
             await WaitForAsync(Written += records);
         }
 
@@ -176,29 +191,12 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
             lock (_places)
             {
                 _places.Add(place);
-                _changed.TrySetResult();
-                _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             }
+
+            _changes.Notify();
         }
 
-        public async Task WaitForAsync(int count)
-        {
-            while (true)
-            {
-                Task changed;
-                lock (_places)
-                {
-                    if (_places.Count >= count)
-                    {
-                        return;
-                    }
-
-                    changed = _changed.Task;
-                }
-
-                await changed.InTime($"more than {Count} of {count} records are seen");
-            }
-        }
+        public Task WaitForAsync(int count) => _changes.WhenAsync(() => Count >= count, () => $"{Count} of {count} records are seen");
     }
 
     /// <summary>A client program in a group.</summary>

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
@@ -20,20 +19,9 @@ internal static class KafkaTools
     public static string Run(string libraries, string tool, string servers, params string[] arguments) =>
         Clients.Run("java", null, Command(libraries, tool, servers, arguments));
 
-    public static int RunForExitCode(string libraries, string tool, string servers, params string[] arguments)
-    {
-        var start = new ProcessStartInfo("java", Command(libraries, tool, servers, arguments))
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true
-        };
-        using var process = Process.Start(start)!;
-        var output = process.StandardOutput.ReadToEndAsync();
-        var errors = process.StandardError.ReadToEndAsync();
-        Assert.True(process.WaitForExit(Wait.Timeout), $"{tool} {string.Join(' ', arguments)} goes on: {output.Result}{errors.Result}");
-        return process.ExitCode;
-    }
+    public static int RunForExitCode(string libraries, string tool, string servers, params string[] arguments) =>
+        ExternalProgram.Run("java", Command(libraries, tool, servers, arguments)).ExitCode;
 
     private static string[] Command(string libraries, string tool, string servers, string[] arguments) =>
-        [.. QuickJava.Options, "-Xmx256M", "-cp", $"{libraries}/*", tool, "--bootstrap-server", servers, .. arguments];
+        [.. QuickJava.ClientOptions, "-Xmx256M", "-cp", $"{libraries}/*", tool, "--bootstrap-server", servers, .. arguments];
 }

@@ -26,7 +26,7 @@ public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
         Clients.Kcat(file, "-b", _node.Address, "-t", codec, "-P", "-z", codec);
         Assert.Equal(text.ToString(), Clients.Kcat(null, "-b", _node.Address, "-t", codec, "-C", "-e", "-q", "-o", "beginning"));
         _node.Kill();
-        SharedNode.Start(_node);
+        StartAgain(codec);
         Assert.Equal(text.ToString(), Clients.Kcat(null, "-b", _node.Address, "-t", codec, "-C", "-e", "-q", "-o", "beginning"));
     }
 
@@ -35,7 +35,7 @@ public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
     {
         Clients.Kcat("k1|v1\nk2|\n"u8.ToArray(), "-b", _node.Address, "-t", "keyed", "-P", "-K", "|", "-Z", "-H", "h=x");
         Assert.Equal(0, _node.Stop());
-        SharedNode.Start(_node);
+        StartAgain("keyed");
         var read = Clients.Kcat(null, "-b", _node.Address, "-t", "keyed", "-C", "-e", "-q", "-f", "%o %k %s %S %h\\n");
         Assert.Equal("0 k1 v1 2 h=x\n1 k2  -1 h=x\n", read);
     }
@@ -56,5 +56,12 @@ public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
         Clients.Kcat("two\n"u8.ToArray(), "-b", _node.Address, "-t", "acks", "-P", "-X", "acks=1");
         Clients.Kcat("three\n"u8.ToArray(), "-b", _node.Address, "-t", "acks", "-P", "-X", "acks=0");
         Assert.Equal("one\ntwo\nthree\n", Clients.Kcat(null, "-b", _node.Address, "-t", "acks", "-C", "-c", "3", "-q", "-o", "beginning"));
+    }
+
+    private void StartAgain(string topic)
+    {
+        SharedNode.Start(_node);
+        using var client = new WireClient("127.0.0.1", _node.Port);
+        client.AwaitLeaders(topic);
     }
 }

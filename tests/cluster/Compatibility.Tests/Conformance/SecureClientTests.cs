@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json;
 using Milena.Support;
 
@@ -20,7 +19,8 @@ public sealed class SecureNode : IDisposable
             "--set", $"ssl.truststore.location={Certificates.Authority}",
             "--set", "ssl.client.auth=required",
             "--set", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512",
-            "--add-scram", "SCRAM-SHA-512=[name=alice,password=secret]");
+            "--add-scram", "SCRAM-SHA-512=[name=alice,password=secret]",
+            "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1");
     }
 
     public TestCertificates Certificates { get; } = new();
@@ -31,7 +31,7 @@ public sealed class SecureNode : IDisposable
     /// <summary>Where clients log in.</summary>
     public string Sasl { get; }
 
-    public string Output => _node.Output;
+    public void AwaitOutput(string text) => _node.AwaitOutput(text);
 
     public void Dispose()
     {
@@ -124,14 +124,9 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
     public void A_wrong_password_is_told_to_the_client_and_the_operator()
     {
         Clients.Need("kcat", "apt-get install kcat");
-        // It tries until its time is over, and says only what it came to learn.
-        Exception? refusal = null;
-        Wait.Until(
-            () => (refusal = Assert.ThrowsAny<Exception>(() => Clients.Kcat(null, [.. Login("wrong"), "-L", "-m", "5"]))).Message.Contains("wrong user name or password", StringComparison.Ordinal),
-            () => $"the client's reason: {refusal?.Message}");
-        Wait.Until(
-            () => node.Output.Contains("unknown user 'alice'", StringComparison.Ordinal),
-            () => $"the failed login in the log: {node.Output}");
+        using var kcat = new RunningProgram(["kcat", .. Login("wrong"), "-L", "-m", Clients.KcatTimeout]);
+        kcat.AwaitOutput("wrong user name or password");
+        node.AwaitOutput("unknown user 'alice'");
     }
 
     private string[] Login(string password) =>
@@ -153,12 +148,8 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
     /// <returns>All that it prints.</returns>
     private static string Milena(int exitCode, params string[] arguments)
     {
-        using var process = Process.Start(
-            new ProcessStartInfo(NodeProcess.Program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        var errors = process.StandardError.ReadToEndAsync();
-        var output = process.StandardOutput.ReadToEnd();
-        Assert.True(process.WaitForExit(Wait.Timeout), $"milena {string.Join(' ', arguments)} goes on");
-        Assert.True(process.ExitCode == exitCode, $"milena {string.Join(' ', arguments)} ended with {process.ExitCode}: {output}{errors.Result}");
-        return output + errors.Result;
+        var result = NodeProcess.Run(arguments);
+        Assert.True(result.ExitCode == exitCode, $"{result}");
+        return result.Text;
     }
 }

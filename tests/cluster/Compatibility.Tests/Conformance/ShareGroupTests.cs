@@ -14,7 +14,7 @@ public sealed class ShareGroupTests : IDisposable
     private const sbyte GroupResource = 32;
 
     private readonly NodeProcess _node = SharedNode.Start(
-        new NodeProcess(), "--set", "share.coordinator.state.topic.num.partitions=4",
+        new NodeProcess(), "--set", "group.share.record.lock.duration.ms=60000",
         "--set", "group.share.min.heartbeat.interval.ms=300", "--set", "group.share.heartbeat.interval.ms=300");
 
     public void Dispose() => _node.Dispose();
@@ -42,13 +42,13 @@ public sealed class ShareGroupTests : IDisposable
             using var batch = new RecordBatchBuilder();
             for (var number = 0; number < Records; number++)
             {
-                batch.Add(0, null, Encoding.ASCII.GetBytes($"{number}"));
+                batch.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), null, Encoding.ASCII.GetBytes($"{number}"));
             }
 
             var produce = new ProduceRequest
             {
                 Acks = -1,
-                TimeoutMs = 30_000,
+                TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
                 TopicData = [new() { Name = "work", PartitionData = [new() { Records = new Protocol.Records(batch.Build()) }] }]
             };
             Assert.Equal(ErrorCode.None, ((ProduceResponse)wire.Ask(ApiKey.Produce, 12, produce)!).Responses[0].PartitionResponses[0].ErrorCode);

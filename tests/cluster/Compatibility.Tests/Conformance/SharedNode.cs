@@ -7,8 +7,7 @@ public sealed class SharedNode : IDisposable
 {
     public NodeProcess Node { get; } = Start(new NodeProcess());
 
-    public static NodeProcess Start(NodeProcess node, params string[] arguments) =>
-        node.Start(["--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4", .. arguments]);
+    public static NodeProcess Start(NodeProcess node, params string[] arguments) => node.Start([.. NodeProcess.SmallCoordinators, .. arguments]);
 
     public void Dispose() => Node.Dispose();
 }

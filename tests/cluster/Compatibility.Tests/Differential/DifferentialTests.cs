@@ -1,4 +1,5 @@
 using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential;
 
@@ -7,6 +8,9 @@ public sealed class DifferentialTests(Peers peers) : IClassFixture<Peers>
 {
     /// <summary>Kafka closes the connection upon version 6 unless it is told to serve unstable ones.</summary>
     private const short HighestStableInitProducerId = 5;
+    private const int RandomRequests = 80;
+
+    public static TheoryData<int> Seeds => [.. TestProfile.Seeds(5, 300)];
 
     public static TheoryData<string, short> Cases
     {
@@ -39,5 +43,13 @@ public sealed class DifferentialTests(Peers peers) : IClassFixture<Peers>
     {
         var changes = new BrokerSettingChanges();
         peers.Compare("broker settings", changes.Prepare, changes.Steps());
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Seeds))]
+    public void Both_answer_random_requests_alike(int seed)
+    {
+        var generated = new GeneratedRequests(seed);
+        peers.Compare($"seed {seed}", generated.Prepare, Enumerable.Range(0, RandomRequests).Select(_ => generated.Next()));
     }
 }

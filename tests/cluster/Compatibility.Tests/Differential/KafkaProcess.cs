@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Sockets;
 using Milena.Protocol;
 using Milena.Support;
@@ -10,8 +9,11 @@ public sealed class KafkaProcess : IDisposable
 {
     public const string ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ";
 
+    /// <summary>With it, no pause of the machine fences the broker. Not for <see cref="Restart"/>, which waits for the old session.</summary>
+    public const string LongSession = "broker.session.timeout.ms=600000";
+
     private readonly string _folder = Directory.CreateTempSubdirectory("kafka-").FullName;
-    private Process _process;
+    private RunningProgram _process;
 
     public KafkaProcess(params string[] settings)
     {
@@ -27,16 +29,13 @@ public sealed class KafkaProcess : IDisposable
                 "offsets.topic.replication.factor=1",
                 "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
                 "share.coordinator.state.topic.num.partitions=4",
+                // The default takes a quarter of the heap, and is filled with zeros at the start.
+                "log.cleaner.dedupe.buffer.size=8388608",
                 .. settings,
             ]);
         // Standalone: a quorum whose voters can be changed, as Milena's are.
-        using (var format = Java(
-            "kafka.tools.StorageTool", "format", "--standalone", "-t", ClusterId, "-c", Properties))
-        {
-            format.WaitForExit();
-        }
-
-        _process = Java("kafka.Kafka", Properties);
+        RunTool("kafka.tools.StorageTool", "format", "--standalone", "-t", ClusterId, "-c", Properties);
+        _process = Start();
         Wait.Until(Responds);
     }
 
@@ -52,67 +51,26 @@ public sealed class KafkaProcess : IDisposable
     /// <summary>As <c>kill -9</c>, and a start with the same data.</summary>
     public void Restart()
     {
-        _process.Kill();
-        _process.WaitForExit();
         _process.Dispose();
-        _process = Java("kafka.Kafka", Properties);
+        _process = Start();
         Wait.Until(Responds);
     }
 
     /// <summary>As SIGTERM; waits for the end.</summary>
-    public void Stop()
-    {
-        using var kill = Process.Start("kill", ["-TERM", _process.Id.ToString(System.Globalization.CultureInfo.InvariantCulture)]);
-        kill.WaitForExit();
-        if (!_process.WaitForExit(Wait.Timeout))
-        {
-            throw new TimeoutException("Kafka did not stop on SIGTERM.");
-        }
-    }
+    public void Stop() => _process.Stop();
 
     /// <summary>Runs one of Kafka's own tools.</summary>
     /// <returns>What it printed.</returns>
-    public static string RunTool(string mainClass, params string[] arguments)
-    {
-        using var process = Process.Start(
-            new ProcessStartInfo(
-                "java", [.. QuickJava.Options, "-Xmx512M", "-cp", $"{Libraries}/*", mainClass, .. arguments])
-            { RedirectStandardOutput = true })!;
-        var output = process.StandardOutput.ReadToEnd();
-        return process.WaitForExit(Wait.Timeout) && process.ExitCode == 0
-            ? output
-            : throw new InvalidOperationException($"{mainClass} failed: {output}");
-    }
+    public static string RunTool(string mainClass, params string[] arguments) =>
+        ExternalProgram.Run("java", [.. QuickJava.ClientOptions, "-Xmx512M", "-cp", $"{Libraries}/*", mainClass, .. arguments]).EnsureSuccess();
 
     public void Dispose()
     {
-        if (!_process.HasExited)
-        {
-            _process.Kill();
-            _process.WaitForExit();
-        }
-
         _process.Dispose();
         Directory.Delete(_folder, recursive: true);
     }
 
-    private static Process Java(params string[] arguments)
-    {
-        // Its log goes nowhere: the pipe's reader throws the lines away.
-        var process = Process.Start(
-            new ProcessStartInfo(
-                "java",
-                [.. QuickJava.Options, "-Xmx512M", "-cp", $"{Libraries}/*", .. arguments])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true
-            })!;
-        process.OutputDataReceived += (_, _) => { };
-        process.ErrorDataReceived += (_, _) => { };
-        process.BeginOutputReadLine();
-        process.BeginErrorReadLine();
-        return process;
-    }
+    private RunningProgram Start() => new(["java", .. QuickJava.Options, "-Xmx512M", "-cp", $"{Libraries}/*", "kafka.Kafka", Properties]);
 
     private bool Responds()
     {
@@ -121,9 +79,9 @@ public sealed class KafkaProcess : IDisposable
             using var client = new WireClient("127.0.0.1", Port, Wait.Timeout);
             return client.Ask(ApiKey.Metadata, 12, new MetadataRequest { Topics = [] }) is MetadataResponse { Brokers.Count: > 0 };
         }
-        catch (Exception e) when (e is SocketException or IOException && !_process.HasExited)
+        catch (Exception e) when (e is SocketException or IOException)
         {
-            return false;
+            return _process.HasExited ? throw new InvalidOperationException($"Kafka has ended: {_process.Text}", e) : false;
         }
     }
 }

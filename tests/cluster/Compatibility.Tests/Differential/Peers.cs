@@ -40,7 +40,7 @@ public class Peers : IDisposable
     {
         if (KafkaProcess.Libraries is not null)
         {
-            _kafka = new KafkaProcess([.. Settings, .. settings]);
+            _kafka = new KafkaProcess([KafkaProcess.LongSession, .. Settings, .. settings]);
             _milena = new NodeProcess().Start([.. Settings.Concat(settings).SelectMany(setting => new[] { "--set", setting })]);
         }
     }
@@ -105,6 +105,7 @@ public sealed class Session(string host, int port) : IDisposable
 {
     private readonly string _host = host;
     private readonly int _port = port;
+    private readonly Dictionary<string, Guid> _topicIds = [];
     private WireClient _client = new(host, port);
 
     public IResponseMessage? Last { get; private set; }
@@ -125,9 +126,14 @@ public sealed class Session(string host, int port) : IDisposable
     public TResponse Prepare<TResponse>(ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage => (TResponse)_client.Ask(key, version, request)!;
 
-    /// <summary>Makes a topic, if it is not there, and says what its id is here.</summary>
+    /// <summary>Makes a topic, if it is not there, and says what its id is here. Each name is looked up once.</summary>
     public Guid Topic(string name, int partitions = 1, params (string Key, string Value)[] configs)
     {
+        if (_topicIds.TryGetValue(name, out var known))
+        {
+            return known;
+        }
+
         Prepare<CreateTopicsResponse>(ApiKey.CreateTopics, 7, new CreateTopicsRequest
         {
             TimeoutMs = 60_000,
@@ -149,6 +155,7 @@ public sealed class Session(string host, int port) : IDisposable
             id = described.TopicId;
             return described.Partitions.Count > 0 && described.Partitions.TrueForAll(partition => IsServed(name, partition.PartitionIndex));
         });
+        _topicIds[name] = id;
         return id;
     }
 

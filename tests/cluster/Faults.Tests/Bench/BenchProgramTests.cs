@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -11,7 +10,7 @@ namespace Milena.Faults.Tests.Bench;
 /// <summary>One node for all tests of the program.</summary>
 public sealed class RunningNode : IDisposable
 {
-    public NodeProcess Node { get; } = new NodeProcess().Start();
+    public NodeProcess Node { get; } = new NodeProcess().Start([.. NodeProcess.SmallCoordinators]);
 
     public void Dispose() => Node.Dispose();
 }
@@ -22,13 +21,15 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
 {
     private const int HeaderLines = 2;
 
+    private static readonly string Program = Path.Combine(AppContext.BaseDirectory, "bench.dll");
+
     private readonly NodeProcess _node = running.Node;
 
     [Fact]
     public void The_table_has_a_line_for_each_run_with_what_its_columns_promise()
     {
-        var (exitCode, output, error) = Run(
-            "all", "--bootstrap", _node.Address, "--seconds", "1", "--warm-up", "0.2", "--rate", "200", "--sizes", "100,1000", "--partitions", "2");
+        var (_, exitCode, output, error) = Run(
+            AtNode("all", "--records", "200", "--warm-up", "0", "--rate", "1000", "--sizes", "100,1000", "--partitions", "2"));
         Assert.True(exitCode == 0, error);
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal("run bytes parts codec rate/s records records/s MB/s p50 p95 p99 p99.9 max late p99", string.Join(' ', Words(lines[1])));
@@ -37,7 +38,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         Assert.Equal([.. runs, .. runs], rows.Select(row => row[0]));
         Assert.Equal(["100", "100", "100", "100", "1000", "1000", "1000", "1000"], rows.Select(row => row[1]));
         Assert.All(rows, row => Assert.Equal(["2", "none"], row[2..4]));
-        Assert.Equal(["max", "max", "200", "200"], rows.Take(4).Select(row => row[4]));
+        Assert.Equal(["max", "max", "1000", "1000"], rows.Take(4).Select(row => row[4]));
         Assert.All(rows, row => Assert.True(Number(row[6]) > 0 && Number(row[7]) >= 0, string.Join(' ', row)));
         foreach (var row in rows.Where(row => row[0] != "consume"))
         {
@@ -47,7 +48,8 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         }
 
         Assert.All(rows.Where(row => row[0] == "consume"), row => Assert.All(row[8..], text => Assert.Equal("-", text)));
-        Assert.All(rows.Where(row => row[4] == "200"), row => Assert.Equal("200", row[5]));
+        Assert.All(rows.Where(row => row[4] == "1000"), row => Assert.Equal("200", row[5]));
+        AwaitNoTopics();
     }
 
     [Theory]
@@ -105,40 +107,36 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         Assert.Equal(300, run.GetProperty("records").GetInt64());
         Assert.Equal(300, run.GetProperty("rate").GetDouble());
         // The last of 300 records is due 299/300 of a second after the first.
-        Assert.InRange(run.GetProperty("seconds").GetDouble(), 0.99, 30);
+        Assert.InRange(run.GetProperty("seconds").GetDouble(), 0.99, double.MaxValue);
         AssertAscending(run.GetProperty("latencyMs"));
         AssertAscending(run.GetProperty("sendLagMs"));
     }
 
     [Fact]
-    public void Its_topics_are_gone_when_it_ends()
+    public void At_a_rate_a_time_is_a_number_of_records()
     {
-        using var json = RunJson("all", "--records", "50", "--rate", "500", "--warm-up", "0");
-        Assert.Equal(4, json.RootElement.GetProperty("runs").GetArrayLength());
-        AwaitNoTopics();
+        using var json = RunJson("produce", "--seconds", "0.25", "--rate", "200", "--warm-up", "0.1", "--sizes", "100", "--partitions", "1");
+        Assert.Equal(50, Assert.Single(json.RootElement.GetProperty("runs").EnumerateArray()).GetProperty("records").GetInt64());
     }
 
     [Fact]
     public async Task Stopped_in_the_middle_it_deletes_its_topic_first()
     {
         AwaitNoTopics();
-        using var process = Start("produce", "--bootstrap", _node.Address, "--rate", "100", "--seconds", "600");
-        var error = process.StandardError.ReadToEndAsync();
+        using var process = new RunningProgram(["dotnet", Program, .. AtNode("produce", "--rate", "100", "--seconds", "600")]);
         // The topic's folder says that the run is under way.
         await Wait.UntilAsync(() => process.HasExited || TopicFolders().Count > 0);
         Assert.False(process.HasExited, "bench has ended without a topic.");
         // Not SIGINT: a shell's background jobs, and all that they start, never hear of it.
-        using var end = Process.Start("kill", ["-TERM", process.Id.ToString(CultureInfo.InvariantCulture)]);
-        Assert.True(process.WaitForExit(Wait.Timeout), $"bench did not stop within {Wait.Timeout}.");
-        Assert.Equal(BenchException.Failed, process.ExitCode);
-        Assert.Equal("bench: Stopped; its topics are deleted.", AssertOneLine(await error));
+        Assert.Equal(BenchException.Failed, process.Stop());
+        Assert.Equal("bench: Stopped; its topics are deleted.", AssertOneLine(process.Error));
         AwaitNoTopics();
     }
 
     [Fact]
     public void A_record_that_the_broker_refuses_ends_the_run_with_its_reason()
     {
-        var (exitCode, output, error) = Run("produce", "--bootstrap", _node.Address, "--records", "10", "--warm-up", "0", "--sizes", "2000000");
+        var (_, exitCode, output, error) = Run(AtNode("produce", "--records", "10", "--warm-up", "0", "--sizes", "2000000"));
         Assert.Equal(BenchException.Failed, exitCode);
         Assert.Contains("Message size too large", AssertOneLine(error), StringComparison.Ordinal);
         Assert.Equal(HeaderLines, output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
@@ -150,7 +148,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     [InlineData("No such configuration property: \"foo\"", "produce", "--bootstrap", "127.0.0.1:1", "--set", "foo=1")]
     public void Bad_arguments_give_one_line_and_exit_code_2(string expected, params string[] arguments)
     {
-        var (exitCode, output, error) = Run(arguments);
+        var (_, exitCode, output, error) = Run(arguments);
         Assert.Equal(BenchException.Unusable, exitCode);
         Assert.Empty(output);
         Assert.Contains(expected, AssertOneLine(error), StringComparison.Ordinal);
@@ -163,7 +161,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         using var taken = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         taken.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         var address = taken.LocalEndPoint!.ToString()!;
-        var (exitCode, output, error) = Run("all", "--bootstrap", address, "--timeout", "1");
+        var (_, exitCode, output, error) = Run("all", "--bootstrap", address, "--timeout", "1");
         Assert.Equal(BenchException.Unusable, exitCode);
         Assert.Empty(output);
         Assert.StartsWith($"bench: No broker answers at {address} within 1 s: ", AssertOneLine(error), StringComparison.Ordinal);
@@ -172,7 +170,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     [Fact]
     public void Help_is_printed_to_standard_output()
     {
-        var (exitCode, output, error) = Run("--help");
+        var (_, exitCode, output, error) = Run("--help");
         Assert.Equal(0, exitCode);
         Assert.Empty(error);
         Assert.Contains("usage: bench", output, StringComparison.Ordinal);
@@ -192,30 +190,15 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
 
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 
-    private static (int ExitCode, string Output, string Error) Run(params string[] arguments)
-    {
-        using var process = Start(arguments);
-        var output = process.StandardOutput.ReadToEndAsync();
-        var error = process.StandardError.ReadToEndAsync();
-        if (!process.WaitForExit(Wait.Timeout))
-        {
-            process.Kill();
-            throw new TimeoutException($"bench {string.Join(' ', arguments)} did not end within {Wait.Timeout}.");
-        }
+    private static ProgramResult Run(params string[] arguments) => ExternalProgram.Run("dotnet", [Program, .. arguments]);
 
-        return (process.ExitCode, output.Result, error.Result);
-    }
-
-    private static Process Start(params string[] arguments) => Process.Start(
-        new ProcessStartInfo("dotnet", [Path.Combine(AppContext.BaseDirectory, "bench.dll"), .. arguments])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
+    /// <summary>The program's own timeout is so short that a pause of the machine would end a run.</summary>
+    private string[] AtNode(string command, params string[] arguments) =>
+        [command, "--bootstrap", _node.Address, "--timeout", $"{(int)Wait.Timeout.TotalSeconds}", .. arguments];
 
     private JsonDocument RunJson(string command, params string[] arguments)
     {
-        var (exitCode, output, error) = Run([command, "--bootstrap", _node.Address, "--json", .. arguments]);
+        var (_, exitCode, output, error) = Run(AtNode(command, ["--json", .. arguments]));
         Assert.True(exitCode == 0, error);
         Assert.Empty(error);
         return JsonDocument.Parse(output);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json;
 using Milena.Bench.Idle;
 using Milena.Support;
@@ -63,24 +62,10 @@ public sealed class IdleNodeTests
 
     private static List<JsonElement> Measure()
     {
-        var info = new ProcessStartInfo("dotnet", [
-            Path.Combine(AppContext.BaseDirectory, "bench.dll"), "idle", "--nodes", "4,3", "--seconds", "2", "--warm-up", "0", "--partitions", "0,12",
-            "--json"])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        using var process = Process.Start(info)!;
-        var output = process.StandardOutput.ReadToEndAsync();
-        var error = process.StandardError.ReadToEndAsync();
-        if (!process.WaitForExit(Wait.Timeout))
-        {
-            process.Kill(entireProcessTree: true);
-            Assert.Fail($"bench idle did not end within {Wait.Timeout}.");
-        }
-
-        Assert.True(process.ExitCode == 0, error.Result);
-        using var json = JsonDocument.Parse(output.Result);
+        var result = ExternalProgram.Run(
+            "dotnet", Path.Combine(AppContext.BaseDirectory, "bench.dll"), "idle", "--nodes", "4,3", "--seconds", "2", "--warm-up", "0",
+            "--partitions", "0,12", "--json");
+        using var json = JsonDocument.Parse(result.EnsureSuccess());
         return [.. json.RootElement.GetProperty("runs").EnumerateArray().Select(run => run.Clone())];
     }
 }

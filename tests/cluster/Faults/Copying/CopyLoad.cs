@@ -92,7 +92,7 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
         {
             before = Count;
             missing = [];
-            Deadline.TryUntil(() => (missing = Missing(histories)).Count == 0, Patience);
+            Wait.TryUntil(() => (missing = Missing(histories)).Count == 0, Patience);
         }
         while (missing.Count > 0 && Count > before && !_reading.IsCompleted);
 

@@ -1,5 +1,6 @@
 using Milena.Faults.Checking;
 using Milena.Faults.Copying;
+using Milena.Support;
 
 namespace Milena.Faults.Kinds;
 
@@ -43,7 +44,7 @@ internal static class CopyFaults
     private static void WaitForMore(Scene scene, int count)
     {
         var goal = scene.Copying.Count + count;
-        if (!Deadline.TryUntil(() => scene.Copying.Count >= goal, Patience))
+        if (!Wait.TryUntil(() => scene.Copying.Count >= goal, Patience))
         {
             scene.Accuse(ViolationKind.Unavailable, -1, $"the application copies nothing within {Patience.TotalSeconds} s");
         }

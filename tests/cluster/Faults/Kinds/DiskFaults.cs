@@ -1,4 +1,5 @@
 using Milena.Faults.Nodes;
+using Milena.Support;
 
 namespace Milena.Faults.Kinds;
 
@@ -37,7 +38,7 @@ internal static class DiskFaults
         var (disk, node) = (scene.Cluster.Disks![id - 1], scene.Cluster.Node(id));
         scene.Say($"node {id}");
         disk.Fill(LeftKilobytes);
-        Deadline.Until(
+        Wait.Until(
             () => node.Output.Contains("the log directory failed and is offline", StringComparison.Ordinal),
             Patience,
             () => $"node {id} notices that its disk is full");
@@ -69,7 +70,7 @@ internal static class DiskFaults
         var id = scene.AnyOf(scene.Replicas()[partition]);
         scene.Say($"node {id}, partition {partition}'s tail {what}");
         scene.Cluster.Node(id).Kill();
-        Deadline.Until(
+        Wait.Until(
             () => scene.Cluster.Describe(scene.Topic).TrueForAll(one => !one.IsrNodes.Contains(id)),
             Patience,
             () => $"no ISR has node {id}, which was killed");

@@ -82,14 +82,14 @@ internal static class ProcessFaults
         followers.ForEach(node => node.Pause(true));
         // With acks=1 it acknowledges what nobody else has; with acks=all it does not, and the wait is over in vain.
         var goal = scene.Acknowledged + RecordsAhead;
-        Deadline.TryUntil(() => scene.Acknowledged >= goal, scene.LeadersAcknowledgeAlone ? Patience : Moment);
+        Wait.TryUntil(() => scene.Acknowledged >= goal, scene.LeadersAcknowledgeAlone ? Patience : Moment);
         scene.Cluster.Node(id).Pause(true);
         followers.ForEach(node => node.Pause(false));
         Scene.Hold(time);
         if (scene.LeadersAcknowledgeAlone)
         {
             // What it has alone is lost only where another leads by now, however slow the machine is.
-            Deadline.Until(
+            Wait.Until(
                 () => scene.LeaderOf(partition) != id, Patience, () => $"another node leads partition {partition} while node {id} stands still");
         }
 

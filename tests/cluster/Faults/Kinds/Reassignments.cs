@@ -1,4 +1,5 @@
 using Milena.Faults.Nodes;
+using Milena.Support;
 
 namespace Milena.Faults.Kinds;
 
@@ -71,7 +72,7 @@ internal static class Reassignments
     private static void Reassign(Scene scene, Dictionary<int, IReadOnlyList<int>> targets) =>
         scene.Cluster.Reassign(scene.Topic, targets.ToDictionary(one => one.Key, one => (IReadOnlyList<int>?)one.Value));
 
-    private static void WaitUntilThere(Scene scene, Dictionary<int, IReadOnlyList<int>> targets) => Deadline.Until(
+    private static void WaitUntilThere(Scene scene, Dictionary<int, IReadOnlyList<int>> targets) => Wait.Until(
         () => scene.Replicas().Index().All(partition => partition.Item.SequenceEqual(targets[partition.Index])),
         Patience,
         () => $"the partitions are at {Text(targets)}; they are at {string.Join("; ", scene.Replicas().Select(one => string.Join(',', one)))}");

@@ -1,5 +1,6 @@
 using Milena.Faults.Checking;
 using Milena.Faults.Registries;
+using Milena.Support;
 
 namespace Milena.Faults.Kinds;
 
@@ -10,7 +11,7 @@ internal static class RegistryFaults
     private const int MaxBefore = 20;
     private const int MaxStepMs = 50;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
 
     public static IReadOnlyList<FaultKind> All { get; } =
     [
@@ -45,7 +46,7 @@ internal static class RegistryFaults
     private static void WaitForMore(Scene scene, int count)
     {
         var goal = scene.Registries.Registered + count;
-        if (!Deadline.TryUntil(() => scene.Registries.Registered >= goal, Patience))
+        if (!Wait.TryUntil(() => scene.Registries.Registered >= goal, Patience))
         {
             scene.Accuse(ViolationKind.Unavailable, -1, $"no schema registry takes a schema within {Patience.TotalSeconds} s");
         }

@@ -1,4 +1,5 @@
 using Milena.Faults.Checking;
+using Milena.Support;
 
 namespace Milena.Faults.Kinds;
 
@@ -114,7 +115,7 @@ internal static class RemadeFaults
         }
 
         Parallel.ForEach(scene.Others(late), scene.Cluster.Start);
-        if (!Deadline.TryUntil(() => scene.Leaders().All(leader => leader.Id > 0), LeaderPatience))
+        if (!Wait.TryUntil(() => scene.Leaders().All(leader => leader.Id > 0), LeaderPatience))
         {
             foreach (var (partition, _) in scene.Leaders().Index().Where(leader => leader.Item.Id <= 0))
             {

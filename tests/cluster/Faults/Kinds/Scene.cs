@@ -5,6 +5,7 @@ using Milena.Faults.Load;
 using Milena.Faults.Nodes;
 using Milena.Faults.Registries;
 using Milena.Faults.Remade;
+using Milena.Support;
 
 namespace Milena.Faults.Kinds;
 
@@ -63,7 +64,7 @@ public sealed class Scene(
     public int LeaderOf(int partition)
     {
         var leader = NoLeader;
-        Deadline.Until(
+        Wait.Until(
             () => (leader = Cluster.Describe(Topic)[partition].LeaderId) != NoLeader, LeaderPatience, () => $"partition {partition} has a leader");
         return leader;
     }

@@ -1,4 +1,5 @@
 using Confluent.Kafka;
+using Milena.Support;
 
 namespace Milena.Faults.Load;
 
@@ -37,7 +38,7 @@ public abstract class LoadConsumer : IDisposable
     /// <exception cref="TimeoutException">It does not come that far, and not because of its client.</exception>
     public LoadConsumer? Finish(IReadOnlyList<long> last, TimeSpan patience, TimeSpan? closeTime = null)
     {
-        var hasAll = Deadline.TryUntil(() => HasAll(last), patience);
+        var hasAll = Wait.TryUntil(() => HasAll(last), patience);
         Hangs = !_thread.Stop(closeTime ?? CloseTime);
         _thread.ThrowIfFailed();
         return (hasAll, Hangs) switch

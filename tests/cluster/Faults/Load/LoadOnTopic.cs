@@ -1,6 +1,7 @@
 using Confluent.Kafka;
 using Milena.Faults.Checking;
 using Milena.Faults.Nodes;
+using Milena.Support;
 
 namespace Milena.Faults.Load;
 
@@ -71,7 +72,7 @@ internal sealed class LoadOnTopic : IDisposable
     public void WaitForMore()
     {
         var goals = _settings.Histories.Select(history => history.AcknowledgedCount + FirstAcknowledgements).ToList();
-        Deadline.Until(
+        Wait.Until(
             () => _settings.Histories.Zip(goals).All(pair => pair.First.AcknowledgedCount >= pair.Second),
             Patience,
             () => $"{FirstAcknowledgements} more records of each partition are acknowledged; missing: "

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Faults.Mirrors;
 
@@ -76,7 +77,7 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
             await source.Client.Producer.SendAsync(Compacted, [0], [0], partition: partition);
         }
 
-        Deadline.Until(() => Enumerable.Range(0, options.Partitions).All(HasGaps), Site.Patience, () => "the source has compacted each partition");
+        Wait.Until(() => Enumerable.Range(0, options.Partitions).All(HasGaps), Site.Patience, () => "the source has compacted each partition");
         await source.Client.Admin.AlterConfigAsync(ConfigResource.Topic(Compacted), "min.compaction.lag.ms", "86400000");
         await source.Client.Admin.AlterConfigAsync(ConfigResource.Topic(Compacted), "segment.ms", "86400000");
         // No request tells whether a cleaning is under way; a restart ends it.
@@ -98,10 +99,9 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
     }
 
     /// <summary>A commit is acknowledged before its markers are written.</summary>
-    private Task AwaitMarkersAsync(string topic) => Deadline.UntilAsync(
+    private Task AwaitMarkersAsync(string topic) => Wait.UntilAsync(
         async () => (await source.Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, readCommitted: true)).Sum(one => one.Value.Offset)
             == (await source.OffsetsAsync(topic, OffsetSpec.Latest)).Sum(),
-        Site.Patience,
         () => $"all transactions in {topic} have ended");
 
     /// <summary>Equal bytes do not show that the mirror knows which transactions were aborted.</summary>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Milena.Client;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Faults.Mirrors;
 
@@ -66,7 +67,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         await PlaceAsync(1, 2);
         var cost = await measuring;
         await PlaceAsync(1);
-        Deadline.Until(() => BytesOn(source, 2) == 0, Site.Patience, () => "the second replica is deleted");
+        Wait.Until(() => BytesOn(source, 2) == 0, Site.Patience, () => "the second replica is deleted");
         return cost;
 
         Task PlaceAsync(params int[] nodes) =>
@@ -79,7 +80,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         await own.StartMirrorAsync(source, [Data], say);
         var cost = await measuring;
         own.Command(say, "stop", "--delete-topics", "--yes");
-        Deadline.Until(() => BytesOn(own, 1) == 0, Site.Patience, () => "the mirrored topic is deleted");
+        Wait.Until(() => BytesOn(own, 1) == 0, Site.Patience, () => "the mirrored topic is deleted");
         return cost;
     }
 

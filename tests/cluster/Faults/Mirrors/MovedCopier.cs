@@ -2,6 +2,7 @@ using Milena.Client;
 using Milena.Faults.Checking;
 using Milena.Faults.Transactions;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Faults.Mirrors;
 
@@ -93,7 +94,7 @@ internal sealed class MovedCopier(
 
     private async Task UntilAsync(Func<Task<bool>> condition, Func<string> what)
     {
-        await Deadline.UntilAsync(async () => _running.IsFaulted || await condition(), Site.Patience, what);
+        await Wait.UntilAsync(async () => _running.IsFaulted || await condition(), what);
         if (_running.IsFaulted)
         {
             await _running;

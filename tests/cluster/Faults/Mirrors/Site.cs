@@ -59,7 +59,7 @@ internal sealed class Site : IAsyncDisposable
     public void Command(Action<string> say, string verb, params string[] arguments)
     {
         string? refusal = null;
-        Deadline.Until(() => (refusal = TryCommand(verb, arguments)) is null || !Said(), Patience, () => $"milena mirror {verb} succeeds: {refusal}");
+        Wait.Until(() => (refusal = TryCommand(verb, arguments)) is null || !Said(), Patience, () => $"milena mirror {verb} succeeds: {refusal}");
 
         bool Said()
         {
@@ -73,9 +73,8 @@ internal sealed class Site : IAsyncDisposable
     public async Task StartMirrorAsync(Site source, IReadOnlyList<string> topics, Action<string> say, params string[] more)
     {
         Command(say, "start", ["--from", source.Bootstrap, "--topics", string.Join(',', topics), .. more]);
-        await Deadline.UntilAsync(
+        await Wait.UntilAsync(
             async () => !topics.Except((await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)).Any(),
-            Patience,
             () => $"the mirror has created {string.Join(", ", topics)}");
     }
 
@@ -83,9 +82,8 @@ internal sealed class Site : IAsyncDisposable
     public Task AwaitStateAsync(MirrorState state)
     {
         MirrorDescription? mirror = null;
-        return Deadline.UntilAsync(
+        return Wait.UntilAsync(
             async () => (mirror = (await Client.Admin.DescribeMirrorsAsync(Mirror))[0]).Topics.All(topic => topic.State == state),
-            Patience,
             () => $"all topics are {state}: {string.Join("; ", mirror!.Topics.Select(topic => $"{topic.Name} is {topic.State} {topic.Note}"))}; "
                 + string.Join("; ", mirror.Rounds.SelectMany(round => round.Notes.Select(note => note.Text).Append(round.Error)).OfType<string>()));
     }
@@ -98,9 +96,8 @@ internal sealed class Site : IAsyncDisposable
     public async Task FollowAsync(Site other, string topic)
     {
         var (here, there) = ("", "");
-        await Deadline.UntilAsync(
+        await Wait.UntilAsync(
             async () => (there = await other.RangesAsync(topic)) == (here = await RangesAsync(topic)),
-            Patience,
             () => $"{topic} has the offsets {there} of the {other.Name}; the {Name} has {here}");
     }
 

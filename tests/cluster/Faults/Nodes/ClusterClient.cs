@@ -16,7 +16,7 @@ public sealed class ClusterClient(IReadOnlyList<NodeProcess> nodes)
         where TResponse : class, IResponseMessage
     {
         TResponse? response = null;
-        Deadline.Until(
+        Wait.Until(
             () => (response = Enumerable.Range(1, nodes.Count).Select(id => TryAsk<TResponse>(id, key, version, request)).FirstOrDefault(one => one is not null)) is not null,
             Patience,
             () => $"a node answers {key}");

@@ -19,12 +19,15 @@ public sealed class NodeNetwork : IDisposable
     private const string NodesInterface = "eth0";
     private const int ClientsHost = 254;
 
+    /// <summary>A subnet counts as free until the bridge has its address.</summary>
+    private static readonly Lock ChoosingSubnet = new();
+
     /// <summary>A process may have several, one after the other or at once: what one of them takes away must be its own.</summary>
     private static int _last;
 
     private readonly int _nodes;
     private readonly string _name = string.Create(CultureInfo.InvariantCulture, $"mf{Environment.ProcessId:x}x{Interlocked.Increment(ref _last)}");
-    private readonly string _subnet = FreeSubnet();
+    private readonly string _subnet;
     private readonly HashSet<(int From, int To)> _cut = [];
     private readonly HashSet<int> _slow = [];
 
@@ -35,8 +38,13 @@ public sealed class NodeNetwork : IDisposable
         try
         {
             Shell.Run("ip", "link", "add", Bridge, "type", "bridge");
-            Shell.Run("ip", "addr", "add", $"{HostOf(Clients)}/24", "dev", Bridge);
-            Shell.Run("ip", "link", "set", Bridge, "up");
+            lock (ChoosingSubnet)
+            {
+                _subnet = FreeSubnet();
+                Shell.Run("ip", "addr", "add", $"{HostOf(Clients)}/24", "dev", Bridge);
+                Shell.Run("ip", "link", "set", Bridge, "up");
+            }
+
             for (var id = 1; id <= nodes; id++)
             {
                 AddNode(id);

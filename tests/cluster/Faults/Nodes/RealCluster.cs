@@ -95,9 +95,7 @@ public sealed class RealCluster : IDisposable
 
     /// <summary>Starts a node, and ends it after some time, whether it takes clients by then or not.</summary>
     /// <param name="inOrder">SIGTERM; else SIGKILL.</param>
-    public void StartAndEnd(int id, TimeSpan after, bool inOrder) =>
-        InterruptedStart.Run(
-            [.. Node(id).Launcher, Node(id).Executable, "start", "--listen", Node(id).Address, .. ArgumentsOf(id)], after, inOrder, Node(id).OnLine);
+    public void StartAndEnd(int id, TimeSpan after, bool inOrder) => Node(id).StartAndEnd(after, inOrder ? "TERM" : "KILL", ArgumentsOf(id));
 
     public NodeProcess Node(int id) => _nodes[id - 1];
 
@@ -141,7 +139,7 @@ public sealed class RealCluster : IDisposable
         var name = topic.Name;
         var request = new CreateTopicsRequest { TimeoutMs = CreateTimeoutMs, Topics = [topic] };
         CreateTopicsResponse.CreatableTopicResult? result = null;
-        Deadline.Until(
+        Wait.Until(
             () => (result = Client.AskAny<CreateTopicsResponse>(ApiKey.CreateTopics, 7, request).Topics[0]).ErrorCode is not (ErrorCode.NotController or ErrorCode.RequestTimedOut),
             Patience,
             () => $"the topic {name} is created; the last answer: {result?.ErrorCode}");
@@ -164,7 +162,7 @@ public sealed class RealCluster : IDisposable
     {
         var request = new DeleteTopicsRequest { TimeoutMs = CreateTimeoutMs, Topics = [topic] };
         var error = ErrorCode.None;
-        Deadline.Until(
+        Wait.Until(
             () => (error = Client.AskAny<DeleteTopicsResponse>(ApiKey.DeleteTopics, 6, request).Responses[0].ErrorCode) is not (ErrorCode.NotController or ErrorCode.RequestTimedOut),
             Patience,
             () => $"the topic {name} is deleted; the last answer: {error}");
@@ -189,7 +187,7 @@ public sealed class RealCluster : IDisposable
     public bool TryLead(int id, IReadOnlyList<TopicPartition> partitions, TimeSpan timeout)
     {
         var left = partitions.ToList();
-        return Deadline.TryUntil(() => left.RemoveAll(LeadsOrIsElected) >= 0 && left.Count == 0, timeout);
+        return Wait.TryUntil(() => left.RemoveAll(LeadsOrIsElected) >= 0 && left.Count == 0, timeout);
 
         bool LeadsOrIsElected(TopicPartition partition)
         {
@@ -241,7 +239,7 @@ public sealed class RealCluster : IDisposable
 
     /// <summary>All nodes have to say so, and of the same leaders: one that was paused still tells for a while what was before.</summary>
     /// <exception cref="TimeoutException">They do not; the message has what each says.</exception>
-    public void WaitUntilAllInSync(string topic) => Deadline.Until(
+    public void WaitUntilAllInSync(string topic) => Wait.Until(
         () => Ids.Select(id => StateAt(id, topic)).ToList() is var states
             && states.TrueForAll(state => state.InSync && state.Leaders == states[0].Leaders),
         Patience,
@@ -258,7 +256,7 @@ public sealed class RealCluster : IDisposable
             Topics = [new() { Name = topic, Partitions = [.. replicas.Select(one => Wanted(one.Key, one.Value))] }],
         };
         List<ErrorCode> errors = [];
-        Deadline.Until(
+        Wait.Until(
             () => !(errors = ErrorsOf(Client.AskAny<AlterPartitionReassignmentsResponse>(ApiKey.AlterPartitionReassignments, 0, request)))
                 .Exists(error => error is ErrorCode.NotController or ErrorCode.RequestTimedOut),
             Patience,
@@ -287,7 +285,7 @@ public sealed class RealCluster : IDisposable
     {
         var before = Layout(id);
         var left = before;
-        Deadline.Until(
+        Wait.Until(
             () => (left = [.. Layout(id).Intersect(before)]).Count == 0 || !TryMove(),
             Patience,
             () => $"node {id} has moved its replicas; left: {string.Join(", ", left)}");

@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using Milena.Support;
 
 namespace Milena.Faults.Nodes;
 
@@ -19,12 +19,8 @@ internal static class Shell
     {
         try
         {
-            using var process = Process.Start(
-                new ProcessStartInfo(program, arguments) { RedirectStandardError = true, RedirectStandardOutput = true })!;
-            var output = process.StandardOutput.ReadToEndAsync();
-            var error = process.StandardError.ReadToEnd();
-            process.WaitForExit();
-            return process.ExitCode == 0 ? null : $"{output.Result}{error}".Trim();
+            var result = ExternalProgram.Run(program, arguments);
+            return result.ExitCode == 0 ? null : result.Text.Trim();
         }
         catch (System.ComponentModel.Win32Exception e)
         {

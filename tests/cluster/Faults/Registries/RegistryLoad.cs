@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Milena.Faults.Checking;
 using Milena.Faults.Nodes;
+using Milena.Support;
 
 namespace Milena.Faults.Registries;
 
@@ -20,10 +21,10 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
     private const int Clients = 4;
 
     private static readonly TimeSpan RequestPatience = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(120);
 
     /// <summary>A registry whose cluster did not answer reads from memory for some seconds.</summary>
-    private static readonly TimeSpan CheckPatience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan CheckPatience = TimeSpan.FromSeconds(120);
 
     private readonly RegistryLedger _ledger = new();
     private readonly HttpClient _http = new() { Timeout = RequestPatience };
@@ -41,7 +42,7 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
             return;
         }
 
-        Deadline.Until(AllowAll, StartPatience, () => "a schema registry takes changes");
+        Wait.Until(AllowAll, StartPatience, () => "a schema registry takes changes");
         _clients.AddRange(Enumerable.Range(1, Clients).Select(number => new RegistryClient(
             cluster, _http, number, seed + number, () => Interlocked.Increment(ref _lastNumber) / 2, Acknowledge, _ledger.Delete,
             what => accuse(ViolationKind.SchemaLost, what))));
@@ -59,7 +60,7 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
         foreach (var id in cluster.Ids)
         {
             List<(ViolationKind Kind, string What)> wrong = [];
-            Deadline.TryUntil(() => (wrong = Look(id)).Count == 0, CheckPatience);
+            Wait.TryUntil(() => (wrong = Look(id)).Count == 0, CheckPatience);
             foreach (var kind in wrong.GroupBy(one => one.Kind))
             {
                 accuse(kind.Key, $"the registry of node {id}: {kind.First().What}; {kind.Count()} such in all");

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Milena.Faults.Checking;
 using Milena.Faults.Nodes;
+using Milena.Support;
 
 namespace Milena.Faults.Remade;
 
@@ -45,5 +46,5 @@ public sealed class RemadeGroups
 
     /// <summary>Asks what is committed, of every group.</summary>
     /// <exception cref="TimeoutException">A group has no coordinator that answers.</exception>
-    public void Look() => _groups.ForEach(group => Deadline.Until(group.Look, Patience, () => "the coordinator of every group answers"));
+    public void Look() => _groups.ForEach(group => Wait.Until(group.Look, Patience, () => "the coordinator of every group answers"));
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Milena.Faults.Checking;
 using Milena.Faults.Nodes;
+using Milena.Support;
 
 namespace Milena.Faults.Remade;
 
@@ -50,7 +51,7 @@ public sealed class RemadeTopics
     public void CheckReadable()
     {
         var missing = All;
-        if (!Deadline.TryUntil(() => (missing = missing.FindAll(topic => !topic.IsReadable())).Count == 0, ReadPatience))
+        if (!Wait.TryUntil(() => (missing = missing.FindAll(topic => !topic.IsReadable())).Count == 0, ReadPatience))
         {
             _accuse(ViolationKind.Unavailable, $"not all that was acknowledged can be read within {ReadPatience.TotalSeconds} s of {string.Join(", ", missing.Select(topic => topic.Name))}");
         }

@@ -47,7 +47,7 @@ public sealed class TransactionLoad : IDisposable
     public void WaitForMore()
     {
         var goal = Committed + _copiers.Length;
-        if (!Deadline.TryUntil(() => Committed >= goal || _copying.IsFaulted, Patience))
+        if (!Wait.TryUntil(() => Committed >= goal || _copying.IsFaulted, Patience))
         {
             _accuse(ViolationKind.Unavailable, $"no {_copiers.Length} transactions are committed within {Patience.TotalSeconds} s");
         }
@@ -79,7 +79,7 @@ public sealed class TransactionLoad : IDisposable
         do
         {
             before = offsets.Sum();
-            Deadline.TryUntil(() => HasAll(offsets = OffsetsOf(client)) || _copying.IsFaulted, Patience);
+            Wait.TryUntil(() => HasAll(offsets = OffsetsOf(client)) || _copying.IsFaulted, Patience);
         }
         while (!HasAll(offsets) && offsets.Sum() > before && !_copying.IsFaulted);
 

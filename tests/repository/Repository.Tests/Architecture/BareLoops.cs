@@ -70,7 +70,7 @@ public static class BareLoops
         // The room is compiled without its references, so a call has only candidates.
         var symbols = name is IdentifierNameSyntax own
             ? room.GetSymbolsWithName(own.Identifier.Text, SymbolFilter.Member).Where(member => member.ContainingType.Name == TypeOf(own))
-            : room.ContainsSymbolsWithName(((MemberAccessExpressionSyntax)name).Name.Identifier.Text, SymbolFilter.Member)
+            : room.GetSymbolsWithName(((MemberAccessExpressionSyntax)name).Name.Identifier.Text, SymbolFilter.Member).Any(MayWait)
                 ? room.GetSemanticModel(name.SyntaxTree).GetMemberGroup(name)
                 : [];
         var functions = name.FirstAncestorOrSelf<MemberDeclarationSyntax>()!.DescendantNodes().OfType<LocalFunctionStatementSyntax>()
@@ -78,6 +78,11 @@ public static class BareLoops
         return symbols.SelectMany(symbol => symbol.DeclaringSyntaxReferences).Select(declaration => declaration.GetSyntax()).Concat(functions)
             .Where(method => !method.Contains(name));
     }
+
+    /// <summary>A method that gives a plain value runs nothing in the background.</summary>
+    private static bool MayWait(ISymbol member) => member.DeclaringSyntaxReferences.Any(declaration =>
+        declaration.GetSyntax() is MethodDeclarationSyntax method
+        && (method.ReturnType.ToString() == "void" || method.ReturnType.ToString().Contains("Task", StringComparison.Ordinal)));
 
     private static string? TypeOf(SyntaxNode node) => node.FirstAncestorOrSelf<TypeDeclarationSyntax>()?.Identifier.Text;
 

@@ -21,7 +21,7 @@ def produce(address, prefix, count):
     for codec in CODECS:
         topic = f"{prefix}-{codec}"
         for done in admin.create_topics([NewTopic(topic, num_partitions=3, replication_factor=1)]).values():
-            done.result(30)
+            done.result(170)
         producer = Producer({**connection(address), "compression.type": codec, "partitioner": "murmur2_random", "linger.ms": 20})
         for i in range(int(count)):
             producer.produce(
@@ -30,7 +30,7 @@ def produce(address, prefix, count):
                 value=None if i % 7 == 6 and i % 5 != 4 else f"value {i} é",
                 headers=[("n", str(i).encode())],
             )
-        if producer.flush(30):
+        if producer.flush(170):
             sys.exit("not all records were acknowledged")
         print(topic)
 
@@ -40,7 +40,7 @@ def text(data):
 
 
 def poll(consumer):
-    message = consumer.poll(30)
+    message = consumer.poll(170)
     if message is None or message.error():
         sys.exit(f"no record: {message and message.error()}")
     return message
@@ -59,7 +59,7 @@ def read(address, count, *topics):
 def seek(address, topic, kind, place):
     consumer = Consumer({**connection(address), "group.id": "unused", "enable.auto.commit": False})
     place = TopicPartition(topic, 0, int(place))
-    consumer.assign(consumer.offsets_for_times([place], 30) if kind == "timestamp" else [place])
+    consumer.assign(consumer.offsets_for_times([place], 170) if kind == "timestamp" else [place])
     print(poll(consumer).offset())
     consumer.close()
 

@@ -25,9 +25,9 @@ def produce(address, prefix, count):
             )
             for i in range(int(count))
         ]
-        producer.flush(30)
+        producer.flush(170)
         for future in sent:
-            future.get(30)
+            future.get(170)
         producer.close()
         print(topic)
 
@@ -38,7 +38,7 @@ def text(data):
 
 def records(consumer):
     while True:
-        found = consumer.poll(timeout_ms=30000)
+        found = consumer.poll(timeout_ms=170000)
         if not found:
             sys.exit("no record")
         for batch in found.values():

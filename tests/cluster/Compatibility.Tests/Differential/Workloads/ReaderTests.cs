@@ -126,7 +126,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         }
 
         // No record matches the filter, but the damaged ones might have.
-        var (exitCode, output, errors) = await WorkloadNode.RunAsync(server, "consume", topic.Name, "--from", "earliest", "--key", "none");
+        var (_, exitCode, output, errors) = await NodeProcess.RunAsync(
+            "consume", topic.Name, "--from", "earliest", "--key", "none", "--server", server.Address);
         Assert.Equal((1, ""), (exitCode, output));
         Assert.Contains($"{topic.Name}-1", errors, StringComparison.Ordinal);
         await using var database = Database(postgres);
@@ -278,12 +279,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     private static NpgsqlDataSource Database(string address) =>
         NpgsqlDataSource.Create($"Host={address};Username=test;Timeout=180;Command Timeout=180");
 
-    private static async Task<string> SucceedAsync(NodeProcess server, params string[] arguments)
-    {
-        var (exitCode, output, errors) = await WorkloadNode.RunAsync(server, arguments);
-        Assert.True(exitCode == 0, $"milena {string.Join(' ', arguments)} exits with {exitCode}: {errors}");
-        return output;
-    }
+    private static async Task<string> SucceedAsync(NodeProcess server, params string[] arguments) =>
+        (await NodeProcess.RunAsync([.. arguments, "--server", server.Address])).EnsureSuccess();
 
     private static async Task<List<StoredRecord>> ReadAsync(MilenaClient client, WrittenTopic topic, ConsumerOptions options)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential.Workloads;
@@ -19,21 +18,6 @@ public sealed class WorkloadNode : IDisposable
     public string Connect { get; } = FreeAddress();
 
     public string Postgres { get; } = FreeAddress();
-
-    /// <summary>Runs a command of <c>milena</c> against a node.</summary>
-    public static async Task<(int ExitCode, string Output, string Errors)> RunAsync(NodeProcess node, params string[] arguments)
-    {
-        using var process = System.Diagnostics.Process.Start(new ProcessStartInfo(NodeProcess.Program, [.. arguments, "--server", node.Address])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        using var timeout = new CancellationTokenSource(Wait.Timeout);
-        await using var kill = timeout.Token.Register(process.Kill);
-        var texts = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync(timeout.Token);
-        return (process.ExitCode, texts[0], texts[1]);
-    }
 
     /// <summary>One topic of each shape.</summary>
     public WrittenTopic[] Topics(int seed) => _topics.TryGetValue(seed, out var topics)

@@ -95,7 +95,7 @@ public sealed class WorkloadTests(WorkloadTests.Brokers brokers) : IClassFixture
             {
                 _kafka = new KafkaProcess(
                     $"fetch.max.bytes={FetchMaxBytes}", "log.cleaner.backoff.ms=200", "transaction.state.log.num.partitions=1",
-                    "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1");
+                    "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", KafkaProcess.LongSession);
                 _milena = new NodeProcess().Start([.. WrittenTopic.NodeArguments(_tier.FullName), "--set", $"fetch.max.bytes={FetchMaxBytes}"]);
             }
         }

@@ -62,6 +62,7 @@ public sealed class WrittenTopic
         "--set", "log.cleaner.backoff.ms=200", "--set", "log.retention.check.interval.ms=200", "--set", "remote.log.manager.task.interval.ms=200",
         "--set", "remote.log.storage.system.enable=true", "--set", $"milena.tier.url={new Uri(tierFolder).AbsoluteUri}",
         "--set", "transaction.state.log.num.partitions=1", "--set", "offsets.topic.num.partitions=1",
+        "--set", "share.coordinator.state.topic.num.partitions=1", "--set", "group.initial.rebalance.delay.ms=0",
     ];
 
     public Workload Workload { get; }

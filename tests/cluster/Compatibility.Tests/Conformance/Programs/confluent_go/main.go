@@ -90,7 +90,7 @@ func read(address string, count int, topics []string) {
 		}
 		must(reader.Assign(places))
 		for i := 0; i < count; i++ {
-			m, err := reader.ReadMessage(30 * time.Second)
+			m, err := reader.ReadMessage(170 * time.Second)
 			must(err)
 			fmt.Printf("%s\t%d\t%s\t%s\t%s\n", topic, m.TopicPartition.Partition, text(m.Key), text(m.Value), m.Headers[0].Value)
 		}
@@ -102,12 +102,12 @@ func seek(address, topic, kind string, place int) {
 	reader := consumer(address, nil)
 	places := []kafka.TopicPartition{{Topic: &topic, Partition: 0, Offset: kafka.Offset(place)}}
 	if kind == "timestamp" {
-		found, err := reader.OffsetsForTimes(places, 30000)
+		found, err := reader.OffsetsForTimes(places, 170000)
 		must(err)
 		places = found
 	}
 	must(reader.Assign(places))
-	m, err := reader.ReadMessage(30 * time.Second)
+	m, err := reader.ReadMessage(170 * time.Second)
 	must(err)
 	fmt.Println(int64(m.TopicPartition.Offset))
 	reader.Close()

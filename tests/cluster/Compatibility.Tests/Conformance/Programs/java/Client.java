@@ -98,7 +98,7 @@ public class Client {
             consumer.assign(partitions);
             consumer.seekToBeginning(partitions);
             for (var left = count * topics.size(); left > 0; ) {
-                for (var r : consumer.poll(Duration.ofSeconds(30))) {
+                for (var r : consumer.poll(Duration.ofSeconds(170))) {
                     var n = new String(r.headers().lastHeader("n").value());
                     System.out.println(String.join("\t", r.topic(), "" + r.partition(), r.key() == null ? "-" : r.key(), r.value() == null ? "-" : r.value(), n));
                     left--;
@@ -112,7 +112,7 @@ public class Client {
             var partition = new TopicPartition(topic, 0);
             consumer.assign(List.of(partition));
             consumer.seek(partition, kind.equals("timestamp") ? consumer.offsetsForTimes(Map.of(partition, place)).get(partition).offset() : place);
-            System.out.println(consumer.poll(Duration.ofSeconds(30)).iterator().next().offset());
+            System.out.println(consumer.poll(Duration.ofSeconds(170)).iterator().next().offset());
         }
     }
 

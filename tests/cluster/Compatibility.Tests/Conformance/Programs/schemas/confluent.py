@@ -69,7 +69,7 @@ def write_orders(address, url, prefix):
         except SchemaRegistryError as refused:
             status = refused.http_status_code
         print(topic, status)
-    if producer.flush(30):
+    if producer.flush(170):
         sys.exit("not all records were acknowledged")
 
 
@@ -77,7 +77,7 @@ def read_orders(address, url, *topics):
     consumer = Consumer({"bootstrap.servers": address, "group.id": "unused", "enable.auto.commit": False})
     consumer.assign([TopicPartition(topic, 0, 0) for topic in topics])
     for _ in range(len(ORDERS) * len(topics)):
-        message = consumer.poll(30)
+        message = consumer.poll(170)
         if message is None or message.error():
             sys.exit(f"no record: {message and message.error()}")
         order = decode(url, message.topic(), message.topic().split("-")[-1], message.value())
