@@ -25,12 +25,31 @@ internal sealed record NodeBootstrap(
     /// <summary>How long the actor system may take to end. Akka waits for nodes that do not answer.</summary>
     public static readonly TimeSpan SystemTimeout = TimeSpan.FromSeconds(8);
 
+    private static readonly TimeSpan PauseAfterHandshake = TimeSpan.FromSeconds(2);
+
     /// <param name="recordTime">
     /// As in <see cref="MilenaNode.StartAsync(NodeConfiguration, ILoggerFactory, TimeProvider, TimeProvider, NodeLinks, CancellationToken)"/>.
     /// </param>
     /// <param name="stopping">Ends the wait for other nodes.</param>
     /// <exception cref="StartupException">A port is taken, or a directory cannot be used: one line that says what to do.</exception>
     public static async Task<NodeBootstrap> RunAsync(
+        NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, CancellationToken stopping)
+    {
+        while (true)
+        {
+            try
+            {
+                return await RunOnceAsync(configuration, logs, time, recordTime, stopping);
+            }
+            catch (ActorSystemEndedException)
+            {
+                MembershipLog.ConnectsAgain(logs.CreateLogger(NodeLog.Category), PauseAfterHandshake);
+                await Task.Delay(PauseAfterHandshake, time, stopping);
+            }
+        }
+    }
+
+    private static async Task<NodeBootstrap> RunOnceAsync(
         NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, CancellationToken stopping)
     {
         var logger = logs.CreateLogger(NodeLog.Category);

@@ -16,6 +16,9 @@ namespace Milena.Host.Membership;
 /// <param name="Bootstrap">Where to look for the quorum's leader.</param>
 public sealed record ClusterIdentity(string ClusterId, int NodeId, Guid DirectoryId, VoterSet FirstVoters, ImmutableArray<QuorumPeer> Bootstrap);
 
+/// <summary>Akka ends its system when a TLS handshake that it has begun fails, also if the connection has only been cut.</summary>
+internal sealed class ActorSystemEndedException() : Exception("Akka has ended its actor system.");
+
 /// <summary>
 /// Finds out which cluster this node belongs to: its own, the one it was in, the one that others founded, or the one that it founds with them.
 /// </summary>
@@ -41,6 +44,7 @@ internal sealed class Founding(
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
 
     /// <exception cref="StartupException">Another node has this node's id, or the files of the directory contradict each other.</exception>
+    /// <exception cref="ActorSystemEndedException">No other node can be reached through this actor system any more.</exception>
     public async Task<ClusterIdentity> FindAsync(CancellationToken cancel)
     {
         disk.CreateFolder(directory);
@@ -141,6 +145,11 @@ internal sealed class Founding(
             {
                 new FoundingFile(directoryId, identity.ClusterId, identity.NodeId, identity.FirstVoters).Write(disk, directory);
                 return identity;
+            }
+
+            if (CoordinatedShutdown.Get(system).ShutdownReason is not null)
+            {
+                throw new ActorSystemEndedException();
             }
 
             if (time.GetElapsedTime(reported) >= ReportInterval)
