@@ -52,9 +52,14 @@ public static class ClusterRequests
     }
 
     /// <summary>Waits until the leaders of a topic take requests.</summary>
-    public static void AwaitLeaders(this InProcessCluster cluster, int askedAt, string topic) => Wait.Until(
-        () => cluster.DescribeAll(askedAt, topic).All(partition => cluster.IsServed(topic, partition)),
-        () => $"the leaders of {topic} take requests");
+    public static void AwaitLeaders(this InProcessCluster cluster, int askedAt, string topic) =>
+        Block(() => cluster.WhenLeadersServeAsync(askedAt, topic));
+
+    /// <summary>Completes when the leaders that a node knows for a topic take requests, which is a moment after the metadata names them.</summary>
+    public static Task WhenLeadersServeAsync(this InProcessCluster cluster, int askedAt, string topic) => cluster.WhenAsync(
+        () => cluster[askedAt].Metadata.Current.FindTopic(topic) is { } known && known.Partitions.Index().All(
+            partition => cluster.Find(partition.Item.Leader)?.Replicas.Directory.IsLeading(known.Id, partition.Index) == true),
+        expected: $"the leaders of {topic} take requests");
 
     /// <summary>The replicas, the ISR and the leader of the topic's partition.</summary>
     public static MetadataResponse.MetadataResponsePartition Describe(this InProcessCluster cluster, int askedAt, string topic) =>
@@ -66,11 +71,17 @@ public static class ClusterRequests
     /// </summary>
     public static IReadOnlyList<MetadataResponse.MetadataResponsePartition> DescribeAll(this InProcessCluster cluster, int askedAt, string topic)
     {
-        List<MetadataResponse.MetadataResponsePartition> partitions = [];
-        Wait.Until(
-            () => (partitions = cluster.Ask<MetadataResponse>(askedAt, ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = topic }] }).Topics[0].Partitions).Count > 0,
-            () => $"node {askedAt} knows the topic {topic}");
-        return [.. partitions.OrderBy(one => one.PartitionIndex)];
+        var request = new MetadataRequest { Topics = [new() { Name = topic }] };
+        var partitions = Read();
+        if (partitions.Count == 0)
+        {
+            Block(() => cluster.WhenAsync(() => (partitions = Read()).Count > 0, expected: $"node {askedAt} knows the topic {topic}"));
+        }
+
+        return [.. partitions.OrderBy(partition => partition.PartitionIndex)];
+
+        List<MetadataResponse.MetadataResponsePartition> Read() =>
+            cluster.Ask<MetadataResponse>(askedAt, ApiKey.Metadata, 12, request).Topics[0].Partitions;
     }
 
     /// <summary>As <see cref="Describe"/>, with the replicas that are eligible to lead beside the ISR (KIP-966).</summary>
@@ -89,6 +100,22 @@ public static class ClusterRequests
             TimeoutMs = 30_000,
             TopicData = [new() { Name = topic, PartitionData = [new() { Index = partition, Records = new Records(batch ?? Batches.Plain()) }] }],
         }).Responses[0].PartitionResponses[0].ErrorCode;
+
+    /// <summary>Produces one batch at the leader that a node names. Repeats it after an error, as a producer does.</summary>
+    public static Task UntilProducedAsync(this InProcessCluster cluster, int askedAt, string topic) => Wait.UntilAsync(
+        () => cluster.Describe(askedAt, topic) is { LeaderId: > 0 } partition && cluster.Produce(partition.LeaderId, topic) == ErrorCode.None,
+        expected: $"a record of {topic} is acknowledged");
+
+    /// <summary>Fetches from the start of a partition, and lets the broker wait until it has records to serve.</summary>
+    public static async Task WhenReadableAsync(this InProcessCluster cluster, int askedAt, string topic)
+    {
+        await cluster.WhenAsync(() => cluster.Fetch(askedAt, topic).ErrorCode == ErrorCode.None, expected: $"node {askedAt} serves {topic}");
+        var fetched = cluster.Fetch(askedAt, topic, maxWaitMs: (int)Wait.Timeout.TotalMilliseconds);
+        if (fetched.Records.IsEmpty)
+        {
+            throw new InvalidOperationException($"Node {askedAt} serves no record of {topic}; its error code is {fetched.ErrorCode}.");
+        }
+    }
 
     /// <summary>Fetches as a consumer does.</summary>
     /// <param name="version">Version 11 is the first in which a follower may answer.</param>
@@ -158,14 +185,6 @@ public static class ClusterRequests
             VoterDirectoryId = cluster.VotersSeenBy(askedAt)[id],
         }).ErrorCode;
 
-    /// <summary>The metadata names a leader a moment before its replica takes requests.</summary>
-    private static bool IsServed(this InProcessCluster cluster, string topic, MetadataResponse.MetadataResponsePartition partition) =>
-        partition.LeaderId >= 0 && cluster.Ask<ListOffsetsResponse>(partition.LeaderId, ApiKey.ListOffsets, 7, new ListOffsetsRequest
-        {
-            ReplicaId = -1,
-            Topics =
-            [
-                new() { Name = topic, Partitions = [new() { PartitionIndex = partition.PartitionIndex, Timestamp = -1, CurrentLeaderEpoch = -1 }] }
-            ],
-        }).Topics[0].Partitions[0].ErrorCode == ErrorCode.None;
+    /// <summary>On the thread pool, because the continuations of the wait must not need the thread that it blocks.</summary>
+    private static void Block(Func<Task> wait) => Task.Run(wait).GetAwaiter().GetResult();
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Host;
@@ -24,15 +25,22 @@ namespace Milena.Support.Nodes;
 /// <remarks>
 /// For tests that start and stop nodes one by one: <c>new InProcessCluster(1, 2, 3)</c> and
 /// <see cref="StartAsync(int, string?, int?, string?, string[])"/>. Safe for several threads.
+/// Nodes outlast a stall of the machine, unless their arguments set <c>broker.session.timeout.ms</c>.
 /// </remarks>
 public sealed class InProcessCluster : IAsyncDisposable
 {
     private const int MaxStarts = 3;
+    private const string SessionTimeout = "broker.session.timeout.ms=";
+
+    /// <summary>With the built-in failure detectors, a stall of two seconds moves leaders. A node that has ended is still noticed at once.</summary>
+    private static readonly string[] LongTimeouts = ["--set", $"{SessionTimeout}40000", "--set", "controller.quorum.fetch.timeout.ms=25000"];
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-in-process-");
     private readonly ConcurrentDictionary<int, MilenaNode> _nodes = new();
     private readonly Dictionary<int, int> _clusterPorts = [];
-    private readonly TestSignal _startedOrStopped = new();
+    private readonly TestSignal _changes = new();
+    private readonly CancellationTokenSource _disposing = new();
+    private readonly ConcurrentQueue<Task> _starts = new();
 
     /// <summary>A cluster of which no node runs yet.</summary>
     /// <param name="founders">
@@ -120,14 +128,23 @@ public sealed class InProcessCluster : IAsyncDisposable
     }
 
     /// <summary>Starts a node, and returns it also if it has ended in order to be started again.</summary>
-    public async Task<MilenaNode> StartOnceAsync(
+    public Task<MilenaNode> StartOnceAsync(
         int id, ILoggerFactory logs, string? folder = null, int? clusterPort = null, string? join = null, params string[] more)
     {
-        var configuration = Configure(id, folder, clusterPort, join, more);
-        var node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, Wait.Token());
-        _nodes[id] = node;
-        _startedOrStopped.Notify();
-        return node;
+        var start = RunAsync();
+        _starts.Enqueue(start);
+        return start;
+
+        async Task<MilenaNode> RunAsync()
+        {
+            using var stopping = CancellationTokenSource.CreateLinkedTokenSource(_disposing.Token, Wait.Token());
+            var node = await MilenaNode.StartAsync(Configure(id, folder, clusterPort, join, more), logs, TimeProvider.System, stopping.Token);
+            node.Replicas.Directory.LeadershipChanged += _ => _changes.Notify();
+            _ = node.Ended.ContinueWith(_ => _changes.Notify(), TaskScheduler.Default);
+            _nodes[id] = node;
+            _changes.Notify();
+            return node;
+        }
     }
 
     /// <summary>Starts a node while the others are away, and stops it when it has asked for a controller and got no answer.</summary>
@@ -170,12 +187,19 @@ public sealed class InProcessCluster : IAsyncDisposable
         if (_nodes.TryRemove(id, out var node))
         {
             await node.DisposeAsync();
-            _startedOrStopped.Notify();
+            _changes.Notify();
         }
     }
 
-    /// <summary>Completes when a node has started or stopped, or at the <see cref="MilenaNode.NextChange"/> of one.</summary>
-    public Task NextChange() => Task.WhenAny([_startedOrStopped.Next(), .. _nodes.Values.Select(node => node.NextChange())]);
+    /// <summary>
+    /// Completes when a node has started, ended or stopped, when a replica has a new role, or at the <see cref="MilenaNode.NextChange"/> of a node.
+    /// </summary>
+    public Task NextChange() => Task.WhenAny([_changes.Next(), .. _nodes.Values.Select(node => node.NextChange())]);
+
+    /// <summary>Checks a condition now and at each <see cref="NextChange"/>, until it holds.</summary>
+    public Task WhenAsync(
+        Func<bool> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Wait.WhenAsync(NextChange, condition, describe, expected);
 
     /// <summary>Completes when every running node has applied all metadata that any of them has now.</summary>
     public Task WhenMetadataIsAppliedAsync()
@@ -210,15 +234,22 @@ public sealed class InProcessCluster : IAsyncDisposable
         where TResponse : class, IResponseMessage
     {
         // Also while a test that goes on with the others stops it.
-        var node = _nodes.GetValueOrDefault(id) ?? throw new IOException($"Node {id} does not run.");
+        var node = Find(id) ?? throw new IOException($"Node {id} does not run.");
         using var client = new WireClient("127.0.0.1", node.Bound[0].Port);
         return (TResponse?)client.Ask(key, version, request)
             ?? throw new IOException($"Node {id} has closed the connection instead of answering {key}.");
     }
 
-    /// <summary>Stops all nodes, and deletes their data.</summary>
+    /// <summary>Null if the node does not run.</summary>
+    internal MilenaNode? Find(int id) => _nodes.GetValueOrDefault(id);
+
+    /// <summary>Stops all nodes, also those that still wait for others, and deletes their data.</summary>
     public async ValueTask DisposeAsync()
     {
+        await _disposing.CancelAsync();
+
+        // The error of a start belongs to its caller.
+        await Task.WhenAll(_starts).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.WhenAll(_nodes.Keys.Select(StopAsync));
         _folder.Delete(recursive: true);
     }
@@ -237,10 +268,15 @@ public sealed class InProcessCluster : IAsyncDisposable
     private NodeConfiguration Configure(int id, string? folder, int? clusterPort, string? join, string[] more) => NodeConfiguration.Load(
         CommandLine.Parse(Modules,
         [
-            "start", "--node-id", $"{id}", "--data", Path.Combine(_folder.FullName, folder ?? $"{id}"), "--listen", "127.0.0.1:0",
+            "start", "--node-id", $"{id}", "--data", Path.Combine(_folder.FullName, folder ?? $"{id}"),
+            .. Sets(more, "listeners=") ? [] : new[] { "--listen", "127.0.0.1:0" },
             "--cluster-listen", $"127.0.0.1:{clusterPort ?? ClusterPortOf(id)}", "--join", join ?? Join,
             .. Modules.SelectMany(module => module.Ports).Where(port => port.IsHttp).SelectMany(port => new[] { port.Option, ServiceAddress.None }),
+            .. Sets(more, SessionTimeout) ? [] : LongTimeouts,
             .. more,
         ]),
         []);
+
+    private static bool Sets(string[] arguments, string prefix) =>
+        Array.Exists(arguments, argument => argument.StartsWith(prefix, StringComparison.Ordinal));
 }

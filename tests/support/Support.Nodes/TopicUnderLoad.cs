@@ -23,7 +23,7 @@ public sealed class TopicUnderLoad : IAsyncDisposable
     private readonly InProcessCluster _cluster;
     private readonly string _topic;
     private readonly int _partitions;
-    private readonly List<long> _acknowledged = [];
+    private readonly Recorded<long> _acknowledged = [];
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _producing;
 
@@ -35,16 +35,10 @@ public sealed class TopicUnderLoad : IAsyncDisposable
     }
 
     /// <summary>How many records were acknowledged so far.</summary>
-    public int Acknowledged
-    {
-        get
-        {
-            lock (_acknowledged)
-            {
-                return _acknowledged.Count;
-            }
-        }
-    }
+    public int Acknowledged => _acknowledged.Count;
+
+    /// <summary>Completes when so many further records are acknowledged.</summary>
+    public Task WhenMoreAreAcknowledgedAsync(int count) => _acknowledged.WhenCountAsync(Acknowledged + count);
 
     /// <summary>Ends the load, reads the topic to its end, and counts the acknowledged records that are not there.</summary>
     public async Task<int> LostAsync(int askedAt)
@@ -78,10 +72,7 @@ public sealed class TopicUnderLoad : IAsyncDisposable
             // A record whose partition has just got another leader is not acknowledged, and may be missing.
             if (TryProduce(askedAt, (int)(id % _partitions), id))
             {
-                lock (_acknowledged)
-                {
-                    _acknowledged.Add(id);
-                }
+                _acknowledged.Add(id);
             }
 
             await pace.WaitForNextTickAsync();
