@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json.Nodes;
-using Microsoft.Extensions.Time.Testing;
 using Milena.Client;
 using Milena.Connect.Modules;
 using Milena.Data.Modules;
@@ -59,11 +58,7 @@ public sealed class AuditTests : IDisposable
         var events = new List<string>();
         var whole = new StringBuilder();
         using var timeout = new CancellationTokenSource(Wait.Timeout);
-        while (!await IsThereAsync(client))
-        {
-            timeout.Token.ThrowIfCancellationRequested();
-        }
-
+        await node.WhenAsync(image => image.FindTopic(Topic) is not null);
         await foreach (var record in client.ConsumeAsync<string, string>(Topic, group: "auditors", cancellation: timeout.Token))
         {
             var json = JsonNode.Parse(record.Value!)!;
@@ -116,14 +111,14 @@ public sealed class AuditTests : IDisposable
         await client.Admin.CreateTopicAsync(Topic);
         // The topic is there, and closed to all that a rule does not name.
         await client.Admin.CreateAclsAsync([Rule(AclOperation.Read)]);
-        var time = new FakeTimeProvider();
+        var time = new PausingClock();
         using var logs = new KeptLogs();
         var trail = new AuditTrail(Topic, AuditedKinds.Management, time);
         var service = new AuditService(trail, "cluster", () => node.CreateClient(), () => Task.CompletedTask, time, logs);
         await service.StartAsync(default);
         Add("first");
-        await Wait.UntilAsync(
-            () => logs.Messages.Any(line => line.Contains("wait", StringComparison.Ordinal)), () => "the log tells that events wait");
+        await time.NextPauseAsync();
+        Assert.Contains(logs.Messages, line => line.Contains("wait", StringComparison.Ordinal));
         // Refusals have half of the room.
         const int room = AuditTrail.MaxWaiting / 2;
         for (var number = 0; number < room + 3; number++)
@@ -132,16 +127,10 @@ public sealed class AuditTests : IDisposable
         }
 
         await client.Admin.CreateAclsAsync([Rule(AclOperation.Write)]);
-        // It ends the pause after the failure. The clock is slow, so that the service has a minute.
-        var stopped = service.StopAsync();
-        await Wait.UntilAsync(
-            () =>
-            {
-                time.Advance(TimeSpan.FromMilliseconds(4));
-                return stopped.IsCompleted;
-            },
-            () => "the service has stopped");
-        await stopped;
+        await node.WhenAsync(image => image.Access.Rules.Count == 2);
+
+        // It ends the pause after the failure. The clock stands still, so the service has all the time that it needs.
+        await service.StopAsync().InTime();
 
         Assert.Contains(
             "lost: 3 ",
@@ -192,8 +181,6 @@ public sealed class AuditTests : IDisposable
     }
 
     private static AclRule Rule(AclOperation operation) => new(AclResourceType.Topic, Topic, "User:ANONYMOUS", operation);
-
-    private static async Task<bool> IsThereAsync(MilenaClient client) => (await client.Admin.DescribeTopicsAsync([Topic])).Errors.Count == 0;
 
     private async Task<HttpStatusCode> RegisterAsync(MilenaNode node, string? subject)
     {

@@ -88,6 +88,8 @@ public sealed class ClientIdentityTests : IDisposable
             // As where nodes have certificates of a public authority, and clients those of their company.
             "--set", $"ssl.truststore.location={_clients.Authority}",
             "--set", "ssl.client.auth=required",
+            "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
+            "--set", $"ksql.connect.request.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         ]);
         _nodes.IssueFile("node.pem", "CN=renewed");
         using var certificate = _clients.Issue("CN=alice");

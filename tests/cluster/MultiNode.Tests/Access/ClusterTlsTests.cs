@@ -1,5 +1,6 @@
+using System.Net;
+using System.Net.Sockets;
 using Milena.Client;
-using Milena.Host;
 using Milena.Host.Configuration;
 using Milena.Node;
 using Milena.Support;
@@ -20,8 +21,7 @@ public sealed class ClusterTlsTests : IDisposable
     [Fact]
     public async Task They_found_a_cluster_replicate_and_keep_strangers_out()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3) { Modules = NodeModules.All };
-        await Task.WhenAll(new[] { 1, 2, 3 }.Select(id => cluster.StartAsync(id, more: SettingsWith(_certificates))));
+        await using var cluster = await InProcessCluster.StartedAsync(3, SettingsWith(_certificates));
         await using var client = MilenaClient.Connect(cluster.BootstrapServers, new ClientOptions
         {
             Security = new()
@@ -38,32 +38,31 @@ public sealed class ClusterTlsTests : IDisposable
         }
 
         using var strangers = new TestCertificates("Another CA");
-        using var timeout = new CancellationTokenSource(Wait.Timeout);
-        var isRefused = false;
-        using var logs = new KeptLogs
+        using var logs = new KeptLogs();
+        var stranger = cluster.StartAsync(4, logs, more: SettingsWith(strangers));
+
+        Assert.Contains("TLS between nodes", await logs.WhenLoggedAsync("not trusted here"), StringComparison.Ordinal);
+        Assert.False(stranger.IsCompleted);
+    }
+
+    /// <remarks>Akka ends its actor system when a handshake that it has begun fails, for whatever reason.</remarks>
+    [Fact]
+    public async Task They_found_a_cluster_after_a_handshake_was_cut_off()
+    {
+        var settings = SettingsWith(_certificates);
+        await using var cluster = new InProcessCluster(1, 2);
+        using var listener = new TcpListener(IPAddress.Loopback, cluster.ClusterPortOf(2));
+        listener.Start();
+        var first = cluster.StartAsync(1, more: settings);
+        using (var connection = await listener.AcceptSocketAsync(Wait.Token()))
         {
-            Heard = line =>
-            {
-                if (line.Contains("TLS between nodes", StringComparison.Ordinal) && line.Contains("not trusted here", StringComparison.Ordinal))
-                {
-                    isRefused = true;
-                    timeout.Cancel();
-                }
-            },
-        };
-        var configuration = NodeConfiguration.Load(
-            CommandLine.Parse(
-            NodeModules.All,
-            [
-                "start", "--node-id", "4", "--data", Path.Combine(strangers.Folder, "data"), "--listen", "127.0.0.1:0", "--cluster-listen",
-                $"127.0.0.1:{FreePorts.InARow(2)}", "--join", cluster.Join,
-                "--registry-listen", "none", "--rest-listen", "none", "--connect-listen", "none", "--sql-listen", "none", "--console-listen", "none",
-                .. SettingsWith(strangers),
-            ]),
-            []);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => MilenaNode.StartAsync(configuration, logs, TimeProvider.System, timeout.Token));
-        Assert.True(isRefused, string.Join('\n', logs.Messages));
+            await connection.ReceiveAsync(new byte[1], Wait.Token());
+        }
+
+        listener.Stop();
+        await Task.WhenAll(first, cluster.StartAsync(2, more: settings));
+
+        await cluster[1].WhenBrokersAreAsync(1, 2);
     }
 
     [Theory]

@@ -27,8 +27,7 @@ public sealed class DelegationTokenTests
     [Fact]
     public async Task A_token_logs_in_as_its_owner_at_all_brokers_until_it_ends()
     {
-        await using var cluster = new InProcessCluster(1, 2);
-        await Task.WhenAll(cluster.StartAsync(1, more: Settings), cluster.StartAsync(2, more: Settings));
+        await using var cluster = await InProcessCluster.StartedAsync(2, Settings);
         var create = new CreateDelegationTokenRequest { OwnerPrincipalType = null, OwnerPrincipalName = null, MaxLifetimeMs = -1 };
         await using var admin = ClientOf(UserOf("broker"));
         await using var alice = ClientOf(UserOf("alice"));

@@ -41,6 +41,7 @@ public sealed class HttpLoginTests
         "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "--set", "super.users=User:admin;User:ANONYMOUS;Service:connect;Service:sql",
         "--set", "milena.http.authentication=basic",
+        "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
     ];
 
     [Fact]
@@ -99,7 +100,7 @@ public sealed class HttpLoginTests
 
         // A password that was right a moment ago is forgotten with the credential.
         await client.Admin.SetScramPasswordAsync("admin", "another secret");
-        await Wait.UntilAsync(() => Status(node, http, rows[1], "admin:another secret") == HttpStatusCode.OK, () => "the new password counts");
+        await cluster.WhenAsync(() => Status(node, http, rows[1], "admin:another secret") == HttpStatusCode.OK, () => "the new password counts");
         Assert.Equal(HttpStatusCode.Unauthorized, Status(node, http, rows[1], "admin:admin's secret"));
     }
 
@@ -132,7 +133,7 @@ public sealed class HttpLoginTests
         ];
         await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster.StartAsync(id, more: settings)));
-        await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenAsync(image => image.Brokers.Count == 2)));
+        await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenBrokersAreAsync(1, 2)));
         await using var client = cluster[1].CreateClient();
         await client.Admin.CreateTopicAsync("orders", partitions: 2, replicationFactor: 1);
         Assert.Equal(2, (await client.Admin.DescribeTopicAsync("orders")).Partitions.Select(partition => partition.Leader).Distinct().Count());
@@ -144,6 +145,9 @@ public sealed class HttpLoginTests
             new AclRule(AclResourceType.Topic, "others", "User:carol", AclOperation.Write),
             new AclRule(AclResourceType.Topic, "orders", "User:dave", AclOperation.Write, Host: "127.0.0.2"),
         ]);
+        await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenAsync(image => image.Access.Rules.Count == 4)));
+        await cluster.WhenLeadersServeAsync(1, "orders");
+
         using var http = new HttpClient { Timeout = Wait.Timeout };
         using var elsewhere = new HttpClient(new SocketsHttpHandler { ConnectCallback = ConnectFromAsync }) { Timeout = Wait.Timeout };
         http.DefaultRequestHeaders.Add("X-Forwarded-For", "127.0.0.2");
@@ -151,14 +155,10 @@ public sealed class HttpLoginTests
         foreach (var partition in new[] { 0, 1 })
         {
             string[] row = ["rest", "POST", $"/topics/orders/partitions/{partition}", """{"records":[{"value":"MQ=="}]}"""];
-            // The rules may reach the other node a little later.
-            await Wait.UntilAsync(
-                () => Status(cluster[1], http, row, "alice:secret") == HttpStatusCode.OK, () => $"alice may write to partition {partition}");
+            Assert.Equal(HttpStatusCode.OK, Status(cluster[1], http, row, "alice:secret"));
             Assert.Equal(HttpStatusCode.Forbidden, Status(cluster[1], http, row, "carol:secret"));
             // The rule is for an address. The user's own one counts at both brokers, and not what a header says.
-            await Wait.UntilAsync(
-                () => Status(cluster[1], elsewhere, row, "dave:secret") == HttpStatusCode.OK,
-                () => $"dave may write to partition {partition} from 127.0.0.2");
+            Assert.Equal(HttpStatusCode.OK, Status(cluster[1], elsewhere, row, "dave:secret"));
             Assert.Equal(HttpStatusCode.Forbidden, Status(cluster[1], http, row, "dave:secret"));
         }
     }

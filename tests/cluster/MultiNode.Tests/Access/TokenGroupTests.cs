@@ -46,7 +46,7 @@ public sealed class TokenGroupTests : IDisposable
         ];
         await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         await Task.WhenAll(cluster.StartAsync(1, more: settings), cluster.StartAsync(2, more: settings));
-        await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenAsync(image => image.Brokers.Count == 2)));
+        await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenBrokersAreAsync(1, 2)));
         await using var admin = cluster[1].CreateClient();
         await admin.Admin.CreateTopicAsync("orders", partitions: 2, replicationFactor: 1);
         Assert.Equal(2, (await admin.Admin.DescribeTopicAsync("orders")).Partitions.Select(partition => partition.Leader).Distinct().Count());
@@ -58,11 +58,12 @@ public sealed class TokenGroupTests : IDisposable
             new(AclResourceType.Topic, "others", "User:alice", AclOperation.Write),
         ])).ThrowIfFailed();
         await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenAsync(image => image.Access.Rules.Count == 3)));
+        await cluster.WhenLeadersServeAsync(1, "orders");
 
         using var http = new HttpClient { Timeout = Wait.Timeout };
         foreach (var partition in new[] { 0, 1 })
         {
-            await Wait.UntilAsync(() => Write(partition, "/eu/sales") == HttpStatusCode.OK, () => $"sales may write to partition {partition}");
+            Assert.Equal(HttpStatusCode.OK, Write(partition, "/eu/sales"));
             Assert.Equal(HttpStatusCode.Forbidden, Write(partition, "/eu/sales", "guests"));
             Assert.Equal(HttpStatusCode.Forbidden, Write(partition));
         }

@@ -23,13 +23,19 @@ public sealed class RecreatedTopicOffsetTests
         await Wait.UntilAsync(() => Commit(100) == ErrorCode.None, () => "the former topic has an offset");
 
         using var mayApply = new ManualResetEventSlim();
-        coordinator.Metadata.Observe(_ => mayApply.Wait());
+        var heldUp = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        coordinator.Metadata.Observe(change =>
+        {
+            if (change.Image.FindTopic("the-last-that-node-2-hears-of") is not null && heldUp.TrySetResult())
+            {
+                mayApply.Wait();
+            }
+        });
         ErrorCode committed;
         try
         {
             Create("the-last-that-node-2-hears-of", broker: 1);
-            await Wait.UntilAsync(
-                () => coordinator.Metadata.Current.FindTopic("the-last-that-node-2-hears-of") is not null, () => "node 2 is held up");
+            await heldUp.Task.InTime();
             cluster.Ask<DeleteTopicsResponse>(1, ApiKey.DeleteTopics, 5, new DeleteTopicsRequest { TopicNames = [Topic], TimeoutMs = 30_000 });
             Create(Topic, broker: 1);
             var fetching = Task.Run(Fetch);

@@ -11,10 +11,16 @@ public sealed class TransactionFailoverTests
     private const string Topic = "orders";
     private const int Partitions = 3;
 
+    private static readonly string[] Settings =
+    [
+        "--set", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000",
+        "--set", "transaction.state.log.num.partitions=1", "--set", "offsets.topic.num.partitions=1",
+    ];
+
     [Fact]
     public async Task Each_transaction_is_read_once_in_all_partitions_or_in_none()
     {
-        await using var cluster = await InProcessCluster.StartedAsync(3, "--set", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000");
+        await using var cluster = await InProcessCluster.StartedAsync(3, Settings);
         var created = cluster.CreateTopic(
             1,
             new()
@@ -26,8 +32,8 @@ public sealed class TransactionFailoverTests
             });
         Assert.Equal(Model.ErrorCode.None, created.ErrorCode);
         using var stopping = new CancellationTokenSource();
-        var written = 0;
-        var writing = Task.Run(() => WriteUntil(cluster, stopping.Token, () => Interlocked.Increment(ref written)));
+        var committed = new Recorded<int>();
+        var writing = Task.Run(() => WriteUntil(cluster, committed, stopping.Token));
         foreach (var id in (int[])[1, 2, 3])
         {
             await MoreAsync();
@@ -37,7 +43,7 @@ public sealed class TransactionFailoverTests
         }
 
         await stopping.CancelAsync();
-        var committed = await writing.InTime();
+        await writing.InTime();
         var read = Read(cluster.BootstrapServers);
         Assert.All(read, values => Assert.Equal(read[0], values));
         Assert.Equal(read[0].Count, read[0].Distinct().Count());
@@ -45,9 +51,8 @@ public sealed class TransactionFailoverTests
 
         async Task MoreAsync()
         {
-            var now = Volatile.Read(ref written);
-            await Wait.UntilAsync(() => writing.IsCompleted || Volatile.Read(ref written) >= now + 5, () => "five more transactions are committed");
-            Assert.False(writing.IsCompleted, writing.Exception?.ToString());
+            await await Task.WhenAny(writing, committed.WhenCountAsync(committed.Count + 5));
+            Assert.False(writing.IsCompleted);
         }
     }
 
@@ -56,9 +61,9 @@ public sealed class TransactionFailoverTests
     /// </summary>
     private static async Task StartAgainAsync(InProcessCluster cluster, int id)
     {
-        var node = await cluster.StartAsync(id);
+        var node = await cluster.StartAsync(id, more: Settings);
         var other = (id % 3) + 1;
-        await Wait.UntilAsync(
+        await cluster.WhenAsync(
             () => node.Ended.IsCompleted || cluster.DescribeAll(other, Topic).All(partition => partition.IsrNodes.Count == 3),
             () => $"all replicas are in sync with those of node {id}");
         if (node.Ended.IsCompleted)
@@ -68,10 +73,9 @@ public sealed class TransactionFailoverTests
         }
     }
 
-    /// <returns>The transactions whose commit was answered.</returns>
-    private static List<int> WriteUntil(InProcessCluster cluster, CancellationToken stopping, Action committedOne)
+    /// <param name="committed">Gets the transactions whose commit was answered.</param>
+    private static void WriteUntil(InProcessCluster cluster, Recorded<int> committed, CancellationToken stopping)
     {
-        var committed = new List<int>();
         IProducer<Null, int>? producer = null;
         try
         {
@@ -89,7 +93,6 @@ public sealed class TransactionFailoverTests
 
                     Repeat(() => producer.CommitTransaction(Wait.Timeout));
                     committed.Add(number);
-                    committedOne();
                 }
                 catch (KafkaTxnRequiresAbortException) when (TryAbort(producer!))
                 {
@@ -107,8 +110,6 @@ public sealed class TransactionFailoverTests
         {
             producer?.Dispose();
         }
-
-        return committed;
     }
 
     private static bool TryAbort(IProducer<Null, int> producer)
@@ -127,8 +128,8 @@ public sealed class TransactionFailoverTests
 
     private static IProducer<Null, int> Start(string servers)
     {
-        var producer = new ProducerBuilder<Null, int>(new ProducerConfig { BootstrapServers = servers, TransactionalId = "payer", LingerMs = 0 })
-            .SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
+        var config = new ProducerConfig { BootstrapServers = servers, TransactionalId = "payer", LingerMs = 0, ReconnectBackoffMaxMs = 200 };
+        var producer = new ProducerBuilder<Null, int>(config).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
         try
         {
             Repeat(() => producer.InitTransactions(Wait.Timeout));
@@ -164,6 +165,7 @@ public sealed class TransactionFailoverTests
         {
             BootstrapServers = servers,
             GroupId = "readers",
+            EnableAutoCommit = false,
             IsolationLevel = IsolationLevel.ReadCommitted,
             EnablePartitionEof = true,
         }).Build();

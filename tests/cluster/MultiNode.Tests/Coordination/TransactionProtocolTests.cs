@@ -23,7 +23,7 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
         Assert.Equal(("Ongoing", topic), (described.TransactionState, Assert.Single(described.Topics).Topic));
         var committed = End(producer, commit: true);
         Assert.Equal((ErrorCode.None, producer.Id, producer.Epoch + 1), (committed.ErrorCode, committed.ProducerId, committed.ProducerEpoch));
-        await Wait.UntilAsync(() => Describe(producer).TransactionState == "CompleteCommit", () => "the partition has heard of the commit");
+        await nodes.Cluster.WhenAsync(() => Describe(producer).TransactionState == "CompleteCommit");
         // The answer was lost, and the client asks again; a record of its last transaction comes late.
         Assert.Equal((ErrorCode.None, committed.ProducerEpoch), (End(producer, commit: true).ErrorCode, End(producer, commit: true).ProducerEpoch));
         Assert.Equal(ErrorCode.InvalidProducerEpoch, Produce(producer, topic, version: 12, sequence: 1));
@@ -87,7 +87,7 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
                 coordinator = nodes.Cluster.Ask<FindCoordinatorResponse>(
                     1, ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [id] }).Coordinators[0].NodeId;
                 initiated = coordinator < 0 ? null : nodes.Cluster.Ask<InitProducerIdResponse>(
-                    coordinator, ApiKey.InitProducerId, 5, new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 60_000 });
+                    coordinator, ApiKey.InitProducerId, 5, new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 600_000 });
                 return initiated?.ErrorCode == ErrorCode.None;
             },
             () => "the coordinator gives out a producer id");

@@ -12,7 +12,9 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
     {
         public InProcessCluster Cluster { get; private set; } = null!;
 
-        public async Task InitializeAsync() => Cluster = await InProcessCluster.StartedAsync(3, "--set", "group.initial.rebalance.delay.ms=0");
+        public async Task InitializeAsync() => Cluster = await InProcessCluster.StartedAsync(
+            3, "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=3",
+            "--set", "transaction.state.log.num.partitions=3");
 
         public string Topic(int partitions = 3)
         {
@@ -26,6 +28,7 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
             BootstrapServers = Cluster.BootstrapServers,
             TransactionalId = transactionalId,
             LingerMs = 0,
+            TransactionTimeoutMs = 600_000,
         }).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
 
         public ConsumerConfig Consumer(string group, IsolationLevel isolation = IsolationLevel.ReadCommitted) => new()
@@ -59,6 +62,12 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
             return string.Join(' ', values.Order(StringComparer.Ordinal));
         }
 
+        /// <summary>Completes when each partition has the marker of the last transaction of that id.</summary>
+        public Task WhenCommitIsCompleteAsync(string transactionalId) => Cluster.WhenAsync(() => Enumerable.Range(1, 3).Any(id =>
+            Cluster.Ask<Protocol.DescribeTransactionsResponse>(
+                id, Protocol.ApiKey.DescribeTransactions, 0, new Protocol.DescribeTransactionsRequest { TransactionalIds = [transactionalId] })
+                .TransactionStates[0].TransactionState == "CompleteCommit"));
+
         public async Task DisposeAsync() => await Cluster.DisposeAsync();
     }
 
@@ -75,7 +84,8 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
         producer.AbortTransaction(Wait.Timeout);
         Write(producer, topic, "c");
         producer.CommitTransaction(Wait.Timeout);
-        await Wait.UntilAsync(() => nodes.Read(topic) == "a0 a1 a2 c0 c1 c2", () => "all partitions have heard of the last commit");
+        await nodes.WhenCommitIsCompleteAsync($"writer-{topic}");
+        Assert.Equal("a0 a1 a2 c0 c1 c2", nodes.Read(topic));
         Assert.Equal("a0 a1 a2 b0 b1 b2 c0 c1 c2", nodes.Read(topic, IsolationLevel.ReadUncommitted));
     }
 
@@ -93,7 +103,8 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
         Assert.True(failure.Error.IsFatal, failure.Message);
         Write(producer, topic, "a");
         producer.CommitTransaction(Wait.Timeout);
-        await Wait.UntilAsync(() => nodes.Read(topic) == "a0 a1 a2", () => "only the transaction of the later producer is read");
+        await nodes.WhenCommitIsCompleteAsync($"writer-{topic}");
+        Assert.Equal("a0 a1 a2", nodes.Read(topic));
     }
 
     [Fact]
@@ -123,7 +134,8 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
         producer.CommitTransaction(Wait.Timeout);
         // The records, and behind them the marker or not: the position of a consumer says which.
         Assert.All(consumer.Committed(Wait.Timeout), partition => Assert.True(partition.Offset >= 1, $"{partition}"));
-        await Wait.UntilAsync(() => nodes.Read(target) == "copied-r0 copied-r1 copied-r2", () => "the copies are read");
+        await nodes.WhenCommitIsCompleteAsync($"copier-{source}");
+        Assert.Equal("copied-r0 copied-r1 copied-r2", nodes.Read(target));
         consumer.Close();
 
         void Copy(string prefix)

@@ -16,8 +16,7 @@ public sealed class ClusterFormationTests
     [Fact]
     public async Task A_node_whose_id_is_taken_is_refused()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
+        await using var cluster = await InProcessCluster.StartedAsync(3);
         var refused = await Assert.ThrowsAsync<StartupException>(
             () => cluster.StartAsync(2, folder: "second", clusterPort: cluster.ClusterPortOf(9)));
         Assert.Contains("--node-id", refused.Message);
@@ -27,9 +26,10 @@ public sealed class ClusterFormationTests
     [Fact]
     public async Task A_node_that_was_downed_while_it_lives_asks_to_be_started_again_and_is_let_in()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
+        // Akka admits the node again only when the old member has become unreachable.
+        await using var cluster = await InProcessCluster.StartedAsync(3, "--set", "akka.cluster.failure-detector.acceptable-heartbeat-pause=3s");
         var downed = cluster[3];
+        await Cluster.Get(cluster[1].System).WhenUpAsync(Cluster.Get(downed.System));
         Cluster.Get(cluster[1].System).Down(Cluster.Get(downed.System).SelfAddress);
         var end = await downed.Ended.InTime();
         Assert.True(end.StartAgain, end.Reason);
@@ -41,8 +41,7 @@ public sealed class ClusterFormationTests
     [Fact]
     public async Task A_node_that_is_downed_while_it_starts_asks_to_be_started_again()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
+        await using var cluster = await InProcessCluster.StartedAsync(3);
         await cluster.StopAsync(3);
         // Of no topic: the node sets it aside, and says so, when it has registered and has no replicas yet.
         Directory.CreateDirectory(Path.Combine(cluster.FolderOf(3), "unknown-0"));
@@ -72,18 +71,15 @@ public sealed class ClusterFormationTests
     [Fact]
     public async Task Nodes_that_were_all_stopped_are_the_same_cluster_again_with_all_they_held()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
+        await using var cluster = await InProcessCluster.StartedAsync(3);
         var clusterId = cluster[1].ClusterId;
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "kept", replicationFactor: 3).ErrorCode);
-        var leader = cluster.Describe(1, "kept").LeaderId;
-        await Wait.UntilAsync(() => cluster.Produce(leader, "kept") == ErrorCode.None, () => "a record is acknowledged");
+        await cluster.UntilProducedAsync(1, "kept");
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
         await Task.WhenAll(cluster.StartAsync(3), cluster.StartAsync(2), cluster.StartAsync(1));
         Assert.Equal([clusterId, clusterId, clusterId], new[] { 1, 2, 3 }.Select(id => cluster[id].ClusterId));
-        await Wait.UntilAsync(() => cluster.Describe(2, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all copies are in sync again");
-        await Wait.UntilAsync(
-            () => cluster.Produce(cluster.Describe(2, "kept").LeaderId, "kept") == ErrorCode.None, () => "the leader takes records again");
+        await cluster.WhenAsync(() => cluster.Describe(2, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all copies are in sync again");
+        await cluster.UntilProducedAsync(2, "kept");
     }
 
     [Fact]
@@ -96,43 +92,41 @@ public sealed class ClusterFormationTests
             cluster.StartAsync(2, join: $"[0:0:0:0:0:0:0:1]:{first},[::1]:{second}", more: ["--cluster-listen", $"[::1]:{second}"]));
         await cluster[1].WhenBrokersAreAsync(1, 2);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 2, "kept", replicationFactor: 2).ErrorCode);
-        await Wait.UntilAsync(() => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 2 }, () => "both copies are in sync");
+        await cluster.WhenAsync(() => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 2 }, () => "both copies are in sync");
     }
 
     [Fact]
     public async Task Two_of_three_nodes_that_were_all_stopped_go_on_without_the_third()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
+        await using var cluster = await InProcessCluster.StartedAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "kept", replicationFactor: 3).ErrorCode);
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
         // Nobody answers at the address of the third, however often it is asked who it is.
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
         await cluster[1].WhenBrokersAreAsync(1, 2);
-        await Wait.UntilAsync(
-            () => cluster.Describe(2, "kept") is { LeaderId: 1 or 2 } led && cluster.Produce(led.LeaderId, "kept") == ErrorCode.None,
-            () => "one of the two takes records");
+        await cluster.UntilProducedAsync(2, "kept");
+
         await cluster.StartAsync(3);
-        await Wait.UntilAsync(() => cluster.Describe(3, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all three are in sync");
+        await cluster.WhenAsync(() => cluster.Describe(3, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all three are in sync");
     }
 
     [Fact]
     public async Task A_node_whose_part_of_the_shared_state_is_mute_keeps_no_other_from_its_replicas()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
+        await using var cluster = await InProcessCluster.StartedAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "kept", replicationFactor: 3).ErrorCode);
-        await Wait.UntilAsync(() => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all copies are in sync");
+        await cluster.WhenAsync(() => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all copies are in sync");
         // The oldest member runs the coordinator of the shards, which asks the others to keep what it decides.
-        var oldest = Cluster.Get(cluster[1].System).State.Members.Order(Member.AgeOrdering).First();
+        var allUp = await Cluster.Get(cluster[1].System).WhenAsync(state => state.Members.Count(member => member.Status == MemberStatus.Up) == 3);
+        var oldest = allUp.Members.Order(Member.AgeOrdering).First();
         var others = new[] { 1, 2, 3 }.Where(id => cluster.ClusterPortOf(id) != oldest.Address.Port).ToList();
         var (mute, restarted) = (others[0], others[1]);
         // It answers nobody whom it does not know.
         var forgets = new ClusterEvent.MemberRemoved(oldest.Copy(MemberStatus.Down).Copy(MemberStatus.Removed), MemberStatus.Down);
         cluster[mute].System.ActorSelection("/system/sharding/replicator").Tell(forgets);
         await cluster.StopAsync(restarted);
-        await Wait.UntilAsync(() => cluster.Describe(mute, "kept").IsrNodes.Count == 2, () => "the stopped one is out of sync");
+        await cluster.WhenAsync(() => cluster.Describe(mute, "kept").IsrNodes.Count == 2, () => "the stopped one is out of sync");
         await cluster.StartAsync(restarted);
-        await Wait.UntilAsync(() => cluster.Describe(restarted, "kept").IsrNodes.Count == 3, () => "it has its replica again");
+        await cluster.WhenAsync(() => cluster.Describe(restarted, "kept").IsrNodes.Count == 3, () => "it has its replica again");
     }
 }

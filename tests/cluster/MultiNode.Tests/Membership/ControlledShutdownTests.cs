@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.TestKit.Xunit2;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 using Milena.Host;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
@@ -17,11 +16,10 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.PatientTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly PausingClock _time = new();
     private readonly MetadataStore _metadata = new();
-    private readonly ControllerClient _controller = new();
+    private readonly ControllerClient _controller = new() { Timeouts = PausingClock.LongRequests };
     private BrokerLifecycle _lifecycle = null!;
-    private volatile int _askedInVain;
 
     public async Task InitializeAsync()
     {
@@ -43,8 +41,9 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.PatientTests
         Register(3);
         var leaving = _lifecycle.LeaveToOthersAsync(TimeSpan.FromDays(1));
         Apply(new BrokerRegistrationChangeRecord { BrokerId = 2, BrokerEpoch = EpochOf(2), InControlledShutdown = 1 });
-        var before = _askedInVain;
-        await AdvanceUntilAsync("it asks again", () => _askedInVain > before + 1);
+        _time.Advance(await _time.NextPauseAsync());
+        await _time.NextPauseAsync();
+        Assert.False(leaving.IsCompleted);
         Apply(new BrokerRegistrationChangeRecord { BrokerId = 3, BrokerEpoch = EpochOf(3), Fenced = 1 });
         Assert.False(await leaving.InTime());
     }
@@ -54,20 +53,15 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.PatientTests
     {
         Register(2);
         var leaving = _lifecycle.LeaveToOthersAsync(Timeout);
-        var began = _time.GetTimestamp();
-        await AdvanceUntilAsync("it gives up", () => leaving.IsCompleted);
-        Assert.False(await leaving);
-        Assert.True(_time.GetElapsedTime(began) >= Timeout, "It has given up too early.");
-    }
+        var pause = await _time.NextPauseAsync();
+        _time.Advance(Timeout - pause);
+        await _time.NextPauseAsync();
+        Assert.False(leaving.IsCompleted);
 
-    private Task AdvanceUntilAsync(string what, Func<bool> condition) => Wait.UntilAsync(
-        () =>
-        {
-            var holds = condition();
-            _time.Advance(holds ? TimeSpan.Zero : TimeSpan.FromMilliseconds(100));
-            return holds;
-        },
-        expected: what);
+        _time.Advance(pause);
+
+        Assert.False(await leaving.InTime());
+    }
 
     private void Register(int id) => Apply(new RegisterBrokerRecord { BrokerId = id, BrokerEpoch = id, Fenced = false });
 
@@ -88,7 +82,6 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.PatientTests
             }
 
             asked.Reply.SetException(new NotControllerException("There is no quorum any more."));
-            Interlocked.Increment(ref test._askedInVain);
         });
     }
 }

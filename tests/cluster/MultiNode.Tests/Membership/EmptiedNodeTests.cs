@@ -23,28 +23,25 @@ public sealed class EmptiedNodeTests
         await cluster.StartAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 1).ErrorCode);
         Assert.Equal(ErrorCode.None, cluster.Reassign(1, Topic, 3));
-        await Wait.UntilAsync(() => cluster.Describe(1, Topic) is { LeaderId: 3, ReplicaNodes: [3] }, () => "3 alone has the partition");
-        // The metadata names the leader a moment before its replica takes records.
-        await Wait.UntilAsync(() => cluster.Produce(3, Topic) == ErrorCode.None, () => "a record is acknowledged");
+        await cluster.WhenAsync(() => cluster.Describe(1, Topic) is { LeaderId: 3, ReplicaNodes: [3] }, () => "3 alone has the partition");
+        await cluster.WhenMetadataIsAppliedAsync();
+        await cluster.UntilProducedAsync(3, Topic);
 
         await cluster.StopAsync(3);
         Directory.Delete(cluster.FolderOf(3), recursive: true);
         using var logs = new KeptLogs();
         await cluster.StartAsync(3, logs);
-        await Wait.UntilAsync(
-            () => logs.Messages.Any(
-                message => message.Contains($"{Topic}-0", StringComparison.Ordinal) && message.Contains("accept the loss", StringComparison.Ordinal)),
-            () => "it says what is to be done");
-        await Wait.UntilAsync(() => cluster.Describe(1, Topic).LeaderId == PartitionRegistration.NoLeader, () => "the partition has no leader");
+        Assert.Contains($"{Topic}-0", await logs.WhenLoggedAsync("accept the loss"), StringComparison.Ordinal);
+        await cluster.WhenAsync(() => cluster.Describe(1, Topic).LeaderId == PartitionRegistration.NoLeader, () => "the partition has no leader");
 
         Assert.Equal(ErrorCode.None, Elect(cluster));
-        await Wait.UntilAsync(() => cluster.Describe(3, Topic).LeaderId == 3, () => "3 leads the partition");
+        await cluster.WhenAsync(() => cluster.Describe(3, Topic).LeaderId == 3, () => "3 leads the partition");
         Assert.True(cluster.Fetch(3, Topic).Records.IsEmpty);
-        await Wait.UntilAsync(() => cluster.Produce(3, Topic) == ErrorCode.None, () => "a record is acknowledged");
+        await cluster.UntilProducedAsync(3, Topic);
 
         await cluster.StopAsync(3);
         await cluster.StartAsync(3);
-        await Wait.UntilAsync(() => !cluster.Fetch(3, Topic).Records.IsEmpty, () => "3 leads the partition after a restart, and has its record");
+        await cluster.WhenReadableAsync(3, Topic);
     }
 
     [Fact]
@@ -82,11 +79,7 @@ public sealed class EmptiedNodeTests
         Directory.Delete(cluster.FolderOf(2), recursive: true);
         await cluster.StartAsync(2);
         await Wait.UntilAsync(() => cluster.VotersSeenBy(1) is { Count: 3 } voters && voters[2] != old, () => "node 2 votes with its new directory");
-        // What an actor logs is written a little later.
-        await Wait.UntilAsync(
-            () => logs.Messages.Any(message => message.Contains($"its old one, {Uuid.ToText(old)}, no longer votes", StringComparison.Ordinal)),
-            () => "the leader logs it");
-
+        await logs.WhenLoggedAsync($"its old one, {Uuid.ToText(old)}, no longer votes");
         await Wait.UntilAsync(() => cluster[3].Health.SafeToRestart().IsSafe, () => "node 3 can be spared");
         await cluster.StopAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 2).ErrorCode);

@@ -6,8 +6,6 @@ using Milena.Host.Membership;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Quorum;
 using Milena.Model;
-using Milena.Node;
-using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
@@ -22,7 +20,7 @@ public sealed class NodeIdTests
     public async Task Founders_take_their_ids_and_chosen_feature_levels_and_nodes_that_join_get_new_ids_for_good()
     {
         // The test's numbers name the folders and ports, not the nodes.
-        await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
+        await using var cluster = new InProcessCluster(1, 2);
         string[] founder = [.. Auto, "--release-version", "4.1", "--feature", "share.version=1", "--feature", "transaction.version=1"];
         var founders = await Task.WhenAll(cluster.StartAsync(1, more: founder), cluster.StartAsync(2, more: founder));
         Assert.Equal([1, 2], founders.Select(node => node.NodeId).Order());
@@ -48,26 +46,14 @@ public sealed class NodeIdTests
     [Trait("Set", "Full")]
     public async Task Founders_that_choose_different_feature_levels_are_refused()
     {
-        await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
-        using var stopping = new CancellationTokenSource(Wait.Timeout);
-        Task<MilenaNode>[] starts = [Start(1, "4.1"), Start(2, "4.2")];
-        var first = await Task.WhenAny(starts);
-        await stopping.CancelAsync();
-        await Assert.ThrowsAnyAsync<Exception>(() => Task.WhenAll(starts));
+        await using var cluster = new InProcessCluster(1, 2);
+
+        // The node that hears of the other first ends.
+        var first = await Task.WhenAny(Start(1, "4.1"), Start(2, "4.2"));
+
         Assert.Contains("metadata.version=27", (await Assert.ThrowsAsync<StartupException>(() => first)).Message);
 
-        Task<MilenaNode> Start(int id, string release) => MilenaNode.StartAsync(
-            NodeConfiguration.Load(
-                CommandLine.Parse(
-                NodeModules.All,
-                [
-                    .. Auto, "--data", cluster.FolderOf(id), "--listen", "127.0.0.1:0", "--roles", "broker", "--join", cluster.Join,
-                    "--cluster-listen", $"127.0.0.1:{cluster.ClusterPortOf(id)}", "--release-version", release,
-                ]),
-                []),
-            Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance,
-            TimeProvider.System,
-            stopping.Token);
+        Task<MilenaNode> Start(int id, string release) => cluster.StartAsync(id, more: [.. Auto, "--release-version", release]);
     }
 
     [Fact]

@@ -15,19 +15,19 @@ public sealed class QuorumGrowthTests
         await using var cluster = new InProcessCluster(1);
         await cluster.StartAsync(1);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "early", replicationFactor: 1).ErrorCode);
-        await Wait.UntilAsync(() => cluster.Produce(1, "early") == ErrorCode.None, () => "a record is acknowledged");
+        await cluster.UntilProducedAsync(1, "early");
         await cluster.StartAsync(2);
         Assert.Equal([1], cluster.VotersSeenBy(1).Keys);
         await cluster.StartAsync(3);
         await Wait.UntilAsync(() => cluster.VotersSeenBy(1).Keys.Order().SequenceEqual([1, 2, 3]), () => "all three vote");
         Assert.Equal(ErrorCode.None, cluster.Reassign(1, "early", 1, 2, 3));
-        await Wait.UntilAsync(() => cluster.Describe(2, "early").IsrNodes.Count == 3, () => "the record is on all three");
+        await cluster.WhenAsync(() => cluster.Describe(2, "early").IsrNodes.Count == 3, () => "the record is on all three");
 
         await cluster.StopAsync(1);
-        await Wait.UntilAsync(() => cluster.Describe(2, "early") is { LeaderId: 2 or 3 }, () => "another node leads");
+        await cluster.WhenAsync(() => cluster.Describe(2, "early") is { LeaderId: 2 or 3 }, () => "another node leads");
         var leader = cluster.Describe(2, "early").LeaderId;
-        await Wait.UntilAsync(() => !cluster.Fetch(leader, "early").Records.IsEmpty, () => "the record is read there");
-        await Wait.UntilAsync(() => cluster.Produce(leader, "early") == ErrorCode.None, () => "the new leader takes records");
+        await cluster.WhenReadableAsync(leader, "early");
+        await cluster.UntilProducedAsync(2, "early");
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 3, "late", replicationFactor: 2).ErrorCode);
 
         await cluster.StartAsync(1);

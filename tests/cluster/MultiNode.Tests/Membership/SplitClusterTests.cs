@@ -40,12 +40,12 @@ public sealed class SplitClusterTests : IAsyncLifetime
     {
         var (leader, follower) = (Cluster.Get(_leader), Cluster.Get(_follower));
         leader.Join(leader.SelfAddress);
-        Wait.Until(() => Has(leader, leader), () => "the leader has a cluster");
+        await leader.WhenUpAsync(leader);
         follower.Join(leader.SelfAddress);
         follower.Join(follower.SelfAddress);
-        Wait.Until(
-            () => Has(leader, follower) && Has(follower, follower), () => "the follower is in the leader's cluster and in one of its own");
-        Assert.False(Has(follower, leader));
+        await leader.WhenUpAsync(follower);
+        Assert.False((await follower.WhenAsync(state => state.HasUp(follower))).HasUp(leader));
+
         var self = new NodeSelf(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1));
         self.Knows(() => Following, () => true, new ControllerClient());
         _leader.ActorOf(Greeter.Props(self), Greeter.Name);
@@ -96,20 +96,19 @@ public sealed class SplitClusterTests : IAsyncLifetime
 
     /// <remarks>The follower's node leads the quorum here. Akka reaches neither of the others.</remarks>
     [Fact]
-    public void A_broker_that_the_quorum_hears_is_not_downed_with_one_that_is_away()
+    public async Task A_broker_that_the_quorum_hears_is_not_downed_with_one_that_is_away()
     {
         var (self, heard, away) = (Cluster.Get(_follower), Cluster.Get(_leader), Cluster.Get(_third));
         self.Join(self.SelfAddress);
         heard.Join(self.SelfAddress);
         away.Join(self.SelfAddress);
-        Wait.Until(() => Has(self, heard) && Has(self, away), () => "the three are one cluster");
+        await self.WhenAsync(state => state.HasUp(heard) && state.HasUp(away));
         Silence(_leader);
         Silence(_third);
-        Wait.Until(() => self.State.Unreachable.Count == 2, () => "both are out of reach");
+        await self.WhenAsync(state => state.Unreachable.Count == 2);
         var fetching = new ReplicaStatus(new ReplicaKey(Leader, Guid.Empty), IsVoter: true, 5, Following.AtMs, Following.AtMs);
         Watch(Following with { Role = QuorumRole.Leader, LeaderId = Follower, Replicas = [fetching] }, (Leader, _leader), (Third, _third));
-        Wait.Until(() => !Has(self, away), () => "the one that is away is downed");
-        Assert.True(Has(self, heard));
+        Assert.True((await self.WhenAsync(state => !state.HasUp(away))).HasUp(heard));
 
         static void Silence(ActorSystem system) => ((IRemoteActorRefProvider)((ExtendedActorSystem)system).Provider).Transport.Shutdown();
     }
@@ -133,9 +132,6 @@ public sealed class SplitClusterTests : IAsyncLifetime
     private void Quarantine(ActorSystem by) =>
         ((IRemoteActorRefProvider)((ExtendedActorSystem)by).Provider)
             .Quarantine(Cluster.Get(_follower).SelfAddress, AddressUidExtension.Uid(_follower));
-
-    private static bool Has(Cluster cluster, Cluster other) =>
-        cluster.State.Members.Any(member => member.Address == other.SelfAddress && member.Status == MemberStatus.Up);
 
     /// <summary>
     /// The follower's node sees the quorum like that, and others registered with their addresses. Where it is registered itself, it is shut out.

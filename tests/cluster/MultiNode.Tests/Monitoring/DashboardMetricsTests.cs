@@ -25,6 +25,7 @@ public sealed class DashboardMetricsTests
         var node = await cluster.StartAsync(1, join: "", more:
         [
             "--metrics-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0",
+            "--set", "offsets.topic.num.partitions=1", "--set", "transaction.state.log.num.partitions=1",
             "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         ]);
         await using var client = node.CreateClient();
@@ -32,13 +33,15 @@ public sealed class DashboardMetricsTests
         Dictionary<string, double> page = [];
 
         // The first fetch waits in vain. The second has its answer at once, and that answer waits behind the first.
+        // A busy machine may use up the wait before it begins, so the pair is repeated until the times show.
         using (var wire = new WireClient("127.0.0.1", node.Bound[0].Port))
         {
-            wire.AskTogether((ApiKey.Fetch, 11, FetchOf(WaitMs)), (ApiKey.Fetch, 11, FetchOf(0)));
+            await UntilAsync("a fetch and an answer have waited", () =>
+            {
+                wire.AskTogether((ApiKey.Fetch, 11, FetchOf(WaitMs)), (ApiKey.Fetch, 11, FetchOf(0)));
+                return Sum("FetchConsumer", "remote") >= WaitMs / 2 && Sum("FetchConsumer", "responsequeue") > 0;
+            });
         }
-
-        await UntilAsync("an answer has waited", () => Sum("FetchConsumer", "responsequeue") > 0);
-        Assert.True(Sum("FetchConsumer", "remote") >= WaitMs / 2);
 
         await client.Admin.AlterQuotasAsync(new QuotaEntity(ClientId: "wire-client"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1 });
         cluster.CreateTopic(1, "throttled", replicationFactor: 1);
@@ -57,11 +60,11 @@ public sealed class DashboardMetricsTests
             + "CREATE STREAM large_boards AS SELECT * FROM boards WHERE pieces > 10;"
             + "INSERT INTO boards VALUES (5); INSERT INTO boards VALUES (6); INSERT INTO boards VALUES (50);");
         const string Sql = "ksql_ksql_engine_query_stats_messages_";
-        await UntilAsync("the query reads", () => OfQuery($"{Sql}consumed_total") == 3);
+        await UntilAsync(
+            "the query has read three records and written one",
+            () => (OfQuery($"{Sql}consumed_total"), OfQuery("kafka_streams_stream_thread_metrics_process_total")) == (3, 3)
+                && (OfQuery($"{Sql}produced_total"), OfQuery("kafka_streams_stream_topic_metrics_records_produced_total")) == (1, 1));
         await ReadAsync();
-        Assert.Equal(1, OfQuery($"{Sql}produced_total"));
-        Assert.Equal(3, OfQuery("kafka_streams_stream_thread_metrics_process_total"));
-        Assert.Equal(1, OfQuery("kafka_streams_stream_topic_metrics_records_produced_total"));
         Assert.True(OfQuery($"{Sql}consumed_per_sec") > 0 && OfQuery("kafka_streams_stream_thread_metrics_process_rate") > 0);
 
         await SqlAsync("TERMINATE ALL;");

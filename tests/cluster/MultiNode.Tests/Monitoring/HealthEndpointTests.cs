@@ -7,7 +7,6 @@ using Milena.Metadata.Controller.Balancing;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
 using Milena.Model;
-using Milena.Node;
 using Milena.Protocol;
 using Milena.Settings;
 using Milena.Support;
@@ -112,28 +111,26 @@ public sealed class HealthEndpointTests
     [Fact]
     public async Task A_node_is_drained_and_takes_part_again_and_tells_when_it_must_not_be_stopped()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3) { Modules = NodeModules.All };
-        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
+        await using var cluster = await InProcessCluster.StartedAsync(3);
         await using var endpoints = await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
         endpoints.Node = cluster[1].Health;
         Assert.Equal(HttpStatusCode.OK, (await AskAsync(endpoints, "health/startup")).Status);
         await UntilReadyAsync();
-        await Wait.UntilAsync(
-            () => cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists,
-            () => "there are three brokers");
+        Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
         await Wait.UntilAsync(() => IsSafe(endpoints), () => "all can spare node 1");
 
         // Each may have to be asked for again where the quorum elects another leader meanwhile.
         await Wait.UntilAsync(() => IsDone(endpoints, HttpMethod.Post, isDrained: true), () => "it is drained");
+        await cluster.WhenMetadataIsAppliedAsync();
         Assert.NotEqual(1, cluster.Describe(1, Topic).LeaderId);
         Assert.DoesNotContain(1, cluster.Describe(1, Topic).IsrNodes);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await AskAsync(endpoints, "health/ready")).Status);
         await Wait.UntilAsync(() => IsDone(endpoints, HttpMethod.Delete, isDrained: false), () => "it takes part again");
         await UntilReadyAsync();
-        await Wait.UntilAsync(() => cluster.Describe(1, Topic).IsrNodes.Contains(1), () => "it is in sync again");
+        await cluster.WhenAsync(() => cluster.Describe(1, Topic).IsrNodes.Contains(1), () => "it is in sync again");
 
         await cluster.StopAsync(3);
-        await Wait.UntilAsync(() => !IsSafe(endpoints), () => "node 1 is needed");
+        await cluster.WhenAsync(() => !IsSafe(endpoints), () => "node 1 is needed");
         await UntilReadyAsync();
 
         Task UntilReadyAsync() =>

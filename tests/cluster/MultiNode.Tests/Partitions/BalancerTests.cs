@@ -19,33 +19,31 @@ public sealed class BalancerTests
     [Fact]
     public async Task A_fourth_node_takes_its_share_and_another_is_emptied_under_load_and_no_record_is_lost()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2), cluster.StartAsync(3));
-        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).Count() == 3, () => "there are three brokers");
+        await using var cluster = await InProcessCluster.StartedAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3, Partitions).ErrorCode);
         Set(cluster, null, "milena.balancer.enable", "true");
         Set(cluster, null, "milena.balancer.settle.ms", "500");
         Set(cluster, null, "milena.balancer.partitions.in.flight", "3");
         await using var load = new TopicUnderLoad(cluster, Topic, Partitions, askedAt: 1);
-        await Wait.UntilAsync(() => load.Acknowledged > 20, () => "records are acknowledged");
+        await load.WhenMoreAreAcknowledgedAsync(20);
 
         await cluster.StartAsync(4);
-        await Wait.UntilAsync(
+        await cluster.WhenAsync(
             () => Enumerable.Range(1, 4).All(id => Held(cluster, id) == 6) && cluster.Reassignments(1).Topics.Count == 0,
             () => "each node holds a fourth of 24 replicas");
-        await UntilMoreIsAcknowledgedAsync(cluster, load);
+        await load.WhenMoreAreAcknowledgedAsync(20);
 
         Set(cluster, 3, "milena.broker.decommission", "true");
         await using var endpoints = await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
         endpoints.Node = cluster[2].Health;
-        await Wait.UntilAsync(() => IsEmpty(endpoints, 3), () => "node 3 is empty");
+        await cluster.WhenAsync(() => IsEmpty(endpoints, 3), () => "node 3 is empty");
         // Node 2 has said so, and node 1 may hear of it a moment later.
-        await Wait.UntilAsync(() => Held(cluster, 3) == 0, () => "node 1 knows it too");
+        await cluster.WhenAsync(() => Held(cluster, 3) == 0, () => "node 1 knows it too");
         await Wait.UntilAsync(
             () => Enumerable.Range(0, Partitions).All(index => !cluster.HasFolder(3, $"{Topic}-{index}")), () => "its replicas are deleted");
-        await UntilMoreIsAcknowledgedAsync(cluster, load);
+        await load.WhenMoreAreAcknowledgedAsync(20);
         await cluster.StopAsync(3);
-        await UntilMoreIsAcknowledgedAsync(cluster, load);
+        await load.WhenMoreAreAcknowledgedAsync(20);
         Assert.Equal(0, await load.LostAsync(askedAt: 1));
     }
 
@@ -54,12 +52,6 @@ public sealed class BalancerTests
 
     private static int Held(InProcessCluster cluster, int id) =>
         cluster.DescribeAll(1, Topic).Count(partition => partition.ReplicaNodes.Contains(id));
-
-    private static Task UntilMoreIsAcknowledgedAsync(InProcessCluster cluster, TopicUnderLoad load)
-    {
-        var before = load.Acknowledged;
-        return Wait.UntilAsync(() => load.Acknowledged > before + 20, () => "more records are acknowledged");
-    }
 
     private static bool IsEmpty(HealthEndpoints endpoints, int id)
     {

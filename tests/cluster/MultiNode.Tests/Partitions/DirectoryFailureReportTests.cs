@@ -21,28 +21,32 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.PatientT
     private const string ClusterId = "cluster";
 
     private static readonly string[] Paths = ["/data1", "/data2", "/data3"];
-    private static readonly TimeSpan TellWithin = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan TellWithin = TimeSpan.FromMinutes(5);
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly PausingClock _time = new();
     private readonly MetadataStore _metadata = new();
     private readonly LogDirectories _directories = new();
     private readonly Reach _reach = new();
-    private readonly TaskCompletionSource<(string Reason, long At)> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<string> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private BrokerLifecycle _lifecycle = null!;
 
     public async Task InitializeAsync()
     {
-        var environment = new LogEnvironment(new FaultyDisk(), _time, new Random(1), _directories);
+        var environment = new LogEnvironment(new FaultyDisk(), new FakeTimeProvider(), new Random(1), _directories);
         foreach (var path in Paths)
         {
             Assert.True(LogDirectory.TryOpen(path, ClusterId, 1, environment, out var directory, out var problem), problem);
             _directories.Add(directory!);
         }
 
-        var client = new ControllerClient { Controller = Sys.ActorOf(Props.Create(() => new Controller(_metadata, _reach))) };
+        var client = new ControllerClient
+        {
+            Controller = Sys.ActorOf(Props.Create(() => new Controller(_metadata, _reach))),
+            Timeouts = PausingClock.LongRequests,
+        };
         _lifecycle = new BrokerLifecycle(
             1, client, _metadata, () => _directories.Offline, _ => [], TellWithin, _time, NullLogger.Instance,
-            reason => _failed.TrySetResult((reason, _time.GetTimestamp())));
+            reason => _failed.TrySetResult(reason));
         _directories.Failed += (_, _) => _lifecycle.DirectoryFailed();
         await _lifecycle.RegisterAsync(
             new BrokerRegistrationRequest { BrokerId = 1, ClusterId = ClusterId, LogDirs = [.. _directories.OnlineIds] }, default);
@@ -59,15 +63,18 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.PatientT
     public async Task It_ends_with_one_line_when_the_controller_is_not_reached_for_so_long_and_not_before()
     {
         _reach.IsCut = true;
-        var began = _time.GetTimestamp();
         Fail(0);
-        await UntilAsync("it ends", () => _failed.Task.IsCompleted, TimeSpan.FromMilliseconds(100));
-        var (reason, at) = await _failed.Task;
-        Assert.True(_time.GetElapsedTime(began, at) >= TellWithin, "It has ended too early.");
+        var pause = await _time.NextPauseAsync();
+        _time.Advance(TellWithin - pause);
+        await _time.NextPauseAsync();
+        Assert.False(_failed.Task.IsCompleted);
+
+        _time.Advance(pause);
+
         Assert.Equal(
-            $"The disk under {Path.GetFullPath(Paths[0])} failed, and the controller could not be told so within 30000 ms (log.dir.failure.timeout.ms): until it knows, "
+            $"The disk under {Path.GetFullPath(Paths[0])} failed, and the controller could not be told so within 300000 ms (log.dir.failure.timeout.ms): until it knows, "
             + "no other node leads its partitions. Fix the disk, or the connection to the controller, and start the node again.",
-            reason);
+            await _failed.Task.InTime());
     }
 
     [Fact]
@@ -84,14 +91,16 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.PatientT
     {
         _reach.IsCut = true;
         Fail(0);
-        await UntilAsync("it has asked in vain", () => _reach.InVain > 0, TimeSpan.FromMilliseconds(5));
+        var pause = await _time.NextPauseAsync();
         _reach.WhenItHears(() =>
         {
             _time.Advance(2 * TellWithin);
             Fail(1);
         });
         _reach.IsCut = false;
-        await UntilAsync("the controller knows both", () => _metadata.Current.Brokers[1].LogDirectories.Count() == 1, TimeSpan.FromMilliseconds(5));
+        _time.Advance(pause);
+
+        await WhenControllerKnowsAsync(1);
         Assert.False(_failed.Task.IsCompleted);
     }
 
@@ -100,31 +109,19 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.PatientT
     private async Task TellLateAsync(int directory)
     {
         _reach.IsCut = true;
-        var before = _reach.InVain;
         Fail(directory);
-        // In steps so small that the time is not over before the broker has had its turn; it may be in a pause.
-        var step = TimeSpan.FromMilliseconds(5);
-        await UntilAsync("it has asked in vain", () => _reach.InVain > before, step);
+        var pause = await _time.NextPauseAsync();
         _reach.IsCut = false;
-        await UntilAsync(
-            "the controller knows",
-            () => !_metadata.Current.Brokers[1].LogDirectories.Contains(_directories.All[directory].Identity.DirectoryId),
-            step);
+        _time.Advance(pause);
+        await WhenControllerKnowsAsync(directory);
     }
 
-    private Task UntilAsync(string what, Func<bool> condition, TimeSpan step) => Wait.UntilAsync(
-        () =>
-        {
-            var holds = condition();
-            _time.Advance(holds ? TimeSpan.Zero : step);
-            return holds;
-        },
-        expected: what);
+    private Task WhenControllerKnowsAsync(int directory) => Wait.WhenAsync(
+        _metadata.NextChange, () => !_metadata.Current.Brokers[1].LogDirectories.Contains(_directories.All[directory].Identity.DirectoryId));
 
     private sealed class Reach
     {
         private volatile bool _isCut;
-        private volatile int _inVain;
         private Action? _hears;
 
         public bool IsCut
@@ -132,11 +129,6 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.PatientT
             get => _isCut;
             set => _isCut = value;
         }
-
-        /// <summary>How often the controller was not reached.</summary>
-        public int InVain => _inVain;
-
-        public void AskedInVain() => Interlocked.Increment(ref _inVain);
 
         /// <summary>Once, when the controller has committed what it was told and has not answered yet.</summary>
         public void WhenItHears(Action then) => _hears = then;
@@ -154,7 +146,6 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.PatientT
             {
                 if (reach.IsCut)
                 {
-                    reach.AskedInVain();
                     asked.Reply.SetException(new NotControllerException("The controller is not reached."));
                     return;
                 }

@@ -18,14 +18,13 @@ public sealed class DirectoryFailureTests
         await using var cluster = new InProcessCluster(1, 2, 3);
         await Task.WhenAll(Start(cluster, 1, 2), Start(cluster, 2, 2), Start(cluster, 3, 2));
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
-        await Wait.UntilAsync(() => Produce(cluster, 1), () => "a record is acknowledged");
+        await cluster.UntilProducedAsync(1, Topic);
         var leader = cluster.Describe(1, Topic).LeaderId;
         var other = leader == 1 ? 2 : 1;
         var replica = cluster[leader].Replicas.Find(new TopicPartition(Topic, 0))!;
         cluster[leader].Replicas.LogDirectories.DiskFailed(Path.GetDirectoryName(replica.Log.Folder)!, new IOException("Input/output error."));
-        await Wait.UntilAsync(
-            () => cluster.Describe(other, Topic).LeaderId is var led && led > 0 && led != leader && Produce(cluster, other),
-            () => "another node leads");
+        await cluster.WhenAsync(() => cluster.Describe(other, Topic).LeaderId is var led && led > 0 && led != leader, () => "another node leads");
+        await cluster.UntilProducedAsync(other, Topic);
         var described = cluster.Describe(other, Topic);
         Assert.DoesNotContain(leader, described.IsrNodes);
         Assert.Equal([leader], described.OfflineReplicas);
@@ -36,7 +35,7 @@ public sealed class DirectoryFailureTests
         Assert.Equal([1, 2, 3], cluster.BrokersSeenBy(leader));
         await cluster.StopAsync(leader);
         await Start(cluster, leader, 2);
-        await Wait.UntilAsync(() => cluster.Describe(other, Topic).IsrNodes.Count == 3, () => "the disk is well again, and the replica in sync");
+        await cluster.WhenAsync(() => cluster.Describe(other, Topic).IsrNodes.Count == 3, () => "the disk is well again, and the replica in sync");
     }
 
     [Fact]
@@ -45,16 +44,17 @@ public sealed class DirectoryFailureTests
         await using var cluster = new InProcessCluster(1, 2, 3);
         await Task.WhenAll(Start(cluster, 1, 1), Start(cluster, 2, 1), Start(cluster, 3, 1));
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
-        await Wait.UntilAsync(() => Produce(cluster, 1), () => "a record is acknowledged");
+        await cluster.UntilProducedAsync(1, Topic);
         var leader = cluster.Describe(1, Topic).LeaderId;
         var other = leader == 1 ? 2 : 1;
+        await cluster[leader].WhenBrokersAreAsync(1, 2, 3);
         Assert.All([1, 2, 3], id => Assert.NotEqual(DirectoryIds.Unassigned, cluster[leader].Replicas.BrokerOf(id)!.OnlyDirectory));
         cluster[leader].Replicas.LogDirectories.DiskFailed(Path.Combine(cluster.FolderOf(leader), "1"), new IOException("Input/output error."));
         var end = await cluster[leader].Ended.InTime();
         Assert.False(end.StartAgain);
         Assert.Contains("the last log directory that worked, failed: Input/output error.", end.Reason);
-        await Wait.UntilAsync(() => !cluster.Describe(other, Topic).IsrNodes.Contains(leader), () => "the others know that it is out of sync");
-        await Wait.UntilAsync(() => Produce(cluster, other), () => "a record is acknowledged by the others");
+        await cluster.WhenAsync(() => !cluster.Describe(other, Topic).IsrNodes.Contains(leader), () => "the others know that it is out of sync");
+        await cluster.UntilProducedAsync(other, Topic);
         await cluster.StopAsync(leader);
     }
 
@@ -85,7 +85,7 @@ public sealed class DirectoryFailureTests
         await Start(cluster, 1, 2);
         Assert.True(cluster[1].Replicas.LogDirectories.IsOffline(unwritable));
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 1).ErrorCode);
-        await Wait.UntilAsync(() => Produce(cluster, 1), () => "a record is acknowledged");
+        await cluster.UntilProducedAsync(1, Topic);
     }
 
     private static Task Start(InProcessCluster cluster, int id, int directories, params string[] more) => cluster.StartAsync(
@@ -96,7 +96,4 @@ public sealed class DirectoryFailureTests
             "--data", string.Join(',', Enumerable.Range(1, directories).Select(number => Path.Combine(cluster.FolderOf(id), $"{number}"))),
             "--set", $"metadata.log.dir={Path.Combine(cluster.FolderOf(id), "metadata")}",
         ]);
-
-    private static bool Produce(InProcessCluster cluster, int askedAt) =>
-        cluster.Describe(askedAt, Topic) is { LeaderId: > 0 } led && cluster.Produce(led.LeaderId, Topic) == ErrorCode.None;
 }

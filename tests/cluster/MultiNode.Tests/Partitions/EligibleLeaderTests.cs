@@ -1,6 +1,5 @@
 using Milena.Metadata.Image;
 using Milena.Model;
-using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
@@ -16,19 +15,18 @@ public sealed class EligibleLeaderTests
     {
         await using var cluster = await WithBothAwayAsync();
         await cluster.StartAsync(4, more: Two);
-        await Wait.UntilAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, () => "4 leads, alone in sync");
+        await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, () => "4 leads, alone in sync");
         Assert.Equal([3], cluster.DescribeFully(1, Topic).EligibleLeaderReplicas!);
-        // The metadata names it a moment before it leads.
-        await Wait.UntilAsync(() => cluster.Produce(4, Topic) == ErrorCode.NotEnoughReplicas, () => "4 takes nothing alone");
+        await cluster.WhenLeadersServeAsync(1, Topic);
+        Assert.Equal(ErrorCode.NotEnoughReplicas, cluster.Produce(4, Topic));
         // What was committed before the stop is read though too few are in sync.
         Assert.False(cluster.Fetch(4, Topic).Records.IsEmpty);
 
         await cluster.StartAsync(3, more: Two);
-        await Wait.UntilAsync(
+        await cluster.WhenAsync(
             () => cluster.DescribeFully(1, Topic) is { IsrNodes.Count: 2, EligibleLeaderReplicas.Count: 0 }, () => "both are in sync again");
         Assert.False(cluster.Fetch(4, Topic).Records.IsEmpty);
-        // The others hear of the second one from the controller, as the leader does.
-        await Wait.UntilAsync(() => cluster.Produce(4, Topic) == ErrorCode.None, () => "4 takes records again");
+        await cluster.UntilProducedAsync(1, Topic);
     }
 
     [Fact]
@@ -38,7 +36,7 @@ public sealed class EligibleLeaderTests
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2));
         await cluster.StartInVainAsync(4, more: Two);
         await Task.WhenAll(cluster.StartAsync(1, more: Two), cluster.StartAsync(2, more: Two), cluster.StartAsync(4, more: Two));
-        await Wait.UntilAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, () => "4 leads, alone in sync");
+        await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, () => "4 leads, alone in sync");
     }
 
     [Fact]
@@ -47,14 +45,14 @@ public sealed class EligibleLeaderTests
         await using var cluster = await WithBothAwayAsync();
         cluster.ForgetCleanStop(4);
         var fourth = cluster.StartAsync(4, more: Two);
-        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).Contains(4), () => "4 is let in");
+        await cluster.WhenAsync(() => cluster.BrokersSeenBy(1).Contains(4), () => "4 is let in");
         var described = cluster.DescribeFully(1, Topic);
         Assert.Equal((PartitionRegistration.NoLeader, 0), (described.LeaderId, described.IsrNodes.Count));
         Assert.Equal([3], described.EligibleLeaderReplicas!);
 
         await Task.WhenAll(fourth, cluster.StartAsync(3, more: Two));
-        await Wait.UntilAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 }, () => "3 leads, and 4 follows it");
-        Assert.False(cluster.Fetch(3, Topic).Records.IsEmpty);
+        await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 }, () => "3 leads, and 4 follows it");
+        await cluster.WhenReadableAsync(3, Topic);
     }
 
     [Fact]
@@ -64,8 +62,8 @@ public sealed class EligibleLeaderTests
         cluster.ForgetCleanStop(3);
         cluster.ForgetCleanStop(4);
         await Task.WhenAll(cluster.StartAsync(3, more: Two), cluster.StartAsync(4, more: Two));
-        await Wait.UntilAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 }, () => "3 leads, and 4 follows it");
-        Assert.False(cluster.Fetch(3, Topic).Records.IsEmpty);
+        await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 }, () => "3 leads, and 4 follows it");
+        await cluster.WhenReadableAsync(3, Topic);
     }
 
     private static string[] Two => ["--set", "min.insync.replicas=2"];
@@ -73,24 +71,21 @@ public sealed class EligibleLeaderTests
     /// <summary>A record is on brokers 3 and 4, and then they stop in order, 4 before 3.</summary>
     private static async Task<InProcessCluster> WithBothAwayAsync()
     {
-        var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(cluster.StartAsync(1, more: Two), cluster.StartAsync(2, more: Two), cluster.StartAsync(3, more: Two));
+        var cluster = await InProcessCluster.StartedAsync(3, Two);
         await cluster.StartAsync(4, more: Two);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, Topic, replicationFactor: 2).ErrorCode);
         Assert.Equal(ErrorCode.None, cluster.Reassign(1, Topic, 3, 4));
-        await Wait.UntilAsync(
-            () => cluster.DescribeFully(1, Topic) is { LeaderId: > 0 } led && led.ReplicaNodes.Order().SequenceEqual([3, 4])
-                && cluster.Produce(led.LeaderId, Topic) == ErrorCode.None,
-            () => "3 and 4 have a record");
-        await Wait.UntilAsync(
-            () => cluster[4].Replicas.Find(new TopicPartition(Topic, 0)) is { HighWatermark: > 0 } replica
-                && replica.HighWatermark == replica.Log.LogEndOffset,
-            () => "4 has heard that it is committed");
+        await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic).ReplicaNodes.Order().SequenceEqual([3, 4]), () => "the move has ended");
+        await cluster.UntilProducedAsync(1, Topic);
+
+        // Node 4 serves the record when it has heard that it is committed.
+        await cluster.WhenReadableAsync(4, Topic);
+
         await cluster.StopAsync(4);
-        await Wait.UntilAsync(
+        await cluster.WhenAsync(
             () => cluster.DescribeFully(1, Topic) is { IsrNodes: [3], EligibleLeaderReplicas: [4] }, () => "4 is eligible, and 3 in sync");
         await cluster.StopAsync(3);
-        await Wait.UntilAsync(
+        await cluster.WhenAsync(
             () => cluster.DescribeFully(1, Topic) is { IsrNodes.Count: 0, EligibleLeaderReplicas.Count: 2, LastKnownElr: [3] },
             () => "both are eligible, and nobody in sync");
         return cluster;

@@ -1,6 +1,5 @@
 using Milena.Host.Configuration;
 using Milena.Model;
-using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
@@ -15,20 +14,15 @@ public sealed class FollowerReadTests
     {
         await using var cluster = new InProcessCluster(1, 2, 3);
         await Task.WhenAll(StartAsync(cluster, 1), StartAsync(cluster, 2), StartAsync(cluster, 3));
-        await Wait.UntilAsync(
-            () => cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists,
-            () => "there are three brokers");
-        await Wait.UntilAsync(
-            () => cluster.Describe(1, Topic) is { LeaderId: > 0 } led && cluster.Produce(led.LeaderId, Topic) == ErrorCode.None,
-            () => "a record is acknowledged");
+        Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
+        await cluster.UntilProducedAsync(1, Topic);
         var leader = cluster.Describe(1, Topic).LeaderId;
         var other = (leader % 3) + 1;
 
         var sentAway = cluster.Fetch(leader, Topic, $"rack-{other}", maxWaitMs: 30_000);
         Assert.Equal((ErrorCode.None, other, true), (sentAway.ErrorCode, sentAway.PreferredReadReplica, sentAway.Records.IsEmpty));
-        await Wait.UntilAsync(
-            () => cluster.Fetch(other, Topic, $"rack-{other}") is { ErrorCode: ErrorCode.None, Records.IsEmpty: false },
-            () => "the follower serves what is committed");
+        await cluster.WhenReadableAsync(other, Topic);
+
         foreach (var rack in new[] { "", "rack-elsewhere", $"rack-{leader}" })
         {
             var served = cluster.Fetch(leader, Topic, rack);

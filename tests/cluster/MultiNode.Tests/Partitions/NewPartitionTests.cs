@@ -1,5 +1,4 @@
 using Milena.Model;
-using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
@@ -17,21 +16,13 @@ public sealed class NewPartitionTests
     [Fact]
     public async Task The_first_record_of_a_new_topic_is_acknowledged_by_all_however_long_followers_wait_for_others()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(new[] { 1, 2, 3 }.Select(id => cluster.StartAsync(id, more: PatientFollowers)));
+        await using var cluster = await InProcessCluster.StartedAsync(3, PatientFollowers);
         // More topics than nodes: some follow a leader that they followed before.
         for (var i = 0; i < 6; i++)
         {
             var topic = $"topic-{i}";
-            await Wait.UntilAsync(
-                () => cluster.CreateTopic(1, topic, replicationFactor: 3).ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists,
-                () => "there are three brokers");
-            var (leader, error) = (0, ErrorCode.None);
-            await Wait.UntilAsync(() => (leader = cluster.Describe(1, topic).LeaderId) > 0, () => "it has a leader");
-            await Wait.UntilAsync(
-                () => (error = cluster.Produce(leader, topic)) is not (ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition),
-                () => "the leader knows that it leads");
-            Assert.Equal(ErrorCode.None, error);
+            Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, topic, replicationFactor: 3).ErrorCode);
+            Assert.Equal(ErrorCode.None, cluster.Produce(cluster.Describe(1, topic).LeaderId, topic));
         }
     }
 }

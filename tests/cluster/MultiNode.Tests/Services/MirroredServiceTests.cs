@@ -27,7 +27,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     ];
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-mirrored-").FullName;
-    private readonly HttpClient _http = new();
+    private readonly HttpClient _http = new() { Timeout = Wait.Timeout };
     private InProcessCluster _source = null!;
     private InProcessCluster _own = null!;
     private MilenaClient _client = null!;
@@ -138,7 +138,8 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         Assert.Contains("PAUSE CSAS_BIG_1;", (await Assert.ThrowsAsync<MirrorRefusedException>(() => SwitchAsync("BIG"))).Message);
 
         await old.ExecuteAsync("PAUSE CSAS_BIG_1;");
-        await Wait.UntilAsync(
+        await Wait.WhenAsync(
+            _source.NextChange,
             async () =>
             {
                 await using var client = MilenaClient.Connect(_source.BootstrapServers);

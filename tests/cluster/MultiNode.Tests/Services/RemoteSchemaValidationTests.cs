@@ -26,7 +26,7 @@ public sealed class RemoteSchemaValidationTests
             cluster.StartAsync(1, more: ["--registry-listen", "127.0.0.1:0", .. alone]),
             cluster.StartAsync(2, more: alone),
             cluster.StartAsync(3, more: alone));
-        await Wait.UntilAsync(() => cluster.BrokersSeenBy(1).Count() == 3, () => "all nodes know each other");
+        await cluster[1].WhenBrokersAreAsync(1, 2, 3);
         Create(cluster, "_schemas", on: 3, new() { Name = "cleanup.policy", Value = "compact" });
         Create(cluster, Topic, on: 2, new() { Name = "confluent.value.schema.validation", Value = "true" });
 

@@ -52,7 +52,8 @@ public sealed class SqlRestartTests
         {
             await using var client = cluster[1].CreateClient();
             IReadOnlyList<MemberDescription> members = [];
-            await Wait.UntilAsync(
+            await Wait.WhenAsync(
+                cluster.NextChange,
                 async () =>
                 {
                     members = (await client.Admin.DescribeGroupsAsync([Group])).Values.GetValueOrDefault(Group)?.Members ?? [];

@@ -8,7 +8,8 @@ public sealed class LeaderElectionSpec() : MultiNodeSpec(First, Second, Third, C
 {
     private static readonly RoleName Client = new("client");
 
-    protected override TimeSpan SessionTimeout => TimeSpan.FromSeconds(4);
+    /// <summary>After this silence a node is unreachable.</summary>
+    protected override string[] Settings => ["broker.session.timeout.ms=4000"];
 
     [Fact]
     public Task An_in_sync_replica_leads_when_the_leader_is_unreachable_and_the_member_is_removed() => RunSpecAsync(async () =>

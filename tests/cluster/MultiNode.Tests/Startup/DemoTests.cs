@@ -37,11 +37,9 @@ public sealed class DemoTests
             Assert.True(Directory.Exists(folder));
 
             using var sql = new SqlClient($"http://{addresses["--sql-listen"]}").With("auto.offset.reset", "earliest");
-            foreach (var result in new[] { "widgets_red", "widgets_by_line", "warm_sensors", "orders_by_city", "widgets_damp" })
-            {
-                Assert.Single(
-                    await sql.QueryAsync($"SELECT * FROM {(SqlStatement)result} EMIT CHANGES LIMIT 1", timeout.Token).ToListAsync(timeout.Token));
-            }
+            string[] results = ["widgets_red", "widgets_by_line", "warm_sensors", "orders_by_city", "widgets_damp"];
+            await Task.WhenAll(results.Select(async result => Assert.Single(
+                await sql.QueryAsync($"SELECT * FROM {(SqlStatement)result} EMIT CHANGES LIMIT 1", timeout.Token).ToListAsync(timeout.Token))));
 
             using (var kill = Process.Start("kill", ["-TERM", $"{demo.Id}"]))
             {

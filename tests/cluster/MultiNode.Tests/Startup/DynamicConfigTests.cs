@@ -3,32 +3,20 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Host;
-using Milena.Host.Configuration;
 using Milena.Model;
-using Milena.Node;
 using Milena.Protocol;
 using Milena.Support;
+using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Startup;
 
 /// <summary>Log levels and listeners change by the requests that Kafka's tools send.</summary>
-public sealed class DynamicConfigTests : IAsyncLifetime
+public sealed class DynamicConfigTests
 {
     private const sbyte Broker = 4;
     private const sbyte Loggers = 8;
     private const string Own = "PLAINTEXT://127.0.0.1:0";
     private const string Map = "listener.security.protocol.map";
-
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-changing-");
-    private MilenaNode? _node;
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
-    {
-        await StopAsync();
-        _folder.Delete(recursive: true);
-    }
 
     [Fact]
     public async Task Log_levels_and_listeners_change_without_a_restart_and_listeners_outlive_one()
@@ -36,14 +24,7 @@ public sealed class DynamicConfigTests : IAsyncLifetime
         var (oldPort, newPort) = (FreePorts.One(), FreePorts.One());
         using var kept = new KeptLogs();
         using var logs = new StandardErrorLogs(LogLevel.Error, TimeProvider.System, also: kept);
-        var configuration = NodeConfiguration.Load(
-            CommandLine.Parse(
-            NodeModules.All,
-            [
-                "start", "--data", _folder.FullName, "--roles", "broker", "--cluster-listen", $"127.0.0.1:{FreePorts.InARow(2)}",
-                "--set", $"listeners={Own},OLD://127.0.0.1:{oldPort}", "--set", $"{Map}=PLAINTEXT:PLAINTEXT,OLD:PLAINTEXT",
-            ]),
-            []);
+        await using var cluster = new InProcessCluster();
         var node = await StartAsync();
         await using (var client = node.CreateClient())
         {
@@ -72,7 +53,7 @@ public sealed class DynamicConfigTests : IAsyncLifetime
         }
 
         Assert.Equal(ErrorCode.None, Alter(Broker, map, listeners).ErrorCode);
-        AwaitAdvertised($"127.0.0.1:{newPort}");
+        await WhenAdvertisedAsync($"127.0.0.1:{newPort}");
         Assert.Null(Registered("OLD"));
         // Its port is free again.
         Occupy(oldPort).Dispose();
@@ -82,7 +63,7 @@ public sealed class DynamicConfigTests : IAsyncLifetime
         using (var open = new WireClient("127.0.0.1", newPort))
         {
             Assert.Equal(ErrorCode.None, Alter(Broker, ("advertised.listeners", "NEW://localhost:19092")).ErrorCode);
-            AwaitAdvertised("localhost:19092");
+            await WhenAdvertisedAsync("localhost:19092");
             Assert.NotNull(open.Ask(ApiKey.Metadata, 12, new MetadataRequest()));
         }
 
@@ -93,8 +74,8 @@ public sealed class DynamicConfigTests : IAsyncLifetime
         // A port that is taken at a restart keeps neither the node from starting nor the listener from coming later.
         Assert.Equal(ErrorCode.None, Alter(Broker, ("num.recovery.threads.per.data.dir", "7")).ErrorCode);
         Assert.Equal(ErrorCode.None, Alter(Loggers, ("Milena.Node", "WARN")).ErrorCode);
-        await StopAsync();
-        File.Delete(Path.Combine(_folder.FullName, Storage.LogDirectory.CleanShutdownFile));
+        await cluster.StopAsync(1);
+        cluster.ForgetCleanStop(1);
         using (Occupy(newPort))
         {
             node = await StartAsync();
@@ -102,11 +83,12 @@ public sealed class DynamicConfigTests : IAsyncLifetime
         }
 
         Assert.Contains(kept.Messages, message => message.EndsWith("by 7 threads", StringComparison.Ordinal));
-        AwaitAdvertised("localhost:19092");
+        await WhenAdvertisedAsync("localhost:19092");
         Assert.Equal(ErrorCode.None, Alter(Broker, (Map, null), ("listeners", null), ("advertised.listeners", null)).ErrorCode);
-        Wait.Until(() => Registered("OLD") == $"127.0.0.1:{oldPort}", () => "the configured listener is back");
+        await cluster.WhenAsync(() => Registered("OLD") == $"127.0.0.1:{oldPort}", () => "the configured listener is back");
 
-        async Task<MilenaNode> StartAsync() => _node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, CancellationToken.None);
+        Task<MilenaNode> StartAsync() => cluster.StartAsync(
+            1, logs, more: ["--set", $"listeners={Own},OLD://127.0.0.1:{oldPort}", "--set", $"{Map}=PLAINTEXT:PLAINTEXT,OLD:PLAINTEXT"]);
 
         (long Broker, int Leader) Epochs() =>
             (node.Metadata.Current.Brokers[1].Epoch, node.Metadata.Current.FindTopic("orders")!.Partitions[0].LeaderEpoch);
@@ -124,16 +106,14 @@ public sealed class DynamicConfigTests : IAsyncLifetime
         IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Alter(sbyte type, params (string Name, string? Value)[] changes) =>
             AlterAt(node.Bound[0].Port, type, changes);
 
-        void AwaitAdvertised(string address)
+        async Task WhenAdvertisedAsync(string address)
         {
-            Wait.Until(() => Registered("NEW") == address, () => $"{address} is registered");
+            await cluster.WhenAsync(() => Registered("NEW") == address, () => $"{address} is registered");
             using var client = new WireClient("127.0.0.1", newPort);
             var told = Assert.Single(((MetadataResponse)client.Ask(ApiKey.Metadata, 12, new MetadataRequest())!).Brokers);
             Assert.Equal(address, $"{told.Host}:{told.Port}");
         }
     }
-
-    private ValueTask StopAsync() => Interlocked.Exchange(ref _node, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     private static TcpListener Occupy(int port)
     {

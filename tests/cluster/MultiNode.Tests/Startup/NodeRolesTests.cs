@@ -117,7 +117,7 @@ public sealed class NodeRolesTests
     }
 
     [Fact]
-    public async Task A_node_that_is_told_an_address_which_is_taken_ends_before_it_joins()
+    public async Task A_node_that_is_told_an_address_which_is_taken_or_not_its_own_ends_before_it_joins()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -126,6 +126,10 @@ public sealed class NodeRolesTests
         {
             var error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, more: [option, taken.LocalEndpoint.ToString()!]));
             Assert.Matches($"^Cannot listen on {taken.LocalEndpoint} for the .*{option}", error.Message);
+
+            // No machine has this address (RFC 5737).
+            error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, more: [option, "192.0.2.1:0"]));
+            Assert.Matches($"^Cannot listen on 192.0.2.1:0 for the .*{option}", error.Message);
         }
     }
 

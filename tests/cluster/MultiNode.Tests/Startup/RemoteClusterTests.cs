@@ -12,6 +12,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Startup;
 
 /// <summary>The settings, the identity and the logins of a node without the broker role.</summary>
+/// <remarks>The start of such a node is what is tested, so it does not go through <see cref="InProcessCluster"/>, whose nodes are brokers.</remarks>
 public sealed class RemoteClusterTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-no-broker-");

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Time.Testing;
 using Milena.Host;
 using Milena.Host.Configuration;
 using Milena.Host.Membership;
-using Milena.Node;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -17,12 +16,12 @@ public sealed class StartupErrorTests
     [Fact]
     public async Task Nodes_that_are_told_to_meet_different_others_found_nothing()
     {
-        await using var cluster = new InProcessCluster(1, 2, 3) { Modules = NodeModules.All };
+        await using var cluster = new InProcessCluster(1, 2, 3);
         string[] two = [$"127.0.0.1:{cluster.ClusterPortOf(1)}", $"127.0.0.1:{cluster.ClusterPortOf(2)}"];
-        var misled = Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, join: string.Join(',', two)));
-        var other = Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(2));
+        var misled = cluster.StartAsync(1, join: string.Join(',', two));
+        var other = cluster.StartAsync(2);
         // Whoever hears of the other first ends; the one that is left goes on waiting.
-        var refused = await await Task.WhenAny(misled, other).InTime();
+        var refused = await Assert.ThrowsAsync<StartupException>(async () => await await Task.WhenAny(misled, other));
         Assert.Contains("Write the same list at every node", refused.Message);
         Assert.Contains(string.Join(',', two.Order(StringComparer.Ordinal)), refused.Message);
     }
@@ -30,13 +29,20 @@ public sealed class StartupErrorTests
     [Fact]
     public async Task A_node_of_another_cluster_ends_and_the_others_go_on()
     {
-        await using var another = new InProcessCluster(3) { Modules = NodeModules.All };
-        var strange = (await another.StartAsync(3)).ClusterId;
-        await another.StopAsync(3);
-        await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
+        await using var cluster = new InProcessCluster(1, 2);
+        var strange = (await cluster.StartAsync(3, join: "")).ClusterId;
+        await cluster.StopAsync(3);
+
+        // It leads alone before any node in --join responds.
+        var alone = await cluster.StartAsync(3);
+        Assert.False(alone.Ended.IsCompleted);
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
+        Assert.True((await alone.Ended.InTime()).IsMisconfigured);
+        await cluster.StopAsync(3);
+
+        // Now they are there when it starts.
         var (exitCode, error) = await Task.Run(() => NodeProcess.RunToFailure(
-            "start", "--node-id", "3", "--data", another.FolderOf(3), "--listen", "127.0.0.1:0", "--cluster-listen",
+            "start", "--node-id", "3", "--data", cluster.FolderOf(3), "--listen", "127.0.0.1:0", "--cluster-listen",
             $"127.0.0.1:{cluster.ClusterPortOf(3)}", "--join", cluster.Join));
         Assert.Contains(
             $"milena: This node's data belongs to the cluster {strange}, and the nodes in --join to another one, {cluster[1].ClusterId}", error);
@@ -47,7 +53,7 @@ public sealed class StartupErrorTests
     [Fact]
     public async Task A_node_whose_advertised_name_has_no_address_does_not_start()
     {
-        await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
+        await using var cluster = new InProcessCluster(1, 2);
         var first = cluster.StartAsync(1);
         var refused = await Assert.ThrowsAsync<StartupException>(
             () => cluster.StartAsync(2, more: ["--set", "advertised.listeners=PLAINTEXT://nobody.invalid:9092"]));
@@ -69,16 +75,13 @@ public sealed class StartupErrorTests
         await Assert.ThrowsAsync<StartupException>(() => AdvertisedAddress.CheckAsync([(listener, port)], "INTERNAL", logs, TimeProvider.System));
     }
 
+    /// <remarks>The registry stands for all services here: <see cref="NodeRolesTests"/> has each of them, without a process.</remarks>
     [Theory]
     [InlineData("--listen")]
     [InlineData("--cluster-listen")]
     [InlineData("--quorum-listen")]
     [InlineData("--metrics-listen")]
     [InlineData("--registry-listen")]
-    [InlineData("--rest-listen")]
-    [InlineData("--connect-listen")]
-    [InlineData("--sql-listen")]
-    [InlineData("--console-listen")]
     public void A_port_that_is_taken_is_told_in_one_line(string option)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -92,10 +95,6 @@ public sealed class StartupErrorTests
     [InlineData("--cluster-listen")]
     [InlineData("--metrics-listen")]
     [InlineData("--registry-listen")]
-    [InlineData("--rest-listen")]
-    [InlineData("--connect-listen")]
-    [InlineData("--sql-listen")]
-    [InlineData("--console-listen")]
     public void An_address_that_is_not_this_machines_is_told_in_one_line(string option) => AssertOneLine(option, "192.0.2.1:0");
 
     [Theory]

@@ -33,8 +33,8 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
     /// <summary>Cancelled when a role has failed.</summary>
     protected CancellationToken Aborted { get; private set; }
 
-    /// <summary>After this silence a node is unreachable. Long, so that a busy machine moves no leader; a killed node is fenced sooner.</summary>
-    protected virtual TimeSpan SessionTimeout => TimeSpan.FromSeconds(30);
+    /// <summary>Further settings of all nodes.</summary>
+    protected virtual string[] Settings => [];
 
     protected async Task RunSpecAsync(Func<Task> spec)
     {
@@ -43,8 +43,8 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
         await using var cluster = new InProcessCluster([.. Founders.Select(role => role.NodeId!.Value)]);
         string[] settings =
         [
-            $"broker.session.timeout.ms={SessionTimeout.TotalMilliseconds}", "min.insync.replicas=2", "offsets.topic.num.partitions=1",
-            "group.initial.rebalance.delay.ms=0", "auto.leader.rebalance.enable=false",
+            "min.insync.replicas=2", "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0", "auto.leader.rebalance.enable=false",
+            .. Settings,
         ];
         foreach (var role in _roles.Where(role => role.NodeId is not null))
         {
