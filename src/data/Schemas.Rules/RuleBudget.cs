@@ -9,10 +9,10 @@ internal static class RuleBudget
     /// <summary>
     /// The budget in units. An evaluation step, an item or 8 characters cost one unit, which allows a few seconds and a few hundred MB.
     /// </summary>
-    private const long Most = 20_000_000;
+    public const long MaxUnits = 20_000_000;
 
     /// <summary>The time limit for regular expressions, whose work cannot be counted in units.</summary>
-    private const long MostMilliseconds = 10_000;
+    private const long MaxMilliseconds = 10_000;
 
     [ThreadStatic]
     private static long _spent;
@@ -27,7 +27,7 @@ internal static class RuleBudget
     public static void Spend(long amount = 1)
     {
         _spent += amount;
-        if (_spent > Most)
+        if (_spent > MaxUnits)
         {
             throw new FormatException("The rule takes too long, or makes too much data.");
         }
@@ -73,7 +73,7 @@ internal static class RuleBudget
     /// <exception cref="FormatException">The rule has run for too long.</exception>
     public static void CheckTime()
     {
-        if (Environment.TickCount64 - _since > MostMilliseconds)
+        if (Environment.TickCount64 - _since > MaxMilliseconds)
         {
             throw new FormatException("The patterns of the rule take too long.");
         }

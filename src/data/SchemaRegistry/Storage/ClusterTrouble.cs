@@ -9,7 +9,7 @@ internal static class ClusterTrouble
     private static readonly TimeSpan LookAfter = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a cluster may leave a simple question unanswered.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>One failed check is not enough: a cluster is silent for a second or two while leaders change.</summary>
     private const int Looks = 2;
@@ -17,20 +17,20 @@ internal static class ClusterTrouble
     /// <summary>Cancels slow work early if the state of the cluster explains the delay.</summary>
     /// <exception cref="TimeoutException">The message is that explanation.</exception>
     public static async Task<T> EndEarlyAsync<T>(
-        MilenaClient client, string topic, Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
+        MilenaClient client, RegistryOptions options, Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var working = work(ending.Token);
         string? trouble = null;
         for (var found = 0; found < Looks && !cancellation.IsCancellationRequested; found = trouble is null ? 0 : found + 1)
         {
-            await ((Task)working).WaitAsync(LookAfter, ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)working).WaitAsync(LookAfter, options.Time, ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (working.IsCompleted)
             {
                 return await working;
             }
 
-            trouble = await FindAsync(client, topic, ending.Token);
+            trouble = await FindAsync(client, options.Topic, options.Time, ending.Token);
         }
 
         await ending.CancelAsync();
@@ -45,15 +45,16 @@ internal static class ClusterTrouble
     }
 
     /// <returns>A sentence; null where nothing is wrong.</returns>
-    private static async Task<string?> FindAsync(MilenaClient client, string topic, CancellationToken cancellation)
+    private static async Task<string?> FindAsync(MilenaClient client, string topic, TimeProvider time, CancellationToken cancellation)
     {
         var hasLeader = true;
         var answers = await Task.WhenAll(
-            AnswersAsync(ending => client.Admin.DescribeClusterAsync(cancellation: ending), cancellation),
-            AnswersAsync(ending => client.Admin.DescribeQuorumAsync(ending), cancellation),
+            AnswersAsync(ending => client.Admin.DescribeClusterAsync(cancellation: ending), time, cancellation),
+            AnswersAsync(ending => client.Admin.DescribeQuorumAsync(ending), time, cancellation),
             AnswersAsync(
                 async ending =>
                     hasLeader = (await client.Admin.DescribeTopicAsync(topic, cancellation: ending)).Partitions.All(one => one.Leader is not null),
+                time,
                 cancellation));
         return answers switch
         {
@@ -64,10 +65,9 @@ internal static class ClusterTrouble
     }
 
     /// <summary>Whether the cluster responds in time. An error counts as a response.</summary>
-    private static async Task<bool> AnswersAsync(Func<CancellationToken, Task> ask, CancellationToken cancellation)
+    private static async Task<bool> AnswersAsync(Func<CancellationToken, Task> ask, TimeProvider time, CancellationToken cancellation)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        ending.CancelAfter(Patience);
+        using var ending = new Deadline(RequestTimeout, time, cancellation);
         try
         {
             await ask(ending.Token);

@@ -9,10 +9,10 @@ internal sealed class Opening
 
     /// <summary>Waits for the first attempt to read the topic. Later calls get the result of the latest attempt at once.</summary>
     /// <exception cref="TimeoutException">No attempt has ended in time.</exception>
-    public async ValueTask WaitAsync(TimeSpan patience, CancellationToken cancellation)
+    public async ValueTask WaitAsync(RegistryOptions options, CancellationToken cancellation)
     {
         var result = _result.Task;
-        if (!result.IsCompleted && await Task.WhenAny(result, Task.Delay(patience, cancellation)) != result)
+        if (!result.IsCompleted && await Task.WhenAny(result, Task.Delay(options.WriteTimeout, options.Time, cancellation)) != result)
         {
             cancellation.ThrowIfCancellationRequested();
             throw new TimeoutException("The schema registry has not read its topic yet.");

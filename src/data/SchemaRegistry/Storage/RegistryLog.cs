@@ -17,7 +17,7 @@ internal readonly record struct WriteDecision<T>(T Answer, IReadOnlyList<KeyValu
 internal sealed partial class RegistryLog : IAsyncDisposable
 {
     /// <summary>How long a read waits to learn whether other registries have written.</summary>
-    private static readonly TimeSpan ReadPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>How often the registry checks its topic when there are no requests.</summary>
     private static readonly TimeSpan WatchEvery = TimeSpan.FromSeconds(10);
@@ -73,7 +73,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     /// <summary>Waits until the registry is open.</summary>
     public async Task<MilenaClient> GetClientAsync(CancellationToken cancellation)
     {
-        await _opening.WaitAsync(_options.WriteTimeout, cancellation);
+        await _opening.WaitAsync(_options, cancellation);
         return _client!;
     }
 
@@ -87,7 +87,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     /// <exception cref="TimeoutException">The cluster does not answer, and has not done so since the start.</exception>
     public async ValueTask<RegistryState> ReadAsync(CancellationToken cancellation, bool neverFromMemory = false)
     {
-        await _opening.WaitAsync(_options.WriteTimeout, cancellation);
+        await _opening.WaitAsync(_options, cancellation);
         if (!neverFromMemory && _isSilent)
         {
             return State;
@@ -125,9 +125,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     /// <exception cref="TimeoutException">The cluster did not answer in time. The message says whether the change may still take place.</exception>
     public async Task<T> WriteAsync<T>(Func<RegistryState, WriteDecision<T>> decide, CancellationToken cancellation, bool needsWrittenState = false)
     {
-        await _opening.WaitAsync(_options.WriteTimeout, cancellation);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
-        patience.CancelAfter(_options.WriteTimeout);
+        await _opening.WaitAsync(_options, cancellation);
+        using var deadline = new Deadline(_options.WriteTimeout, _options.Time, cancellation, _stopping.Token);
         T answer = default!;
         var change = new PendingChange(state =>
         {
@@ -140,7 +139,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         try
         {
             _changes.Writer.TryWrite(change);
-            await change.Done.WaitAsync(patience.Token);
+            await change.Done.WaitAsync(deadline.Token);
             return answer;
         }
         catch (Exception e)
@@ -170,9 +169,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
 
     private async Task<RegistryState> LookAsync()
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        patience.CancelAfter(ReadPatience);
-        return await CatchUpAsync(patience.Token);
+        using var deadline = new Deadline(ReadTimeout, _options.Time, _stopping.Token);
+        return await CatchUpAsync(deadline.Token);
     }
 
     /// <summary>Writes the changes in rounds. Those that arrive during a round share the next one.</summary>
@@ -184,11 +182,10 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             await Task.Yield();
             _stopping.Token.ThrowIfCancellationRequested();
             _group.Take(_changes.Reader);
-            using var patience = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-            patience.CancelAfter(_options.WriteTimeout);
+            using var deadline = new Deadline(_options.WriteTimeout, _options.Time, _stopping.Token);
             try
             {
-                races = await ClusterTrouble.EndEarlyAsync(_client!, _options.Topic, WriteGroupAsync, patience.Token) ? 0 : races + 1;
+                races = await ClusterTrouble.EndEarlyAsync(_client!, _options, WriteGroupAsync, deadline.Token) ? 0 : races + 1;
             }
             catch (Exception e)
             {
@@ -345,7 +342,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             var isWell = await TryCatchUpAsync(_createsTopic, retry);
             _createsTopic &= !isWell;
             retry = isWell ? FirstRetryPause : retry * 2 < MaxRetryPause ? retry * 2 : MaxRetryPause;
-            var pause = Task.Delay(isWell ? WatchEvery : retry, _stopping.Token);
+            var pause = isWell ? Task.Delay(WatchEvery, _options.Time, _stopping.Token) : Task.Delay(retry, _stopping.Token);
             await Task.WhenAny(pause, _woken.Task, isWell && _source.Reader is { } reader ? reader.Ended : pause);
             _stopping.Token.ThrowIfCancellationRequested();
         }
@@ -353,14 +350,13 @@ internal sealed partial class RegistryLog : IAsyncDisposable
 
     private async Task<bool> TryCatchUpAsync(bool createTopic, TimeSpan pause)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         // Use a short timeout while the cluster is silent: this request may hang on a dead connection when new ones would succeed.
-        patience.CancelAfter(_isSilent ? ReadPatience : _options.WriteTimeout);
+        using var deadline = new Deadline(_isSilent ? ReadTimeout : _options.WriteTimeout, _options.Time, _stopping.Token);
         try
         {
             var state = await ClusterTrouble.EndEarlyAsync(
                 _client!,
-                _options.Topic,
+                _options,
                 async ending =>
                 {
                     if (createTopic && await SchemasTopic.FindAsync(_client!, _options.Topic, ending) is null)
@@ -370,7 +366,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
 
                     return await CatchUpAsync(ending);
                 },
-                patience.Token);
+                deadline.Token);
             if (_isSilent)
             {
                 _isSilent = false;

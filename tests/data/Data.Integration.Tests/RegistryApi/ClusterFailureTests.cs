@@ -1,7 +1,6 @@
 using Milena.Client;
 using Milena.SchemaRegistry;
-using Milena.SchemaRegistry.Storage;
-using Milena.Schemas;
+using Milena.Support;
 using Milena.Testing;
 using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 
@@ -29,30 +28,10 @@ public sealed class ClusterFailureTests(MilenaFixture milena) : IClassFixture<Mi
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3 });
         await broker.KillAsync(2);
         await broker.KillAsync(3);
-        await using var registry = await StartAsync(broker);
-        Assert.Contains("controller", (await registry.GetAsync("/subjects")).AssertError(50002), StringComparison.Ordinal);
-    }
+        await using var registry = await StartAsync(broker, options: new RegistryOptions());
 
-    [Fact]
-    public async Task A_change_that_was_sent_and_not_acknowledged_may_still_take_place()
-    {
-        await using var broker = await MilenaTestBroker.StartAsync();
-        await using var client = broker.CreateClient(new ClientOptions { AllowTopicCreation = false });
-        await using var registry = new LocalRegistry(new RegistryOptions { WriteTimeout = TimeSpan.FromSeconds(15) });
-        registry.Open(client);
-        await registry.RegisterAsync("users", new SchemaDefinition(SchemaFormat.Avro, "\"int\""));
-        var sent = await Assert.ThrowsAsync<TimeoutException>(
-            () => registry.Log.WriteAsync(state => ChangeAfterTheEndOf(broker, state), CancellationToken.None));
-        Assert.Contains("may still take place", sent.Message, StringComparison.Ordinal);
-        var unsent = await Assert.ThrowsAsync<RegistryException>(
-            async () => await registry.RegisterAsync("others", new SchemaDefinition(SchemaFormat.Avro, "\"long\"")));
-        Assert.Contains("Nothing was changed", unsent.Message, StringComparison.Ordinal);
-    }
-
-    /// <summary>The registry has asked for the end of the topic, and is about to write.</summary>
-    private static WriteDecision<bool> ChangeAfterTheEndOf(MilenaTestBroker broker, RegistryState state)
-    {
-        broker.KillAsync().GetAwaiter().GetResult();
-        return new WriteDecision<bool>(true, [KeyValuePair.Create(RecordKey.UsedIds, state.ValueOf(RecordKey.UsedIds))]);
+        // On a busy machine, a check may find the last broker silent too. The next one corrects the reason.
+        await Wait.UntilAsync(
+            async () => (await registry.GetAsync("/subjects")).AssertError(50002), reason => reason.Contains("controller", StringComparison.Ordinal));
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Client;
 using Milena.Protocol;
 using Milena.SchemaRegistry;
@@ -19,7 +20,7 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
 
     private readonly ConcurrentQueue<ApiKey> _asked = new();
     private readonly ConcurrentDictionary<ApiKey, (TaskCompletionSource Reached, TaskCompletionSource Released)> _held = new();
-    private readonly RegistryOptions _options = new() { Topic = $"_schemas-{Guid.NewGuid():N}", WriteTimeout = Wait.Timeout };
+    private readonly RegistryOptions _options = WithoutTimeouts with { Topic = $"_schemas-{Guid.NewGuid():N}" };
     private MilenaClient _client = null!;
     private LocalRegistry _registry = null!;
 
@@ -117,6 +118,21 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
         await LoseNextRoundAsync(before, registering, () => other.PutAsync("/config/known", new JsonObject { ["compatibility"] = "FULL" }));
         Assert.Equal(40901, (await Assert.ThrowsAsync<RegistryException>(() => registering)).ErrorCode);
         Assert.Equal([1], await deleting);
+    }
+
+    [Theory]
+    [InlineData(ApiKey.ListOffsets, "Nothing was changed")]
+    [InlineData(ApiKey.Produce, "may still take place")]
+    public async Task A_change_that_times_out_says_whether_it_was_sent(ApiKey unanswered, string expected)
+    {
+        var reached = Hold(unanswered);
+        var registering = RegisterAsync("users", "\"long\"");
+        await reached;
+
+        ((FakeTimeProvider)_options.Time).Advance(_options.WriteTimeout);
+
+        var error = await Assert.ThrowsAsync<RegistryException>(() => registering.InTime());
+        Assert.Contains(expected, error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -66,8 +66,8 @@ public sealed class LocalRegistryTests(MilenaFixture milena) : IClassFixture<Mil
     {
         var topic = $"_schemas-{Guid.NewGuid():N}";
         await using var client = milena.Broker.CreateClient();
-        await using var first = new LocalRegistry(new RegistryOptions { Topic = topic });
-        await using var second = new LocalRegistry(new RegistryOptions { Topic = topic });
+        await using var first = new LocalRegistry(WithoutTimeouts with { Topic = topic });
+        await using var second = new LocalRegistry(WithoutTimeouts with { Topic = topic });
         var early = first.GetVersionAsync("users").AsTask();
         first.Open(client);
         second.Open(client);

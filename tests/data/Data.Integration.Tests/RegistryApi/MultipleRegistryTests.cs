@@ -54,11 +54,14 @@ public sealed class MultipleRegistryTests(MilenaFixture milena) : IClassFixture<
     public async Task A_registry_goes_on_when_its_broker_has_restarted()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
-        await using var registry = await StartAsync(broker);
+        var clock = new OutageClock();
+        await using var registry = await StartAsync(broker, options: WithoutTimeouts with { Time = clock });
         await registry.RegisterAsync("users", Record("User", "id:int"));
         await broker.KillAsync();
+        clock.IsOutage = true;
         Assert.Equal(200, (await registry.GetAsync("/schemas/ids/1")).Status);
         Assert.Equal([1], (await registry.GetAsync("/subjects/users/versions")).Numbers);
+        clock.IsOutage = false;
         await broker.RestartAsync();
         Assert.Equal(2, await registry.RegisterAsync("others", Record("Other", "id:int")));
     }

@@ -1,8 +1,11 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Client;
 using Milena.Faults.Nodes;
+using Milena.Protocol;
 using Milena.SchemaRegistry;
 using Milena.Schemas;
 using Milena.Support;
+using Milena.Support.Nodes;
 
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
@@ -12,19 +15,24 @@ public sealed class RegistryFullDiskTests
     private const int MaxTries = 1000;
     private const int FieldsOfLarge = 2000;
 
-    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(15);
+    private readonly FakeTimeProvider _time = new();
+
+    /// <summary>Produce requests for the present schema; negative while the disk has space.</summary>
+    private int _attempts = int.MinValue;
 
     [SkippableFact]
     public async Task A_schema_that_finds_no_room_is_refused_and_all_others_stay()
     {
         Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
         using var disk = new SmallDisk(megabytes: 40);
-        using var node = new NodeProcess();
-        var directories = $"{node.Data},{Path.Combine(disk.Folder, "data")}";
-        node.Start("--data", directories);
+        await using var cluster = new InProcessCluster(1);
+        var address = $"127.0.0.1:{FreePorts.One()}";
+        string[] settings =
+            ["--data", $"{cluster.FolderOf(1)},{Path.Combine(disk.Folder, "data")}", "--listen", address, "--set", "milena.disk.reserve.bytes=0"];
+        await cluster.StartAsync(1, more: settings);
         var registered = new List<RegisteredSchema>();
         string topic;
-        await using (var client = MilenaClient.Connect(node.Address))
+        await using (var client = MilenaClient.Connect(new WatchedCarrier { Asking = (key, _) => TimeOutAtRetry(key) }, address))
         {
             await using var registry = await OpenOnDiskAsync(client, disk);
             topic = registry.Topic;
@@ -32,6 +40,7 @@ public sealed class RegistryFullDiskTests
             RegistryException? refusal = null;
             while (refusal is null && registered.Count < MaxTries)
             {
+                Volatile.Write(ref _attempts, 0);
                 try
                 {
                     registered.Add(await registry.Schemas.RegisterAsync($"subject-{registered.Count}", Large(registered.Count)));
@@ -45,13 +54,15 @@ public sealed class RegistryFullDiskTests
             Assert.InRange(refusal!.ErrorCode, 50001, 50002);
             Assert.NotEmpty(registered);
             Assert.Equal(registered[^1].Schema, (await registry.Schemas.GetAsync(registered[^1].Id)).Schema);
-        }
 
-        node.Kill();
-        disk.Free();
-        node.Start("--data", directories);
-        await using var later = MilenaClient.Connect(node.Address);
-        await using var again = new LocalRegistry(new RegistryOptions { Topic = topic });
+            // The registry ends when its producer has sent the last record.
+            await cluster[1].KillAsync();
+            await cluster.StopAsync(1);
+            disk.Free();
+            await cluster.StartAsync(1, more: settings);
+        }
+        await using var later = MilenaClient.Connect(address);
+        await using var again = new LocalRegistry(RegistryInTest.WithoutTimeouts with { Topic = topic });
         again.Open(later);
         foreach (var schema in registered)
         {
@@ -62,13 +73,22 @@ public sealed class RegistryFullDiskTests
         Assert.InRange((await again.RegisterAsync("after", Large(MaxTries))).Id, registered[^1].Id + 1, registered[^1].Id + 2);
     }
 
+    /// <summary>The producer would send the record again until the write times out.</summary>
+    private void TimeOutAtRetry(ApiKey key)
+    {
+        if (key == ApiKey.Produce && Interlocked.Increment(ref _attempts) == 2)
+        {
+            _time.Advance(Wait.Timeout);
+        }
+    }
+
     /// <summary>The node chooses the directory of each topic.</summary>
-    private static async Task<OnDisk> OpenOnDiskAsync(MilenaClient client, SmallDisk disk)
+    private async Task<OnDisk> OpenOnDiskAsync(MilenaClient client, SmallDisk disk)
     {
         for (var number = 1; ; number++)
         {
             var topic = $"_schemas-{number}";
-            var registry = new LocalRegistry(new RegistryOptions { Topic = topic, WriteTimeout = WriteTimeout });
+            var registry = new LocalRegistry(new RegistryOptions { Topic = topic, Time = _time, WriteTimeout = Wait.Timeout });
             registry.Open(client);
             await registry.RegisterAsync("first", new SchemaDefinition(SchemaFormat.Avro, "\"int\""));
             if (Directory.Exists(Path.Combine(disk.Folder, "data", $"{topic}-0")))

@@ -2,9 +2,11 @@ using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Client;
 using Milena.SchemaRegistry;
 using Milena.Schemas;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RegistryApi;
@@ -20,10 +22,13 @@ internal sealed class RegistryInTest : IAsyncDisposable
     private RegistryInTest(MilenaClient client, RegistryServer server, string topic)
     {
         (_client, _server, Topic) = (client, server, topic);
-        Http = new HttpClient { BaseAddress = server.Address };
+        Http = new HttpClient { BaseAddress = server.Address, Timeout = Wait.Timeout };
         // Ask as an old Java client does, whose answers are short enough to be compared as text.
         Http.DefaultRequestHeaders.UserAgent.ParseAdd("Java/1.8.0_202");
     }
+
+    /// <summary>By the real clock, a read that takes a busy machine two seconds is served from memory, and misses what others have written.</summary>
+    public static RegistryOptions WithoutTimeouts => new() { Time = new FakeTimeProvider(), WriteTimeout = Wait.Timeout };
 
     public HttpClient Http { get; }
 
@@ -36,12 +41,14 @@ internal sealed class RegistryInTest : IAsyncDisposable
     public string Url => _server.Address.ToString().TrimEnd('/');
 
     /// <param name="topic">Null for one of its own.</param>
-    public static async Task<RegistryInTest> StartAsync(MilenaTestBroker broker, string? topic = null, RegistryOptions? options = null, ILoggerFactory? logs = null)
+    public static async Task<RegistryInTest> StartAsync(
+        MilenaTestBroker broker, string? topic = null, RegistryOptions? options = null, ILoggerFactory? logs = null)
     {
         topic ??= $"_schemas-{Guid.NewGuid():N}";
         // As a node does: a topic that is asked for does not come to be.
         var client = broker.CreateClient(new ClientOptions { AllowTopicCreation = false });
-        return new RegistryInTest(client, await RegistryServer.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), client, (options ?? new RegistryOptions()) with { Topic = topic }, logs), topic);
+        options = (options ?? WithoutTimeouts) with { Topic = topic };
+        return new RegistryInTest(client, await RegistryServer.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), client, options, logs), topic);
     }
 
     public Task<Answer> GetAsync(string path) => SendAsync(HttpMethod.Get, path);

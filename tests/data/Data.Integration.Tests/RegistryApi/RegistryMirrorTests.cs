@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using Milena.SchemaRegistry;
 using Milena.SchemaRegistry.Mirroring;
 using Milena.Testing;
 using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
@@ -153,7 +152,7 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     public async Task InitializeAsync()
     {
         _source = await StartAsync(milena.Broker);
-        _own = await StartAsync(milena.Broker, options: new RegistryOptions { Mirrors = () => _mirrors });
+        _own = await StartAsync(milena.Broker, options: WithoutTimeouts with { Mirrors = () => _mirrors });
     }
 
     public async Task DisposeAsync()

@@ -7,20 +7,24 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 [Trait("Set", "Full")]
 public sealed class UnresponsiveClusterTests
 {
+    private readonly OutageClock _clock = new();
+
     /// <summary>Consumers take 404 for final, and skip the record or stop. Any other registry may have given the id.</summary>
     [Fact]
     public async Task An_unknown_id_is_not_denied_without_asking_the_cluster()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
         await using var first = await StartAsync(broker);
-        await using var second = await StartAsync(broker, first.Topic);
+        await using var second = await StartAsync(broker, first.Topic, WithoutTimeouts with { Time = _clock });
         await first.RegisterAsync("users", Record("User", "id:int"));
         Assert.Equal([1], (await second.GetAsync("/subjects/users/versions")).Numbers);
         await broker.KillAsync();
+        _clock.IsOutage = true;
 
         // From here on the second registry serves reads from memory for some seconds.
         Assert.Equal([1], (await second.GetAsync("/subjects/users/versions")).Numbers);
         (await second.GetAsync("/schemas/ids/2")).AssertError(50002);
+        _clock.IsOutage = false;
         await broker.RestartAsync();
         Assert.Equal(2, await first.RegisterAsync("others", Record("Other", "id:int")));
         Assert.Equal(200, (await second.GetAsync("/schemas/ids/2")).Status);
@@ -29,21 +33,19 @@ public sealed class UnresponsiveClusterTests
     [Fact]
     public async Task Lists_are_new_again_as_soon_as_the_cluster_answers()
     {
-        var again = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var logs = new KeptLogs
-        {
-            Heard = message => _ = message.Contains("reads the topic", StringComparison.Ordinal) && again.TrySetResult()
-        };
+        using var logs = new KeptLogs();
         await using var broker = await MilenaTestBroker.StartAsync();
         await using var first = await StartAsync(broker);
-        await using var second = await StartAsync(broker, first.Topic, logs: logs);
+        await using var second = await StartAsync(broker, first.Topic, WithoutTimeouts with { Time = _clock }, logs);
         await first.RegisterAsync("users", Record("User", "id:int"));
         Assert.Equal(["users"], (await second.GetAsync("/subjects")).Texts);
         await broker.KillAsync();
+        _clock.IsOutage = true;
         Assert.Equal(["users"], (await second.GetAsync("/subjects")).Texts);
+        _clock.IsOutage = false;
         await broker.RestartAsync();
         await first.RegisterAsync("others", Record("Other", "id:int"));
-        await again.Task.InTime();
+        await logs.WhenLoggedAsync($"reads the topic {first.Topic} again");
         Assert.Equal(["others", "users"], (await second.GetAsync("/subjects")).Texts);
     }
 }

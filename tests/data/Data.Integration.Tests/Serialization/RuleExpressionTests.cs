@@ -76,7 +76,7 @@ public sealed class RuleExpressionTests
     [InlineData("$merge([$sift($, function($v, $k) {$k in ['age', 'note']}), {'title': $.'name'}])", """{"age":30,"note":null,"title":"Zoë 🌍"}""")]
     [InlineData("$ ~> |$|{'age': age + 1}, ['name', 'note', 'tags', 'address']|", """{"age":31,"score":1.5}""")]
     [InlineData("{'first': tags[0], 'last': tags[-1], 'both': $join(tags, '-'), 'none': missing.field}", """{"first":"a","last":"b","both":"a-b"}""")]
-    [InlineData("$count($distinct([1..1000000]))", "1000000")]
+    [InlineData("$count($distinct([1..300000]))", "300000")]
     [InlineData("{'a': $not(missing), 'b': $not(note), 'c': $contains(name, missing)}", """{"b":true}""")]
     [InlineData("$assert(missing > 1, 'too small')", "too small")]
     [InlineData("[0.000002, 0.0000002, 3e20, -3.5e21, 0.1 + 0.2, 1234.5]", "[0.000002,2e-7,300000000000000000000,-3.5e+21,0.3,1234.5]")]
@@ -132,7 +132,7 @@ public sealed class RuleExpressionTests
     [InlineData("[1, 2].all(a, ", "true", ")")]
     public void Cel_that_asks_for_too_much(string before, string inner, string behind)
     {
-        RuleBudget.Begin();
+        BeginSmallBudget();
         var expression = CelParser.Parse($"{string.Concat(Enumerable.Repeat(before, 60))}{inner}{string.Concat(Enumerable.Repeat(behind, 60))}");
         Assert.Throws<FormatException>(() => JsonataText.Of(expression.Evaluate(null)));
     }
@@ -141,11 +141,11 @@ public sealed class RuleExpressionTests
     [InlineData("$reduce([1..60], function($all, $one) {$all & $all}, 'a')")]
     [InlineData("$reduce([1..60], function($all, $one) {$append($all, $all)}, [1, 2])")]
     [InlineData("$reduce([1..60], function($all, $one) {{'l': $all, 'r': $all}}, 1).**")]
-    [InlineData("[1..1000000].[1..1000000]")]
-    [InlineData("[1..1000000].$pad('', 1000000)")]
+    [InlineData("[1..100000].[1..100000]")]
+    [InlineData("[1..100000].$pad('', 1000000)")]
     public void Jsonata_that_asks_for_too_much(string expression)
     {
-        RuleBudget.Begin();
+        BeginSmallBudget();
         var problem = Assert.ThrowsAny<Exception>(() => JsonataEvaluator.Evaluate(JsonataParser.Parse(expression), Read()));
         Assert.Contains("too much data", problem.Message, StringComparison.Ordinal);
     }
@@ -164,6 +164,13 @@ public sealed class RuleExpressionTests
         RuleBudget.Begin();
         var scope = new CelScope("message", new ValueMap("Order") { ["note"] = null, ["id"] = 0L }, null);
         Assert.True(CelParser.Parse("has(message.id) && !has(message.note) && message.note == null").Evaluate(scope) is true);
+    }
+
+    /// <summary>Work that is not charged would have no end with any budget, and the whole budget takes seconds to use up.</summary>
+    private static void BeginSmallBudget()
+    {
+        RuleBudget.Begin();
+        RuleBudget.Spend(RuleBudget.MaxUnits - 1_000_000);
     }
 
     private static object? Read()

@@ -83,7 +83,8 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         Assert.Equal(["0", "1"], (await rest.ReadAsync(instance, 2, query: "?max_bytes=2")).Values());
         var other = await rest.SubscribeAsync(group, RestV2.NewName("other"));
         milena.Broker.Clock.Advance(TimeSpan.FromSeconds(6));
-        await Wait.UntilAsync(
+        await Wait.WhenAsync(
+            milena.Broker.NextChangeAsync,
             async () => (await milena.Broker.Client.Admin.DescribeGroupAsync(group)) is { Members.Count: 2, State: "Stable" },
             expected: "both instances are in the group");
         Assert.Equal(["2", "3"], (await rest.ReadAsync(instance, 2)).Values());
@@ -101,7 +102,8 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         await rest.ReadAsync(instance, 1);
         // The session of a silent member would last for 45 s.
         milena.Broker.Clock.Advance(options.InstanceTimeout);
-        await Wait.UntilAsync(
+        await Wait.WhenAsync(
+            milena.Broker.NextChangeAsync,
             async () => (await milena.Broker.Client.Admin.DescribeGroupAsync(group)).Members.Count == 0, expected: "the instance has left its group");
         (await rest.GetAsync($"{instance}/records")).AssertError(40403);
         // Its client never came back for more, and may have failed with the record in its hands.

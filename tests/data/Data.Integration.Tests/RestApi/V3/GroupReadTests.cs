@@ -20,7 +20,8 @@ public sealed class GroupReadTests
         using var hangingUp = new CancellationTokenSource();
         await cluster.Rest.Client.SendAsync(topic, "k", "0");
         var reading = cluster.Rest.Http.GetAsync(url, hangingUp.Token);
-        await Wait.UntilAsync(
+        await Wait.WhenAsync(
+            broker.NextChangeAsync,
             async () => (await admin.DescribeGroupsAsync([group])).Values.GetValueOrDefault(group) is { State: "Stable", Members.Count: 1 },
             expected: "the request is a member of the group");
         for (var i = 1; i < count - 1; i++)
@@ -41,7 +42,7 @@ public sealed class GroupReadTests
 
         await hangingUp.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);
-        await Wait.UntilAsync(async () => (await admin.DescribeGroupAsync(group)).Members.Count == 0, expected: "the member has left");
+        await Wait.WhenAsync(broker.NextChangeAsync, async () => (await admin.DescribeGroupAsync(group)).Members.Count == 0);
         await cluster.Rest.Client.SendAsync(topic, "k", $"{count - 1}");
         var records = JsonNode.Parse(
             await cluster.Rest.Http.GetStringAsync(new Uri($"{url}".Replace($"limit={count}", "limit=1", StringComparison.Ordinal))))!.AsArray();

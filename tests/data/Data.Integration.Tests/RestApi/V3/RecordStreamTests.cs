@@ -148,10 +148,8 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
             id = events.LastId;
         }
 
-        for (var members = 1; members > 0;)
-        {
-            members = (await cluster.Rest.Client.Admin.DescribeGroupAsync($"g-{topic}")).Members.Count;
-        }
+        await Wait.WhenAsync(
+            milena.Broker.NextChangeAsync, async () => (await cluster.Rest.Client.Admin.DescribeGroupAsync($"g-{topic}")).Members.Count == 0);
 
         // What was not committed yet, the group reads again; a client that comes back does not.
         await SendAsync(cluster, topic, 1, "c");
@@ -235,7 +233,8 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
         Assert.Single((await reading).Expect(200).AsArray());
 
         Task WaitForAsync(string state) =>
-            Wait.UntilAsync(
+            Wait.WhenAsync(
+                broker.NextChangeAsync,
                 async () => (await cluster.Rest.Client.Admin.ListGroupsAsync()).Any(group => group.State == state),
                 expected: $"the group is {state}");
     }

@@ -1,0 +1,18 @@
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+/// <summary>A clock for a registry whose broker a test kills: timeouts that begin during the outage end at once, and others never.</summary>
+internal sealed class OutageClock : TimeProvider
+{
+    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(10);
+
+    private volatile bool _isOutage;
+
+    public bool IsOutage
+    {
+        get => _isOutage;
+        set => _isOutage = value;
+    }
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        base.CreateTimer(callback, state, _isOutage ? Moment : Timeout.InfiniteTimeSpan, period);
+}
