@@ -48,8 +48,11 @@ public sealed class DashboardMetricsTests
         Assert.Equal(ErrorCode.None, cluster.Produce(1, "throttled"));
         await UntilAsync("the producer is throttled", () => Sum("Produce", "throttle") > 0);
 
-        await UntilAsync("the parts add up to the total", () => Math.Abs(Sum("Metadata", "total") - Parts.Sum(part => Sum("Metadata", part))) < 0.01);
-        Assert.All(["requestqueue", "local", "responsesend"], part => Assert.True(Sum("Metadata", part) > 0));
+        cluster.Describe(1, "boards");
+        await UntilAsync(
+            "the parts of a request are measured, and add up to the total",
+            () => new[] { "requestqueue", "local", "responsesend" }.All(part => Sum("Metadata", part) > 0)
+                && Math.Abs(Sum("Metadata", "total") - Parts.Sum(part => Sum("Metadata", part))) < 0.01);
 
         Assert.InRange(page["kafka_network_socketserver_networkprocessoravgidle_percent"], 0, 0.9999);
         Assert.InRange(page["kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent"], 0, 0.9999);

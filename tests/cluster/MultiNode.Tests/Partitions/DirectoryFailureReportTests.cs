@@ -72,7 +72,8 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.PatientT
         _time.Advance(pause);
 
         Assert.Equal(
-            $"The disk under {Path.GetFullPath(Paths[0])} failed, and the controller could not be told so within 300000 ms (log.dir.failure.timeout.ms): until it knows, "
+            $"The disk under {Path.GetFullPath(Paths[0])} failed, and the controller could not be told so within 300000 ms "
+            + "(log.dir.failure.timeout.ms): until it knows, "
             + "no other node leads its partitions. Fix the disk, or the connection to the controller, and start the node again.",
             await _failed.Task.InTime());
     }
