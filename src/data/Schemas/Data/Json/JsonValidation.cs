@@ -13,6 +13,9 @@ internal sealed class JsonValidation(long length)
     /// <summary>The steps that a backtracking pattern is charged for each microsecond that it runs.</summary>
     private const int StepsInMicrosecond = 10;
 
+    /// <summary>A match that takes longer is timed a second time.</summary>
+    private const int SlowMatchMicroseconds = 1000;
+
     /// <summary>
     /// Limits the checks of a value against a rule. Nested alternatives multiply, so a schema of a few lines can require 2^100 checks.
     /// </summary>
@@ -382,7 +385,7 @@ internal sealed class JsonValidation(long length)
         (count >= minimum || Fail($"there are {count} {things} instead of at least {minimum} ({minimumRule})"))
         && (count <= maximum || Fail($"there are {count} {things} instead of at most {maximum} ({maximumRule})"));
 
-    private void Spend(int steps)
+    private void Spend(long steps)
     {
         _steps += steps;
         if (_steps > _maxSteps)
@@ -406,10 +409,22 @@ internal sealed class JsonValidation(long length)
             return pattern.IsMatch(text);
         }
 
+        var (isMatch, microseconds) = TimeMatch(pattern, text);
+        if (microseconds > SlowMatchMicroseconds)
+        {
+            // The thread may have been paused, which must not reject a valid document. A slow pattern is slow again.
+            microseconds = Math.Min(microseconds, TimeMatch(pattern, text).Microseconds);
+        }
+
+        Spend(microseconds * StepsInMicrosecond);
+        return isMatch;
+    }
+
+    private static (bool IsMatch, long Microseconds) TimeMatch(JsonPattern pattern, string text)
+    {
         var start = Stopwatch.GetTimestamp();
         var isMatch = pattern.IsMatch(text);
-        Spend((int)Stopwatch.GetElapsedTime(start).TotalMicroseconds * StepsInMicrosecond);
-        return isMatch;
+        return (isMatch, (long)Stopwatch.GetElapsedTime(start).TotalMicroseconds);
     }
 
     private bool Fail([InterpolatedStringHandlerArgument("")] ref ProblemText problem)
