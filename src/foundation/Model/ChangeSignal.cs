@@ -13,5 +13,13 @@ internal sealed class ChangeSignal
         return (Interlocked.CompareExchange(ref _next, created, null) ?? created).Task;
     }
 
-    public void Notify() => Interlocked.Exchange(ref _next, null)?.SetResult();
+    public void Notify()
+    {
+        // The barrier puts the owner's change before this read. Without a waiter nothing is written, so busy cores do not compete for the field.
+        Interlocked.MemoryBarrier();
+        if (Volatile.Read(ref _next) is not null)
+        {
+            Interlocked.Exchange(ref _next, null)?.SetResult();
+        }
+    }
 }

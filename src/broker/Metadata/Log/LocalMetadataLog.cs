@@ -194,7 +194,6 @@ public sealed class LocalMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>Passes the records to the listener in their original batches.</summary>
     /// <summary>Waits for appends, and takes all of them.</summary>
     /// <returns>None when the log has ended.</returns>
     private Appended[] TakeAppended()
@@ -212,6 +211,7 @@ public sealed class LocalMetadataLog : IMetadataLog
         }
     }
 
+    /// <summary>Passes the records to the listener in their original batches.</summary>
     private void Replay(IMetadataLogListener listener, long from)
     {
         var decided = new List<IMessage>();
