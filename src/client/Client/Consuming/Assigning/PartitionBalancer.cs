@@ -65,6 +65,14 @@ internal sealed class PartitionBalancer
         var cohorts = new OrderedDictionary<(string Topics, int Rack), Cohort>();
         foreach (var (index, member) in members.Index())
         {
+            // Most groups have one subscription, and comparing it is much cheaper than building its key.
+            if (index > 0 && members[index - 1].Rack == member.Rack && members[index - 1].Topics.SequenceEqual(member.Topics))
+            {
+                _cohortOf[index] = _cohortOf[index - 1];
+                _cohortOf[index].Members.Add(index);
+                continue;
+            }
+
             var topics = member.Topics.Where(topicNumbers.ContainsKey).Distinct().ToList();
             var key = (Topics: string.Join(',', topics.Select(topic => topicNumbers[topic]).Order()), Rack: racks.IndexOf(member.Rack ?? ""));
             if (!cohorts.TryGetValue(key, out var cohort))
@@ -89,8 +97,7 @@ internal sealed class PartitionBalancer
         [
             .. from topic in unitsOf
                group topic by string.Join(',', subscribersOf[topic.Key].Select(cohort => cohort.Number)) into topics
-               from unit in topics.SelectMany(topic => topic)
-               group unit by (topics.Key, string.Join(',', RemoteReadsOf(unit))) into pool
+               from pool in topics.SelectMany(topic => topic).GroupBy(unit => racks.Count == 0 ? "" : string.Join(',', RemoteReadsOf(unit)))
                select new Pool([.. pool], [.. subscribersOf[_units[pool.First()].Topic]], RemoteReadsOf(pool.First())),
         ];
 
