@@ -46,6 +46,11 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// <inheritdoc cref="ConsumerCore.Hindrance"/>
     internal string? Hindrance => _core.Hindrance;
 
+    /// <summary>
+    /// Completes when the assignment or the membership has changed, a rebalance has run its callbacks, or a response has told positions and lag.
+    /// </summary>
+    internal Task NextChange() => _core.Fetcher.Changed.Next();
+
     /// <summary>Replaces the subscription with these topics, from the next read on. A topic that does not exist yet is read once it exists.</summary>
     /// <exception cref="InvalidOperationException">Partitions were assigned by hand.</exception>
     public void Subscribe(IReadOnlyCollection<string> topics, RebalanceCallbacks? callbacks = null) =>

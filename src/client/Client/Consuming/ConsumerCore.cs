@@ -366,6 +366,12 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         Tell();
     }
 
+    private void MemberChanged()
+    {
+        Wake();
+        Fetcher.Changed.Notify();
+    }
+
     private async Task RunStepAsync()
     {
         if (_subscription != _followed)
@@ -396,8 +402,8 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         await subscription.FindAsync(_closing.Token).ConfigureAwait(false);
         _followed = subscription;
         _member ??= _coordinator is null ? null
-            : _options.GroupProtocol == GroupProtocol.Consumer ? new ConsumerGroupMember(_cluster, _coordinator, _options, Pulse, Wake)
-            : new GroupMember(_cluster, _coordinator, _options, Pulse, Wake);
+            : _options.GroupProtocol == GroupProtocol.Consumer ? new ConsumerGroupMember(_cluster, _coordinator, _options, Pulse, MemberChanged)
+            : new GroupMember(_cluster, _coordinator, _options, Pulse, MemberChanged);
     }
 
     /// <summary>Without a group, this consumer reads every partition there is.</summary>
@@ -473,6 +479,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
             await shared().ConfigureAwait(false);
         }
 
+        Fetcher.Changed.Notify();
         await revoking.ConfigureAwait(false);
     }
 

@@ -52,6 +52,9 @@ internal sealed partial class Fetcher : IAsyncDisposable
     /// <summary>An error that is not retried automatically. Its partitions are not fetched until it has been thrown to the application.</summary>
     private sealed record Failure(IReadOnlyList<PartitionPosition> Positions, Exception Error);
 
+    /// <summary>Notified when partitions are added or dropped, and when a response may have changed their positions or their lag.</summary>
+    public ChangeSignal Changed { get; } = new();
+
     public IReadOnlyCollection<PartitionPosition> Positions => Volatile.Read(ref _positions).Values;
 
     public PartitionPosition? Find(TopicPartition partition) => Volatile.Read(ref _positions).GetValueOrDefault(partition);
@@ -295,6 +298,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
             }
         }
 
+        Changed.Notify();
         Fetch();
     }
 
@@ -424,6 +428,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
             _underWay.Remove((broker, isExtra));
         }
 
+        Changed.Notify();
         _news();
         Fetch();
     }
