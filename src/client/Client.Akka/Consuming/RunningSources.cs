@@ -10,13 +10,18 @@ namespace Milena.Client.Akka;
 /// </summary>
 internal sealed class RunningSources : IExtension
 {
-    // Shorter than the 5 s that a shutdown phase may take by default.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    /// <summary>The part of the shutdown phase, 5 s by default, in which streams may finish. The rest is for leaving the groups.</summary>
+    private const double DrainShare = 0.6;
 
     private readonly HashSet<IConsumerControl> _running = [];
+    private readonly TimeSpan _drainTimeout;
 
-    private RunningSources(ExtendedActorSystem system) =>
-        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseServiceStop, "milena-sources", StopAllAsync);
+    private RunningSources(ExtendedActorSystem system)
+    {
+        var shutdown = CoordinatedShutdown.Get(system);
+        _drainTimeout = shutdown.Timeout(CoordinatedShutdown.PhaseServiceStop) * DrainShare;
+        shutdown.AddTask(CoordinatedShutdown.PhaseServiceStop, "milena-sources", StopAllAsync);
+    }
 
     public static RunningSources Of(IMaterializer materializer) => ((ActorMaterializer)materializer).System.WithExtension<RunningSources, Provider>();
 
@@ -45,7 +50,7 @@ internal sealed class RunningSources : IExtension
         await Task.WhenAll(running.Select(async source =>
         {
             await source.StopAsync().ConfigureAwait(false);
-            await Task.WhenAny(source.IsShutdown, Task.Delay(Patience)).ConfigureAwait(false);
+            await Task.WhenAny(source.IsShutdown, Task.Delay(_drainTimeout)).ConfigureAwait(false);
             await source.ShutdownAsync().ConfigureAwait(false);
         })).ConfigureAwait(false);
         return Done.Instance;
