@@ -48,6 +48,9 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
 
     public DroppedRecords Dropped { get; } = new(options.Logs.CreateLogger("Milena.Streams"), options.OnDropped);
 
+    /// <summary>See <see cref="StreamsApplication.NextChange"/>.</summary>
+    public ChangeSignal Changed { get; } = new();
+
     public Retries Retries { get; } = options.Retries ?? new();
 
     /// <summary>The parts that run as tasks: all except the global ones.</summary>

@@ -52,7 +52,8 @@ internal sealed class GlobalTables(ApplicationSetup setup)
                 complete.TrySetResult();
             }
 
-            foreach (var record in left.Count > 0 ? await consumer.NextBatchAsync(Patience, stopping) : await consumer.NextBatchAsync(stopping))
+            var records = left.Count > 0 ? await consumer.NextBatchAsync(Patience, stopping) : await consumer.NextBatchAsync(stopping);
+            foreach (var record in records)
             {
                 if (!_task.Partitions.Contains(record.TopicPartition))
                 {
@@ -64,6 +65,11 @@ internal sealed class GlobalTables(ApplicationSetup setup)
 
             while (_task.Process())
             {
+            }
+
+            if (records.Count > 0)
+            {
+                setup.Changed.Notify();
             }
         }
     }

@@ -68,6 +68,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
                 await PlanAsync(stopping);
             }
 
+            var (progress, ready) = (Progress, _ready);
             await _turn.WaitAsync(stopping);
             try
             {
@@ -76,6 +77,11 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             finally
             {
                 _turn.Release();
+            }
+
+            if (!progress.SequenceEqual(Progress) || !ready.SequenceEqual(_ready))
+            {
+                setup.Changed.Notify();
             }
 
             if (_hasFewTasks && _ready.Count == _tasks.Count && _ready.Except(_told).Any())
@@ -194,6 +200,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             _turn.Release();
         }
 
+        setup.Changed.Notify();
         HasPlanned(setup.Logger, setup.ApplicationId, string.Join(", ", planned));
     }
 

@@ -96,6 +96,7 @@ internal sealed partial class StreamThread(
         finally
         {
             HasJoined = false;
+            changed();
             await reading.CancelAsync();
             await ((Task?)_next ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             try
@@ -247,6 +248,7 @@ internal sealed partial class StreamThread(
     {
         await _commits.CommitAsync(_tasks.Values);
         Committed.Add();
+        setup.Changed.Notify();
     }
 
     private void Bring(IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records)
@@ -334,6 +336,10 @@ internal sealed partial class StreamThread(
 
             _ = setup.IsPaused || running.AwaitsCalls ? running.Task.RetryCalls() : running.Task.Punctuate();
             await _commits.MakeRoomAsync(running);
+            if (count > 0)
+            {
+                setup.Changed.Notify();
+            }
 
             if (running.Paused.Count > 0)
             {
@@ -412,9 +418,8 @@ internal sealed partial class StreamThread(
         finally
         {
             _turn.Release();
+            changed();
         }
-
-        changed();
     }
 
     private RunningTask Begin(ThreadTask task)
@@ -543,9 +548,8 @@ internal sealed partial class StreamThread(
         finally
         {
             _turn.Release();
+            changed();
         }
-
-        changed();
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Reason}")]

@@ -17,13 +17,15 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     private readonly StateRestorer _restorer;
     private readonly GlobalTables _global;
     private readonly Lock _lock = new();
+
+    /// <summary>For the state and the number of threads. It is separate, so that processing does not wake those who wait for these.</summary>
+    private readonly ChangeSignal _stateChanged = new();
     private readonly Task _running;
     private volatile IReadOnlyList<StreamThread> _threads = [];
     private volatile int _wantedThreads;
     private volatile Exception? _obstacle;
     private int _failedThreads;
     private StandbyTasks? _standbys;
-    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Exception? _failure;
     private bool _hasEnded;
 
@@ -36,6 +38,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         _topics = new InternalTopics(_setup);
         _restorer = new StateRestorer(_setup);
         _global = new GlobalTables(_setup);
+        _ = _stopping.Token.Register(Changed);
         _running = Task.Run(() => RunAsync(begins ?? Task.CompletedTask));
     }
 
@@ -100,7 +103,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     /// <summary>Waits until the application processes records.</summary>
     /// <exception cref="StreamsException">It has ended before.</exception>
-    public Task WhenRunningAsync(CancellationToken cancellation = default) => UntilAsync(() => State == StreamsState.Running, cancellation);
+    public Task WhenRunningAsync(CancellationToken cancellation = default) => WhenAsync(() => State == StreamsState.Running, cancellation);
 
     /// <summary>Adds or removes threads of this instance. A removed thread commits, and the group gives its tasks to other threads.</summary>
     /// <remarks>
@@ -117,7 +120,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 1);
         _wantedThreads = count;
         Changed();
-        return UntilAsync(() => _threads.Count == _wantedThreads, cancellation);
+        return WhenAsync(() => _threads.Count == _wantedThreads, cancellation);
     }
 
     /// <summary>Stops processing records and running scheduled actions in this instance, until <see cref="Resume"/>.</summary>
@@ -147,6 +150,12 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             _topics.Dispose();
         }
     }
+
+    /// <summary>
+    /// Completes when the state, the tasks or the standby copies have changed, a thread has processed records or committed, a global table has
+    /// been updated, or a loop has failed.
+    /// </summary>
+    internal Task NextChange() => _setup.Changed.Next();
 
     internal bool IsMember(string id) => _threads.Any(thread => thread.MemberId == id);
 
@@ -228,11 +237,11 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             ?? []).Where(copy => copy.Stores.ContainsKey(name) && !_threads.Any(thread => thread.Tasks.Any(task => task.Task.Id == copy.Id)));
 
     /// <exception cref="StreamsException">The application has ended before.</exception>
-    private async Task UntilAsync(Func<bool> isReached, CancellationToken cancellation)
+    private async Task WhenAsync(Func<bool> isReached, CancellationToken cancellation)
     {
         while (true)
         {
-            var changed = NextChange();
+            var changed = _stateChanged.Next();
             if (State is StreamsState.Failed or StreamsState.Stopped or StreamsState.Stopping)
             {
                 throw new StreamsException($"The application {ApplicationId} has ended{(Failure is null ? "." : $": {Failure.Message}")}", Failure);
@@ -243,9 +252,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                 return;
             }
 
-            // Also poll, because joining the group does not always signal a change.
-            await Task.WhenAny(changed, Task.Delay(TimeSpan.FromMilliseconds(50), cancellation));
-            cancellation.ThrowIfCancellationRequested();
+            await changed.WaitAsync(cancellation);
         }
     }
 
@@ -303,7 +310,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         {
             while (!_stopping.IsCancellationRequested)
             {
-                var (changed, wanted) = (NextChange(), _wantedThreads);
+                var (changed, wanted) = (_stateChanged.Next(), _wantedThreads);
                 if (runs.Count < wanted)
                 {
                     // Publish the threads together and before they run, so that no query takes a part of the state for all of it.
@@ -313,6 +320,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                         var removing = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
                         runs.Push((KeepRunningAsync(_threads[runs.Count], removing.Token), removing));
                     }
+
+                    Changed();
                 }
                 else if (runs.Count > wanted)
                 {
@@ -324,6 +333,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                     }
 
                     _threads = [.. _threads.SkipLast(1)];
+                    Changed();
                 }
                 else
                 {
@@ -391,17 +401,15 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         Func<Task> run, Func<Exception, bool> mayTryAgain, Action<ILogger, Exception, string, TimeSpan> tell, CancellationToken? ending = null)
     {
         var stopping = ending ?? _stopping.Token;
-        var loop = SupervisedLoop.GoesOn((error, pause) => tell(_setup.Logger, _obstacle = error, ApplicationId, pause))
-            .Unless(error => !mayTryAgain(error), Fail).Pausing(FirstPause, LongestPause, _setup.Options.Time);
+        var loop = SupervisedLoop.GoesOn(Report).Unless(error => !mayTryAgain(error), Fail).Pausing(FirstPause, LongestPause, _setup.Options.Time);
         // The outer loop is needed because the user's failure handler may throw too.
         return SupervisedLoop.Ends(Fail).Start(() => loop.RunAsync(run, stopping), stopping);
-    }
 
-    private Task NextChange()
-    {
-        lock (_lock)
+        void Report(Exception error, TimeSpan pause)
         {
-            return _changed.Task;
+            _obstacle = error;
+            _setup.Changed.Notify();
+            tell(_setup.Logger, error, ApplicationId, pause);
         }
     }
 
@@ -410,9 +418,10 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         lock (_lock)
         {
             _obstacle = State == StreamsState.Running ? null : _obstacle;
-            _changed.TrySetResult();
-            _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         }
+
+        _stateChanged.Notify();
+        _setup.Changed.Notify();
     }
 
     [LoggerMessage(Level = LogLevel.Error, Message = "The application {Application} has failed and ends")]
