@@ -31,19 +31,24 @@ internal static class ClusterSetup
             .All(partition => partition.Leader < 0 || !partition.Replicas.Contains(node.Id) || partition.Isr.Contains(node.Id)),
         cancellation);
 
-    /// <summary>Completes when the metadata that a node knows is as wanted.</summary>
-    private static Task WaitAsync(TestNode node, Predicate<MetadataImage> condition, CancellationToken cancellation)
+    /// <summary>Completes when the metadata that a node knows is as wanted. The node may restart by itself meanwhile.</summary>
+    private static async Task WaitAsync(TestNode node, Predicate<MetadataImage> condition, CancellationToken cancellation)
     {
-        var met = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var running = node.Running ?? throw new InvalidOperationException($"Node {node.Id} has ended by itself.");
-        running.Metadata.ObserveAll(change =>
+        while (true)
         {
-            if (!met.Task.IsCompleted && condition(change.Image))
+            var change = node.NextChange();
+            if (node.EndReason is { } reason)
             {
-                met.TrySetResult();
+                throw new InvalidOperationException($"Node {node.Id} has ended by itself: {reason}");
             }
-        });
-        return met.Task.WaitAsync(cancellation);
+
+            if (node.Running is { } running && condition(running.Metadata.Current))
+            {
+                return;
+            }
+
+            await change.WaitAsync(cancellation).ConfigureAwait(false);
+        }
     }
 
     /// <exception cref="ArgumentException">One of them cannot be created.</exception>

@@ -58,7 +58,7 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// <summary>The clock that drives record retention and group timeouts.</summary>
     public TestClock Clock { get; } = new();
 
-    /// <summary>Starts a broker and waits until it takes clients, all nodes know each other, and the topics are there.</summary>
+    /// <summary>Starts a broker and waits until it takes clients and all nodes know each other and the topics.</summary>
     /// <param name="options">Null for one node without topics.</param>
     /// <param name="cancellation">Ends the start, and what it has begun.</param>
     /// <exception cref="ArgumentException">A setting is unknown or its value does not fit, or a topic cannot be created.</exception>
@@ -74,6 +74,7 @@ public sealed class MilenaTestBroker : IAsyncDisposable
                 await Task.WhenAll(broker._nodes.Select(node => Task.Run(() => node.StartAsync(cancellation), cancellation))).ConfigureAwait(false);
                 await ClusterSetup.WaitForAllAsync(broker._nodes, cancellation).ConfigureAwait(false);
                 await ClusterSetup.CreateTopicsAsync(broker._nodes, options.Topics, cancellation).ConfigureAwait(false);
+                await broker.WaitForMetadataAsync(cancellation).ConfigureAwait(false);
                 return broker;
             }
             catch (Exception e)
@@ -111,8 +112,14 @@ public sealed class MilenaTestBroker : IAsyncDisposable
         var newest = _nodes.Max(node => node.Running?.Metadata.Current.Offset) ?? -1;
         foreach (var node in _nodes)
         {
-            while (node.NextChange() is var change && node.Running?.Metadata.WhenAppliedAsync(newest) is { IsCompleted: false } applied)
+            while (true)
             {
+                var change = node.NextChange();
+                if (node.Running?.Metadata.WhenAppliedAsync(newest) is not { IsCompleted: false } applied)
+                {
+                    break;
+                }
+
                 await Task.WhenAny(change, applied).WaitAsync(cancellation).ConfigureAwait(false);
             }
         }
@@ -184,8 +191,8 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// <summary>The node's actor system, for tests that check that it terminates.</summary>
     internal object? SystemOf(int node) => NodeOf(node).Running?.System;
 
-    /// <summary>What a node knows of its cluster. A Kafka client would not say which node it has asked.</summary>
-    internal MetadataImage MetadataOf(int node) => NodeOf(node).Running!.Metadata.Current;
+    /// <summary>What a node knows of its cluster; null while it does not run. A Kafka client would not say which node it has asked.</summary>
+    internal MetadataImage? MetadataOf(int node) => NodeOf(node).Running?.Metadata.Current;
 
     private static string UrlOf(int port, string option) => port > 0
         ? $"http://127.0.0.1:{port}"

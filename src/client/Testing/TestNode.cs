@@ -22,7 +22,9 @@ internal sealed class TestNode(
     private readonly ILoggerFactory _logs = options.Log is { } write ? new TestLogs(write, options.LogLevel, id) : NullLoggerFactory.Instance;
     private readonly string _linkName = Guid.NewGuid().ToString("N");
     private readonly ChangeSignal _startedOrEnded = new();
+    private readonly ReservedPorts _ports = new();
     private volatile MilenaNode? _node;
+    private volatile string? _endReason;
 
     public int Id { get; } = id;
 
@@ -41,6 +43,9 @@ internal sealed class TestNode(
     /// <summary>Null while it does not run.</summary>
     public MilenaNode? Running => _node;
 
+    /// <summary>Why it has ended by itself and does not restart; null if it has not.</summary>
+    public string? EndReason => _endReason;
+
     /// <summary>Null while it takes no clients.</summary>
     public InProcessListener? InProcess => _node is { Bound.Count: > 0 } node ? node.InProcess : null;
 
@@ -53,6 +58,7 @@ internal sealed class TestNode(
             throw new InvalidOperationException($"Node {Id} runs.");
         }
 
+        _endReason = null;
         await StartAnewAsync(cancellation).ConfigureAwait(false);
     });
 
@@ -70,7 +76,11 @@ internal sealed class TestNode(
     }
 
     /// <summary>Call it when the node will not start again.</summary>
-    public void Dispose() => AkkaLink.Forget(_linkName);
+    public void Dispose()
+    {
+        AkkaLink.Forget(_linkName);
+        _ports.Dispose();
+    }
 
     private Task EndAsync(Func<MilenaNode, Task> end) => ChangeAsync(async () =>
     {
@@ -116,6 +126,7 @@ internal sealed class TestNode(
             if (_node == node)
             {
                 _node = null;
+                _endReason = end.StartAgain ? null : end.Reason;
                 await node.DisposeAsync().ConfigureAwait(false);
                 if (end.StartAgain)
                 {
@@ -143,9 +154,10 @@ internal sealed class TestNode(
     {
         List<string> arguments =
         [
-            "start", "--node-id", Id.ToString(CultureInfo.InvariantCulture), "--data", folder, "--listen", $"127.0.0.1:{Port}", "--cluster-listen",
+            "start", "--node-id", Id.ToString(CultureInfo.InvariantCulture), "--data", folder, "--listen", AddressOf(Port), "--cluster-listen",
             $"127.0.0.1:{clusterPort}",
-            "--registry-listen", AddressOf(options.SchemaRegistry, RegistryPort), "--rest-listen", AddressOf(options.Rest, RestPort),
+            "--registry-listen", options.SchemaRegistry ? AddressOf(RegistryPort) : ServiceAddress.None,
+            "--rest-listen", options.Rest ? AddressOf(RestPort) : ServiceAddress.None,
             "--connect-listen", ServiceAddress.None, "--sql-listen", ServiceAddress.None, "--console-listen", ServiceAddress.None,
         ];
         List<string> settings = [.. Defaults, .. options.Settings.Select(setting => $"{setting.Key}={setting.Value}")];
@@ -164,5 +176,5 @@ internal sealed class TestNode(
     }
 
     /// <param name="port">0 for any that is free.</param>
-    private static string AddressOf(bool isWanted, int port) => isWanted ? $"127.0.0.1:{port}" : ServiceAddress.None;
+    private string AddressOf(int port) => $"127.0.0.1:{(port > 0 ? port : _ports.Reserve())}";
 }
