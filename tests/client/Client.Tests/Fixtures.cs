@@ -1,43 +1,74 @@
+using System.Runtime.CompilerServices;
 using Milena.Compatibility.Tests.Differential;
 using Milena.Support;
+using Milena.Testing;
 
 namespace Milena.Client.Tests;
 
-/// <summary>A node in a process of its own: for one class, or for all classes of <see cref="Collection"/>.</summary>
-public sealed class NodeFixture : IDisposable
+/// <summary>A broker of Milena or of Apache Kafka, for tests that both must pass.</summary>
+public interface IServer
+{
+    /// <summary>0 where there is none.</summary>
+    int Port { get; }
+
+    /// <summary>Waits for a condition on metadata, groups or committed offsets. Milena signals their changes, and Kafka is polled.</summary>
+    Task WhenAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null);
+}
+
+/// <summary>A node in this process: for one class, or for all classes of <see cref="Collection"/>.</summary>
+public sealed class NodeFixture() : MilenaFixture(new TestBrokerOptions { Settings = Settings }), IServer
 {
     public const string Collection = "Clients of Milena";
 
     /// <summary>Groups form and rebalance without pauses. Sessions keep their length, unless a member asks for a shorter one.</summary>
-    internal static readonly string[] Settings =
-    [
-        "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=4", "group.min.session.timeout.ms=100",
-        "group.consumer.min.heartbeat.interval.ms=100", "group.consumer.heartbeat.interval.ms=100",
-        "group.share.min.heartbeat.interval.ms=100", "group.share.heartbeat.interval.ms=100",
-    ];
+    internal static readonly Dictionary<string, string> Settings = new()
+    {
+        ["group.initial.rebalance.delay.ms"] = "0",
+        ["group.min.session.timeout.ms"] = "100",
+        ["group.consumer.min.heartbeat.interval.ms"] = "100",
+        ["group.consumer.heartbeat.interval.ms"] = "100",
+        ["group.share.min.heartbeat.interval.ms"] = "100",
+        ["group.share.heartbeat.interval.ms"] = "100",
+        ["offsets.topic.num.partitions"] = "4",
+        ["transaction.state.log.num.partitions"] = "4",
+        ["share.coordinator.state.topic.num.partitions"] = "4",
+    };
 
-    public NodeProcess Node { get; } = new NodeProcess().Start([.. Settings.SelectMany(setting => new[] { "--set", setting })]);
+    public int Port => Broker.TestNodes[0].Port;
 
-    public int Port => Node.Port;
+    public string Address => Broker.BootstrapServers;
 
-    public string Address => Node.Address;
+    public Task WhenAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Wait.WhenAsync(Broker.NextChangeAsync, condition, expected: expected);
+}
 
-    public void Dispose() => Node.Dispose();
+/// <summary>For clusters in which no node is to fail. With the default timeouts, a short stall moves leaders and shrinks ISRs.</summary>
+internal static class StableCluster
+{
+    public static Dictionary<string, string> Settings { get; } = new()
+    {
+        ["broker.session.timeout.ms"] = "120000",
+        ["replica.lag.time.max.ms"] = "120000",
+    };
+
+    public static IEnumerable<string> Arguments => Settings.SelectMany(setting => new[] { "--set", $"{setting.Key}={setting.Value}" });
 }
 
 /// <summary>Apache Kafka for the tests that a node passes too; none without the jars.</summary>
 /// <remarks>The classes of <see cref="Collection"/> share it, so the names of their topics and groups must differ.</remarks>
-public sealed class KafkaFixture : IDisposable
+public sealed class KafkaFixture : IServer, IDisposable
 {
     public const string Collection = "Clients of Apache Kafka";
 
     private readonly KafkaProcess? _kafka = KafkaProcess.Libraries is null ? null : new KafkaProcess(
     [
-        .. NodeFixture.Settings, "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
-        "transaction.state.log.num.partitions=4",
+        .. NodeFixture.Settings.Select(setting => $"{setting.Key}={setting.Value}"),
+        "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
     ]);
 
     public int Port => _kafka?.Port ?? 0;
+
+    public Task WhenAsync(Func<Task<bool>> condition, string? expected) => Wait.UntilAsync(condition, expected: expected);
 
     public void Dispose() => _kafka?.Dispose();
 }

@@ -12,17 +12,21 @@ public sealed class UnreachableClusterTests
     public async Task The_log_tells_once_why_calls_wait(string reason)
     {
         var logs = new KeptLogs();
-        var options = new ClientOptions { Logs = logs, CallTimeout = TimeSpan.Zero };
-        await using var client = MilenaClient.Connect(reason == "no answer yet" ? new Silence() : new NoWay(), "away:9092", options);
+        var options = new ClientOptions { Logs = logs, CallTimeout = Wait.Timeout, RetryBackoffMax = TimeSpan.FromMilliseconds(100) };
+        var refusing = new NoWay();
+        await using var client = MilenaClient.Connect(reason == "no answer yet" ? new Silence() : refusing, "away:9092", options);
         var start = options.Time.GetTimestamp();
-        var callsAfter = 0;
-        await Wait.UntilAsync(() =>
+        _ = client.Producer.CountPartitionsAsync("orders");
+        await logs.Messages.WhenCountAsync(1);
+        // A second, less what a timer may be early by.
+        Assert.InRange(options.Time.GetElapsedTime(start), TimeSpan.FromMilliseconds(900), TimeSpan.MaxValue);
+
+        _ = client.Producer.CountPartitionsAsync("bills");
+        if (reason == "the cable is out")
         {
-            _ = client.Producer.CountPartitionsAsync("orders");
-            callsAfter += Math.Min(1, logs.Messages.Count);
-            return callsAfter > 3;
-        });
-        Assert.InRange(options.Time.GetElapsedTime(start), TimeSpan.FromSeconds(1), TimeSpan.MaxValue);
+            await refusing.Attempts.WhenCountAsync(refusing.Attempts.Count + 3);
+        }
+
         Assert.Equal($"No broker answers at away:9092: {reason}. The client goes on trying", Assert.Single(logs.Messages));
     }
 
@@ -71,10 +75,15 @@ public sealed class UnreachableClusterTests
 
     private sealed class NoWay : ICarrier
     {
+        public Recorded<string> Attempts { get; } = [];
+
         public bool AnswersInOrder => true;
 
-        public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
-            Task.FromException<IBrokerConnection>(new IOException("the cable is out"));
+        public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+        {
+            Attempts.Add(host);
+            return Task.FromException<IBrokerConnection>(new IOException("the cable is out"));
+        }
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }

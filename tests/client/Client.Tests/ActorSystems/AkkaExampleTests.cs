@@ -80,7 +80,7 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
         await reader.NextAsync(Deadline);
         await reader.NextAsync(Deadline);
         await stream.DrainAndShutdownAsync();
-        Assert.Equal([3L], await CommittedAsync("charging"));
+        Assert.Equal(3, await WhenCommittedAsync("charging", atLeast: 3));
     }
 
     [Fact]
@@ -168,7 +168,7 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
             .GroupedWithin(500, TimeSpan.FromMilliseconds(100))
             .SelectAsync(1, async messages =>
             {
-                await actor.Ask<Done>(messages.Select(message => message.Record).ToList(), TimeSpan.FromSeconds(10));
+                await actor.Ask<Done>(messages.Select(message => message.Record).ToList(), TimeSpan.FromMinutes(1));
                 return CommittableOffsetBatch.Of(messages.Select(message => message.CommittableOffset));
             })
             .ToMaterialized(Committer.Sink(), DrainingControl.Create)

@@ -1,10 +1,12 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Akka;
 using Akka.Actor;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using Milena.Client.Akka;
 using Milena.Model;
+using Milena.Support;
 using Directive = Akka.Streams.Supervision.Directive;
 
 namespace Milena.Client.Tests.ActorSystems;
@@ -67,19 +69,19 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         await FillAsync("parts", 4, 100);
         var (first, second) = (new Share(), new Share());
         var drainFirst = RunEachPartition("sharers", "parts", first);
-        await first.UntilAsync(() => first.Sources == 4).WaitAsync(Deadline);
+        await first.WhenAsync(() => first.Sources == 4);
         var drainSecond = RunEachPartition("sharers", "parts", second);
-        await second.UntilAsync(() => second.Sources == 2).WaitAsync(Deadline);
-        await first.UntilAsync(() => first.Sources == 2).WaitAsync(Deadline);
+        await second.WhenAsync(() => second.Sources == 2);
+        await first.WhenAsync(() => first.Sources == 2);
         for (var partition = 0; partition < 4; partition++) await SendAsync("parts", partition, 100, 1);
-        await first.UntilAsync(() => first.Values.Count(value => value == 100) == 2).WaitAsync(Deadline);
-        await second.UntilAsync(() => second.Values.Count(value => value == 100) == 2).WaitAsync(Deadline);
+        await first.WhenAsync(() => first.Values.Count(value => value == 100) == 2);
+        await second.WhenAsync(() => second.Values.Count(value => value == 100) == 2);
         await drainFirst.DrainAndShutdownAsync().WaitAsync(Deadline);
-        await second.UntilAsync(() => second.Sources == 4).WaitAsync(Deadline);
+        await second.WhenAsync(() => second.Sources == 4);
         await drainSecond.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal([101L, 101, 101, 101], await CommittedAsync("sharers"));
-        await first.UntilAsync(() => first.Sources == 0).WaitAsync(Deadline);
-        await second.UntilAsync(() => second.Sources == 0).WaitAsync(Deadline);
+        await first.WhenAsync(() => first.Sources == 0);
+        await second.WhenAsync(() => second.Sources == 0);
     }
 
     [Fact]
@@ -168,7 +170,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     public async Task An_actor_system_that_ends_takes_its_sources_out_of_their_groups()
     {
         await FillAsync("end", 1, 5);
-        var system = ActorSystem.Create("ending");
+        var system = ActorSystem.Create("ending", SlowShutdown);
         var all = new TaskCompletionSource();
         _ = MilenaConsumer.CommittableSource(Reading("enders"), Subscriptions.Topics("end"))
             .Select(message =>
@@ -201,7 +203,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             var share = new Share();
             shares.Add(share);
             running.Enqueue(round % 2 == 0 ? RunAllPartitions("travellers", "traffic", share) : RunEachPartition("travellers", "traffic", share));
-            await share.UntilAsync(() => share.Values.Count > 500).WaitAsync(Deadline);
+            await share.WhenAsync(() => share.Values.Count > 500);
             if (round % 3 > 0) await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Deadline);
         }
 
@@ -211,7 +213,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         running.Enqueue(RunAllPartitions("travellers", "traffic", last));
         while (running.Count > 1) await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Deadline);
         var before = shares.Sum(share => share.Values.Count);
-        await last.UntilAsync(() => before + last.Values.Count >= count).WaitAsync(Deadline);
+        await last.WhenAsync(() => before + last.Values.Count >= count);
         await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, count), shares.Append(last).SelectMany(share => share.Values).Order());
         Assert.Equal(count, (await CommittedAsync("travellers")).Sum());
@@ -256,7 +258,8 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     /// <summary>What one of several streams has of a topic.</summary>
     private sealed class Share
     {
-        private readonly List<(Func<bool> Condition, TaskCompletionSource Met)> _awaited = [];
+        private readonly Lock _lock = new();
+        private readonly TestSignal _changed = new();
 
         public int Sources { get; set; }
 
@@ -264,18 +267,22 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
 
         public void Change(Action change)
         {
-            lock (_awaited)
+            lock (_lock)
             {
                 change();
-                _awaited.Where(one => one.Condition()).ToList().ForEach(one => one.Met.TrySetResult());
             }
+
+            _changed.Notify();
         }
 
-        public Task UntilAsync(Func<bool> condition)
-        {
-            var met = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Change(() => _awaited.Add((condition, met)));
-            return met.Task;
-        }
+        public Task WhenAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) => _changed.WhenAsync(
+            () =>
+            {
+                lock (_lock)
+                {
+                    return condition();
+                }
+            },
+            expected: expected);
     }
 }

@@ -10,6 +10,11 @@ namespace Milena.Client.Tests.ActorSystems;
 /// <summary>An actor system and a client for one test.</summary>
 public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
 {
+    /// <summary>The phases of a termination may take as long as any wait of a test.</summary>
+    protected static string SlowShutdown { get; } = $"akka.coordinated-shutdown.default-phase-timeout = {Wait.Timeout.TotalSeconds}s";
+
+    protected NodeFixture Node => node;
+
     protected string Address => node.Address;
 
     protected MilenaClient Client { get; } = MilenaClient.Connect(node.Address);
@@ -49,6 +54,10 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
 
     protected async Task<IEnumerable<long>> CommittedAsync(string group) =>
         (await Client.Admin.ListGroupOffsetsAsync(group, Deadline)).OrderBy(one => one.Key.Partition).Select(one => one.Value.Offset);
+
+    /// <summary>Offsets of a transaction count when its marker has reached the group, which may be after the commit has returned.</summary>
+    protected Task<long> WhenCommittedAsync(string group, long atLeast) =>
+        Wait.WhenAsync(node.Broker.NextChangeAsync, async () => (await CommittedAsync(group)).Sum(), sum => sum >= atLeast);
 
     protected async Task<int> MembersAsync(string group) => (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count;
 }

@@ -36,7 +36,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         await allRead.Task.WaitAsync(Deadline);
         var second = Run(MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name)).Select(message => Note(message, moved)));
 
-        await UntilCommittedAsync(4 * Count, first, second);
+        await WhenCopiedAsync(4 * Count, first, second);
         await Task.WhenAll(first.DrainAndShutdownAsync(), second.DrainAndShutdownAsync()).WaitAsync(Deadline);
         var written = await WrittenAsync();
         Assert.Equal(4, written.Count);
@@ -66,10 +66,10 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
             .WithAttributes(ActorAttributes.CreateSupervisionStrategy(Deciders.ResumingDecider)).Run(Materializer);
         await Assert.ThrowsAsync<ClientException>(() => failing.StreamCompletion.WaitAsync(Deadline));
         await failing.Control.IsShutdown.WaitAsync(Deadline);
-        Assert.InRange((await CommittedAsync(_name)).Single(), 16, 25);
+        Assert.InRange(await WhenCommittedAsync(_name, atLeast: 16), 16, 25);
 
         var again = Run(source);
-        await UntilCommittedAsync(Count, again);
+        await WhenCopiedAsync(Count, again);
         await again.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await WrittenAsync()));
     }
@@ -92,11 +92,11 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
             "restarts" => source.Via(RestartFlow.OnFailuresWithBackoff(() => copying.Via(flow), RestartSettings.Create(soon, soon, 0))),
             _ => source.Where(message => message.Record.Value != 25).Select(Copy).Via(flow),
         }).ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create).Run(Materializer);
-        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => UntilCommittedAsync(Count, failing));
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => WhenCopiedAsync(Count, failing));
         await failing.Control.IsShutdown.WaitAsync(Deadline);
 
         var again = Run(source);
-        await UntilCommittedAsync(Count, again);
+        await WhenCopiedAsync(Count, again);
         await again.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await WrittenAsync()));
         Assert.Contains("ProducerMessage.PassThrough", error.Message, StringComparison.Ordinal);
@@ -121,12 +121,12 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         await read.Task.WaitAsync(Deadline);
         Assert.Empty((await Client.Admin.RemoveMembersAsync(_name, ["first"], cancellation: Deadline)).Errors);
         var second = Run(MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name)));
-        await (notices ? lost.Task.WaitAsync(Deadline) : UntilCommittedAsync(Count, second));
+        await (notices ? lost.Task.WaitAsync(Deadline) : WhenCopiedAsync(Count, second));
         goesOn.SetResult();
 
         if (notices)
         {
-            await UntilCommittedAsync(Count, first, second);
+            await WhenCopiedAsync(Count, first, second);
             await first.DrainAndShutdownAsync().WaitAsync(Deadline);
         }
         else
@@ -187,10 +187,13 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     private DrainingControl<Done> Run(Source<TransactionalMessage<string, int>, IConsumerControl> source) => source.Select(Copy)
         .ToMaterialized(MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client)), DrainingControl.Create).Run(Materializer);
 
-    private async Task UntilCommittedAsync(long count, params DrainingControl<Done>[] streams)
+    /// <summary>Waits until so many records are committed, and throws the error of a stream that fails before.</summary>
+    private async Task WhenCopiedAsync(long count, params DrainingControl<Done>[] streams)
     {
-        await Wait.UntilAsync(async () => streams.Any(stream => stream.StreamCompletion.IsFaulted) || (await CommittedAsync(_name)).Sum() >= count);
-        await Task.WhenAll(streams.Select(stream => stream.StreamCompletion).Where(completion => completion.IsFaulted));
+        var ended = Task.WhenAny(streams.Select(stream => stream.StreamCompletion));
+        await Wait.WhenAsync(
+            () => Task.WhenAny(Node.Broker.NextChangeAsync(), ended), async () => ended.IsCompleted || (await CommittedAsync(_name)).Sum() >= count);
+        await (ended.IsCompleted ? await ended : Task.CompletedTask);
     }
 
     /// <summary>The committed values by the partition that they were read from. A last record marks the end.</summary>

@@ -12,13 +12,14 @@ public sealed class AdminRoutingTests
     public async Task Calls_reach_the_leaders_coordinators_and_brokers_that_they_are_about()
     {
         await using var cluster = await InProcessCluster.StartedAsync(
-            3, "--set", "offsets.topic.num.partitions=6", "--set", "group.initial.rebalance.delay.ms=0");
+            3, ["--set", "offsets.topic.num.partitions=6", "--set", "group.initial.rebalance.delay.ms=0", .. StableCluster.Arguments]);
         await using var client = MilenaClient.Connect(cluster.BootstrapServers);
         var admin = client.Admin;
 
         // A topic is described at once, whichever broker is asked.
         var created = await admin.CreateTopicAsync("spread", partitions: 6, replicationFactor: 2);
         var described = await admin.DescribeTopicAsync("spread");
+        await cluster.WhenMetadataIsAppliedAsync();
         Assert.Equal((created.Id, 6), (described.Id, described.Partitions.Count));
         Assert.Equal(3, described.Partitions.Select(partition => partition.Leader).Distinct().Count());
         Assert.Equal(6, (await admin.ListOffsetsAsync("spread", OffsetSpec.Latest)).Count);
@@ -44,12 +45,13 @@ public sealed class AdminRoutingTests
         var replicas = described.Partitions[0].Replicas;
         int[] target = [Enumerable.Range(1, 3).Single(id => !replicas.Contains(id)), replicas[0]];
         await admin.ReassignPartitionAsync(partition, target);
-        await Wait.UntilAsync(async () => !(await admin.ListReassignmentsAsync()).ContainsKey(partition), expected: "the partition has moved");
+        await cluster.WhenMetadataIsAppliedAsync();
+        await Wait.WhenAsync(cluster.NextChange, async () => !(await admin.ListReassignmentsAsync()).ContainsKey(partition));
         (await admin.ElectLeadersAsync([partition])).ThrowIfFailed();
         async Task<bool> HasMoved() =>
             (await admin.DescribeTopicAsync("spread")).Partitions[0] is var moved && moved.Leader == target[0]
                 && moved.Replicas.SequenceEqual(target);
-        await Wait.UntilAsync(HasMoved, expected: "its preferred leader leads");
+        await Wait.WhenAsync(cluster.NextChange, HasMoved, expected: "its preferred leader leads");
 
         // A voter leaves the quorum; the cluster itself sees to it that there are three again.
         await Wait.UntilAsync(async () => (await admin.DescribeQuorumAsync()).Voters.Count == 3, expected: "all vote");
@@ -59,11 +61,13 @@ public sealed class AdminRoutingTests
 
         // A broker that does not come back is forgotten.
         await cluster.StopAsync(voter.Id);
-        await Wait.UntilAsync(
+        await Wait.WhenAsync(
+            cluster.NextChange,
             async () => (await admin.DescribeClusterAsync(includeFenced: true)).Brokers.Any(broker => broker.Id == voter.Id && broker.IsFenced),
             expected: "the broker is fenced");
         await admin.UnregisterBrokerAsync(voter.Id);
-        await Wait.UntilAsync(
+        await Wait.WhenAsync(
+            cluster.NextChange,
             async () => (await admin.DescribeClusterAsync(includeFenced: true)).Brokers.Count == 2, expected: "the broker is forgotten");
     }
 }

@@ -17,14 +17,14 @@ public sealed class ClusterAdminOnMilenaTests(MilenaServer server) : ClusterAdmi
 [Trait("Set", "Full")]
 public sealed class ClusterAdminOnKafkaTests(KafkaServer server) : ClusterAdminTests(server);
 
-public abstract class ClusterAdminTests(IServer server) : AdministrationTest(server)
+public abstract class ClusterAdminTests(IAdminServer server) : AdministrationTest(server)
 {
     [SkippableFact]
     public async Task The_cluster_tells_its_brokers_voters_and_features()
     {
         var cluster = await Admin.DescribeClusterAsync(includeFenced: true);
         var broker = Assert.Single(cluster.Brokers);
-        Assert.Equal((Server.Address, false, broker.Id), ($"{broker.Host}:{broker.Port}", broker.IsFenced, cluster.Controller));
+        Assert.Equal((Address, false, broker.Id), ($"{broker.Host}:{broker.Port}", broker.IsFenced, cluster.Controller));
         Assert.NotEmpty(cluster.Id!);
 
         var quorum = await Admin.DescribeQuorumAsync();

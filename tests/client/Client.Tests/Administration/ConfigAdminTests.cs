@@ -1,5 +1,4 @@
 using Milena.Model;
-using Milena.Support;
 
 namespace Milena.Client.Tests.Administration;
 
@@ -15,14 +14,14 @@ public sealed class ConfigAdminOnKafkaTests(KafkaServer server) : ConfigAdminTes
     {
         var group = ConfigResource.Group("patient");
         await Admin.AlterConfigAsync(group, "consumer.session.timeout.ms", "50000");
-        await Wait.UntilAsync(
+        await Server.WhenAsync(
             async () => (await Admin.DescribeConfigsAsync(group))["consumer.session.timeout.ms"].Value == "50000",
             expected: "the group has its own time-out");
         Assert.Contains(group, await Admin.ListConfigResourcesAsync([ConfigResourceType.Group]));
     }
 }
 
-public abstract class ConfigAdminTests(IServer server) : AdministrationTest(server)
+public abstract class ConfigAdminTests(IAdminServer server) : AdministrationTest(server)
 {
     [SkippableFact]
     public async Task One_setting_changes_and_the_others_stay()
@@ -30,7 +29,7 @@ public abstract class ConfigAdminTests(IServer server) : AdministrationTest(serv
         var topic = ConfigResource.Topic("set");
         await Admin.CreateTopicAsync("set", partitions: 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "5000" });
         await Admin.AlterConfigAsync(topic, "retention.ms", "1234567");
-        await Wait.UntilAsync(
+        await Server.WhenAsync(
             async () => (await Admin.DescribeConfigsAsync(topic))["retention.ms"].Value == "1234567", expected: "the setting has changed");
         var settings = await Admin.DescribeConfigsAsync(topic);
         var retention = settings["retention.ms"];
@@ -39,11 +38,11 @@ public abstract class ConfigAdminTests(IServer server) : AdministrationTest(serv
         Assert.Equal("5000", settings["max.message.bytes"].Value);
 
         await Admin.AlterConfigsAsync(topic, [ConfigChange.Reset("retention.ms"), ConfigChange.Append("cleanup.policy", "compact")]);
-        await Wait.UntilAsync(
+        await Server.WhenAsync(
             async () => (await Admin.DescribeConfigsAsync(topic))["retention.ms"].IsDefault, expected: "the setting is back at its default");
         Assert.Equal("delete,compact", (await Admin.DescribeConfigsAsync(topic))["cleanup.policy"].Value);
         await Admin.AlterConfigsAsync(topic, [ConfigChange.Subtract("cleanup.policy", "delete")]);
-        await Wait.UntilAsync(
+        await Server.WhenAsync(
             async () => (await Admin.DescribeConfigsAsync(topic))["cleanup.policy"].Value == "compact", expected: "the list is shorter");
     }
 
@@ -74,7 +73,7 @@ public abstract class ConfigAdminTests(IServer server) : AdministrationTest(serv
         await Admin.AlterConfigAsync(broker, name, "13000");
         async Task<ConfigEntry> Read() =>
             (await Admin.DescribeConfigsAsync([broker], [name], includeSynonyms: true, includeDocumentation: true))[broker][name];
-        await Wait.UntilAsync(async () => (await Read()).Synonyms.Count >= 3, expected: "both values have arrived");
+        await Server.WhenAsync(async () => (await Read()).Synonyms.Count >= 3, expected: "both values have arrived");
         var setting = await Read();
         Assert.Equal(("13000", ConfigSource.Broker), (setting.Value, setting.Source));
         Assert.Equal(["13000", "14000"], setting.Synonyms.Take(2).Select(synonym => synonym.Value));
@@ -89,7 +88,7 @@ public abstract class ConfigAdminTests(IServer server) : AdministrationTest(serv
     public async Task Resources_that_have_settings_are_listed_by_type()
     {
         await Admin.CreateTopicAsync("configured", partitions: 1);
-        await Wait.UntilAsync(
+        await Server.WhenAsync(
             async () => (await Admin.ListConfigResourcesAsync([ConfigResourceType.Topic])).Contains(ConfigResource.Topic("configured")),
             expected: "the topic is listed");
         Assert.All(

@@ -1,5 +1,4 @@
 using Milena.Model;
-using Milena.Support;
 
 namespace Milena.Client.Tests.Administration;
 
@@ -10,7 +9,7 @@ public sealed class GroupAdminOnMilenaTests(MilenaServer server) : GroupAdminTes
 [Trait("Set", "Full")]
 public sealed class GroupAdminOnKafkaTests(KafkaServer server) : GroupAdminTests(server);
 
-public abstract class GroupAdminTests(IServer server) : AdministrationTest(server)
+public abstract class GroupAdminTests(IAdminServer server) : AdministrationTest(server)
 {
     [SkippableFact]
     public async Task A_group_is_described_with_its_members_and_deleted_when_they_are_gone()
@@ -73,7 +72,7 @@ public abstract class GroupAdminTests(IServer server) : AdministrationTest(serve
         var unknown = await Admin.RemoveMembersAsync("workers", instanceIds: ["nobody"]);
         Assert.Equal(ErrorCode.UnknownMemberId, unknown.Errors["nobody"].Code);
         // The consumer still runs, and joins again under another id at its next heartbeat.
-        await Wait.UntilAsync(
+        await Server.WhenAsync(
             async () => !(await Admin.DescribeGroupAsync("workers")).Members.Any(one => one.Id == member), expected: "the member is removed");
     }
 

@@ -13,7 +13,7 @@ public sealed class OlderApiVersionOnMilenaTests(MilenaServer server) : OlderApi
 public sealed class OlderApiVersionOnKafkaTests(KafkaServer server) : OlderApiVersionTests(server);
 
 /// <summary>Has a broker of today answer in the versions of older ones.</summary>
-public abstract class OlderApiVersionTests(IServer server) : AdministrationTest(server)
+public abstract class OlderApiVersionTests(IAdminServer server) : AdministrationTest(server)
 {
     /// <summary>Kafka 2.4, the oldest that this client can greet.</summary>
     private static readonly Dictionary<ApiKey, short> Oldest = new()
@@ -49,21 +49,19 @@ public abstract class OlderApiVersionTests(IServer server) : AdministrationTest(
     [InlineData(int.MaxValue)]
     public async Task Each_call_works_in_versions_that_are_so_much_older(int age)
     {
-        var address = Server.Address!.Split(':');
-        var port = int.Parse(address[1], System.Globalization.CultureInfo.InvariantCulture);
-        await using var cluster = new ClusterLink(new OlderCarrier(age), [new BrokerView(-1, address[0], port)], new ClientOptions());
+        await using var cluster = new ClusterLink(new OlderCarrier(age), [new BrokerView(-1, "127.0.0.1", Server.Port)], new ClientOptions());
         var admin = new AdminClient(cluster);
         var (topic, group, partition) = ($"old-{age}", $"old-group-{age}", new TopicPartition($"old-{age}", 0));
 
         await admin.CreateTopicAsync(topic, partitions: 1, replicationFactor: 1);
         await admin.CreatePartitionsAsync(topic, total: 2);
-        await Wait.UntilAsync(
+        await Server.WhenAsync(
             async () => (await admin.DescribeTopicAsync(topic, includeAuthorizedOperations: true)).Partitions.Count == 2,
             expected: "the topic has two partitions");
         Assert.Contains(await admin.ListTopicsAsync(), one => one.Name == topic);
         var broker = Assert.Single((await admin.DescribeClusterAsync(includeAuthorizedOperations: true)).Brokers).Id;
         await admin.AlterConfigAsync(ConfigResource.Topic(topic), "retention.ms", "60000");
-        await Wait.UntilAsync(
+        await Server.WhenAsync(
             async () => (await admin.DescribeConfigsAsync([ConfigResource.Topic(topic)], includeDocumentation: true))
                 .Values.Single().Value["retention.ms"].Value == "60000",
             expected: "it is set");
@@ -88,7 +86,7 @@ public abstract class OlderApiVersionTests(IServer server) : AdministrationTest(
     [SkippableFact]
     public async Task A_cluster_that_does_not_serve_newer_groups_is_named_as_the_reason()
     {
-        await using var client = MilenaClient.Connect(new OlderCarrier(age: 0, absent: ApiKey.ConsumerGroupHeartbeat), Server.Address!);
+        await using var client = MilenaClient.Connect(new OlderCarrier(age: 0, absent: ApiKey.ConsumerGroupHeartbeat), Address);
         await client.Admin.CreateTopicAsync("old-and-new", partitions: 1, replicationFactor: 1);
         await using var consumer = client.CreateConsumer<string, int>(
             ["old-and-new"], "olds", new ConsumerOptions { GroupProtocol = GroupProtocol.Consumer });

@@ -11,7 +11,7 @@ public sealed class PartitionAdminOnMilenaTests(MilenaServer server) : Partition
 [Trait("Set", "Full")]
 public sealed class PartitionAdminOnKafkaTests(KafkaServer server) : PartitionAdminTests(server);
 
-public abstract class PartitionAdminTests(IServer server) : AdministrationTest(server)
+public abstract class PartitionAdminTests(IAdminServer server) : AdministrationTest(server)
 {
     [SkippableFact]
     public async Task Offsets_are_found_by_time_and_at_both_ends()
@@ -66,11 +66,16 @@ public abstract class PartitionAdminTests(IServer server) : AdministrationTest(s
     [SkippableFact]
     public async Task An_election_that_is_not_needed_is_a_success_and_one_of_nothing_is_not()
     {
-        await Admin.CreateTopicAsync("led", partitions: 2);
+        // Another client creates it: the creator would take the unknown partition for one that is not known yet, and retry for seconds.
+        await using (var creator = MilenaClient.Connect(Address))
+        {
+            await creator.Admin.CreateTopicAsync("led", partitions: 2);
+        }
+
         var elected = await Admin.ElectLeadersAsync([new("led", 0), new("led", 1), new("led", 7)]);
         Assert.Equal([new("led", 0), new TopicPartition("led", 1)], elected.Succeeded.OrderBy(partition => partition.Partition));
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, elected.Errors[new("led", 7)].Code);
-        await Wait.UntilAsync(
+        await Server.WhenAsync(
             async () => (await Admin.ElectLeadersAsync()).Succeeded.Contains(new TopicPartition("led", 1)),
             expected: "an election of all partitions is about this one too");
     }
@@ -110,6 +115,7 @@ public abstract class PartitionAdminTests(IServer server) : AdministrationTest(s
         Assert.True(before.Replicas.Single().SizeBytes > 0 && before.UsableBytes > 0 && before.TotalBytes >= before.UsableBytes);
         var target = Server.Directories.Single(path => path != before.Path);
         await Admin.MoveReplicaAsync(new Replica(partition, broker), target);
+        // No broker signals that it has moved a log.
         await Wait.UntilAsync(async () => await Homes() is [var home] && home.Path == target, expected: "the replica has moved");
 
         var nowhere = await Assert.ThrowsAsync<ClientException>(() => Admin.MoveReplicaAsync(new Replica(partition, broker), "/no/such/directory"));

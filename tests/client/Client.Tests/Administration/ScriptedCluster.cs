@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Wire;
@@ -24,7 +23,7 @@ internal sealed class ScriptedCluster : ICarrier
 
     public bool AnswersInOrder => true;
 
-    private Clock Time { get; } = new();
+    private SteppedClock Time { get; } = new();
 
     public AdminClient Connect() => new(new ClusterLink(
         this, [new BrokerView(-1, "scripted", 1)],
@@ -52,13 +51,6 @@ internal sealed class ScriptedCluster : ICarrier
             Time.Advance(AnswerTime);
             return Script(broker, request);
         }
-    }
-
-    /// <summary>Measures what the script says; the short waits between tries are real.</summary>
-    private sealed class Clock : FakeTimeProvider
-    {
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            System.CreateTimer(callback, state, dueTime, period);
     }
 
     private sealed class Connection(ScriptedCluster cluster, int broker) : IBrokerConnection

@@ -1,46 +1,42 @@
 using Milena.Compatibility.Tests.Differential;
 using Milena.Support;
+using Milena.Support.Nodes;
 
 namespace Milena.Client.Tests.Administration;
 
 /// <summary>
 /// One broker with two log directories. The tests of this folder run against Milena and, where its jars are there, against Apache Kafka.
 /// </summary>
-public interface IServer
+public interface IAdminServer : IServer
 {
-    /// <summary>Null where there is none.</summary>
-    string? Address { get; }
-
     /// <summary>The paths of its log directories.</summary>
     IReadOnlyList<string> Directories { get; }
 }
 
-public sealed class MilenaServer : IServer, IDisposable
+public sealed class MilenaServer : IAdminServer, IAsyncLifetime
 {
     public const string Collection = "Administration of Milena";
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-administration-");
-    private readonly NodeProcess _node;
+    private InProcessCluster _cluster = null!;
 
-    public MilenaServer()
+    public int Port => _cluster[1].Bound[0].Port;
+
+    public IReadOnlyList<string> Directories => [Path.Combine(_folder.FullName, "a"), Path.Combine(_folder.FullName, "b")];
+
+    public Task WhenAsync(Func<Task<bool>> condition, string? expected) => Wait.WhenAsync(_cluster.NextChange, condition, expected: expected);
+
+    public async Task InitializeAsync() => _cluster = await InProcessCluster.StartedAsync(
+        nodes: 1, "--data", string.Join(',', Directories), "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4");
+
+    public async Task DisposeAsync()
     {
-        Directories = [Path.Combine(_folder.FullName, "a"), Path.Combine(_folder.FullName, "b")];
-        _node = new NodeProcess(string.Join(',', Directories))
-            .Start("--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4");
-    }
-
-    public string? Address => _node.Address;
-
-    public IReadOnlyList<string> Directories { get; }
-
-    public void Dispose()
-    {
-        _node.Dispose();
+        await _cluster.DisposeAsync();
         _folder.Delete(recursive: true);
     }
 }
 
-public sealed class KafkaServer : IServer, IDisposable
+public sealed class KafkaServer : IAdminServer, IDisposable
 {
     public const string Collection = "Administration of Apache Kafka";
 
@@ -58,9 +54,11 @@ public sealed class KafkaServer : IServer, IDisposable
             $"log.dirs={string.Join(',', Directories)}");
     }
 
-    public string? Address => _kafka is null ? null : $"127.0.0.1:{_kafka.Port}";
+    public int Port => _kafka?.Port ?? 0;
 
     public IReadOnlyList<string> Directories { get; }
+
+    public Task WhenAsync(Func<Task<bool>> condition, string? expected) => Wait.UntilAsync(condition, expected: expected);
 
     public void Dispose()
     {
@@ -76,11 +74,13 @@ public sealed class MilenaServers : ICollectionFixture<MilenaServer>;
 public sealed class KafkaServers : ICollectionFixture<KafkaServer>;
 
 /// <summary>A client for each test.</summary>
-public abstract class AdministrationTest(IServer server) : IAsyncLifetime
+public abstract class AdministrationTest(IAdminServer server) : IAsyncLifetime
 {
     private MilenaClient? _client;
 
-    protected IServer Server { get; } = server;
+    protected IAdminServer Server { get; } = server;
+
+    protected string Address => $"127.0.0.1:{Server.Port}";
 
     protected MilenaClient Client => _client!;
 
@@ -90,8 +90,8 @@ public abstract class AdministrationTest(IServer server) : IAsyncLifetime
 
     public Task InitializeAsync()
     {
-        Skip.If(Server.Address is null, "KAFKA_LIBS names no folder of Kafka's jars");
-        _client = MilenaClient.Connect(Server.Address!);
+        Skip.If(Server.Port == 0, "KAFKA_LIBS names no folder of Kafka's jars");
+        _client = MilenaClient.Connect(Address);
         return Task.CompletedTask;
     }
 

@@ -1,5 +1,4 @@
 using Milena.Model;
-using Milena.Support;
 
 namespace Milena.Client.Tests.Administration;
 
@@ -10,7 +9,7 @@ public sealed class TopicAdminOnMilenaTests(MilenaServer server) : TopicAdminTes
 [Trait("Set", "Full")]
 public sealed class TopicAdminOnKafkaTests(KafkaServer server) : TopicAdminTests(server);
 
-public abstract class TopicAdminTests(IServer server) : AdministrationTest(server)
+public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(server)
 {
     [SkippableFact]
     public async Task A_topic_is_created_listed_described_and_deleted()
@@ -18,7 +17,7 @@ public abstract class TopicAdminTests(IServer server) : AdministrationTest(serve
         var created = await Admin.CreateTopicAsync("orders", partitions: 3, configs: new Dictionary<string, string> { ["retention.ms"] = "3600000" });
         Assert.Equal(("orders", 3, 1), (created.Name, created.Partitions, created.ReplicationFactor));
         Assert.Equal("3600000", created.Configs!["retention.ms"]);
-        await Wait.UntilAsync(
+        await Server.WhenAsync(
             async () => (await Admin.ListTopicsAsync()).Contains(new TopicListing("orders", created.Id, IsInternal: false)),
             expected: "the topic is listed");
 
@@ -29,7 +28,7 @@ public abstract class TopicAdminTests(IServer server) : AdministrationTest(serve
         Assert.All(described.Partitions, partition => Assert.Equal([broker], partition.Replicas));
 
         await Admin.DeleteTopicAsync("orders");
-        await Wait.UntilAsync(async () => (await Admin.ListTopicsAsync()).All(topic => topic.Name != "orders"), expected: "the topic is gone");
+        await Server.WhenAsync(async () => (await Admin.ListTopicsAsync()).All(topic => topic.Name != "orders"), expected: "the topic is gone");
         var gone = await Assert.ThrowsAsync<ClientException>(() => Admin.DescribeTopicAsync("orders"));
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, gone.Code);
     }
@@ -41,7 +40,7 @@ public abstract class TopicAdminTests(IServer server) : AdministrationTest(serve
         await Admin.DeleteTopicAsync(first.Id);
         var second = await Admin.CreateTopicAsync("again", partitions: 1);
         Assert.Equal(ErrorCode.UnknownTopicId, (await Assert.ThrowsAsync<ClientException>(() => Admin.DeleteTopicAsync(first.Id))).Code);
-        await Wait.UntilAsync(
+        await Server.WhenAsync(
             async () => (await Admin.ListTopicsAsync()).Contains(new TopicListing("again", second.Id, IsInternal: false)),
             expected: "the second one is there");
     }
@@ -93,7 +92,7 @@ public abstract class TopicAdminTests(IServer server) : AdministrationTest(serve
         await Admin.CreateTopicsAsync([new NewTopic("placed") { Replicas = [[broker], [broker]] }]);
         await Admin.CreatePartitionsAsync("placed", total: 3);
         (await Admin.CreatePartitionsAsync([new NewPartitions("placed", 4) { Replicas = [[broker]] }])).ThrowIfFailed();
-        await Wait.UntilAsync(
+        await Server.WhenAsync(
             async () => (await Admin.DescribeTopicAsync("placed")).Partitions.Count == 4, expected: "the topic has four partitions");
         var fewer = await Assert.ThrowsAsync<ClientException>(() => Admin.CreatePartitionsAsync("placed", total: 2));
         Assert.Equal(ErrorCode.InvalidPartitions, fewer.Code);

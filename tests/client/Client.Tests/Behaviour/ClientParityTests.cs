@@ -25,7 +25,8 @@ public sealed class ClustersFixture(KafkaFixture kafka) : IAsyncLifetime
             : Broker.BootstrapServers;
         await using (var client = MilenaClient.Connect(address))
         {
-            await client.Admin.CreateTopicAsync(topic, partitions: 4);
+            // Some records have old timestamps, and a broker's check of retention may come at any moment.
+            await client.Admin.CreateTopicAsync(topic, partitions: 4, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
         }
 
         return way switch

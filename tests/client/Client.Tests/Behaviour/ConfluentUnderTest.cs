@@ -1,5 +1,6 @@
 using System.Text;
 using Confluent.Kafka;
+using Milena.Support;
 using Librdkafka = Confluent.Kafka.Partitioner;
 
 namespace Milena.Client.Tests.Behaviour;
@@ -67,7 +68,7 @@ internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
             if (group is null)
             {
                 using var admin = new DependentAdminClientBuilder(_consumer.Handle).Build();
-                var partitions = admin.GetMetadata(topic, TimeSpan.FromSeconds(30)).Topics[0].Partitions;
+                var partitions = admin.GetMetadata(topic, Wait.Timeout).Topics[0].Partitions;
                 _consumer.Assign(partitions.Select(partition => new TopicPartitionOffset(topic, partition.PartitionId, Offset.Beginning)));
             }
             else

@@ -56,7 +56,7 @@ public sealed partial class AssignorTests
                 [.. group.Members.Select(member => member with { Topics = [.. member.Topics.Reverse()] }).Reverse()],
                 group.Topics.Reverse().ToDictionary());
             Assert.Equal((seed, Print(assignment)), (seed, Print(Settle(assignor, reversed))));
-            Assert.Equal((seed, Print(assignment)), (seed, Print(assignor.Assign(group.After(assignor, assignment).Members, group.Topics))));
+            Assert.Equal((seed, Print(assignment)), (seed, Print(assignor.Assign(group.MembersAfter(assignor, assignment), group.Topics))));
         }
     }
 
@@ -80,10 +80,10 @@ public sealed partial class AssignorTests
         var first = Settle(assignor, group);
         Assert.All(first.Values, partitions => Assert.Equal(50, partitions.Count));
 
-        var grown = new Group([.. group.After(assignor, first).Members, new("new", names)], topics);
+        var grown = new Group([.. group.MembersAfter(assignor, first), new("new", names)], topics);
         var second = Settle(assignor, grown);
         Assert.All(second.Values, partitions => Assert.InRange(partitions.Count, 49, 50));
-        Assert.Equal(49, grown.CostOf(second).Moves);
+        Assert.Equal(49, second.Sum(member => member.Value.Count(partition => grown.OwnerOf(partition) != member.Key)));
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed partial class AssignorTests
     {
         var topics = new Dictionary<string, AssignableTopic> { ["busy"] = new(12), ["quiet"] = new(12) };
         var group = new Group([new("a", [.. topics.Keys]), new("b", [.. topics.Keys])], topics);
-        var grown = new Group([.. group.After(Assignor.Sticky, Settle(Assignor.Sticky, group)).Members, new("c", [.. topics.Keys])], topics);
+        var grown = new Group([.. group.MembersAfter(Assignor.Sticky, Settle(Assignor.Sticky, group)), new("c", [.. topics.Keys])], topics);
         Assert.All(Settle(Assignor.Sticky, grown).Values, partitions => Assert.Equal(4, partitions.Count(partition => partition.Topic == "busy")));
     }
 
@@ -117,14 +117,18 @@ public sealed partial class AssignorTests
             var first = assignment;
             Assert.DoesNotContain(
                 first, member => member.Value.Exists(partition => group.IsClaimed(partition) && group.OwnerOf(partition) != member.Key));
-            assignment = assignor.Assign(group.After(assignor, first).Members, group.Topics);
-            Assert.All(first, member => Assert.Empty(member.Value.Except(assignment[member.Key])));
+            assignment = assignor.Assign(group.MembersAfter(assignor, first), group.Topics);
+            Assert.DoesNotContain(first, member => member.Value.Except(assignment[member.Key]).Any());
         }
 
         var assigned = assignment.Values.SelectMany(partitions => partitions).ToList();
         Assert.Equal(group.Partitions.Count, assigned.Count);
         Assert.Empty(group.Partitions.Except(assigned));
-        Assert.All(group.Members, member => Assert.Empty(assignment[member.MemberId].Select(partition => partition.Topic).Except(member.Topics)));
+        foreach (var members in group.Members.GroupBy(member => member.Topics))
+        {
+            Assert.Empty(members.SelectMany(member => assignment[member.MemberId]).Select(partition => partition.Topic).Except(members.Key));
+        }
+
         return assignment;
     }
 
@@ -157,15 +161,16 @@ public sealed partial class AssignorTests
         member with { Owned = partitions, Generation = generation, UserData = assignor.UserData(partitions, generation) };
 
     private static string Print(Dictionary<string, List<TopicPartition>> assignment) =>
-        string.Join('\n', assignment.Select(member => $"{member.Key}: {string.Join(' ', member.Value.Select(partition => $"{partition}").Order())}")
-            .Order());
+        string.Join('\n', assignment.OrderBy(member => member.Key, StringComparer.Ordinal).Select(
+            member => $"{member.Key}: {string.Join(' ', member.Value.Select(partition => $"{partition}").Order(StringComparer.Ordinal))}"));
 
     /// <summary>The model: what an assignment costs, worked out from the definitions.</summary>
     private sealed class Group(List<MemberSubscription> members, Dictionary<string, AssignableTopic> topics)
     {
-        private readonly ILookup<TopicPartition, MemberSubscription> _claims =
-            members.SelectMany(member => member.Owned, (member, partition) => (member, partition))
-                .ToLookup(claim => claim.partition, claim => claim.member);
+        /// <summary>For each claimed partition, the only member with the latest claim; null if there are several.</summary>
+        private readonly Dictionary<TopicPartition, (int Generation, string? Member)> _owners = OwnersOf(members);
+
+        private HashSet<string>? _racks;
 
         public List<MemberSubscription> Members => members;
 
@@ -173,17 +178,16 @@ public sealed partial class AssignorTests
 
         public List<TopicPartition> Partitions { get; } =
         [
-            .. members.SelectMany(member => member.Topics).Intersect(topics.Keys)
+            .. members.Select(member => member.Topics).Distinct().SelectMany(names => names).Intersect(topics.Keys)
                 .SelectMany(topic => Enumerable.Range(0, topics[topic].Partitions), (topic, partition) => new TopicPartition(topic, partition)),
         ];
 
-        public bool IsClaimed(TopicPartition partition) => _claims.Contains(partition);
+        public bool IsClaimed(TopicPartition partition) => _owners.ContainsKey(partition);
 
-        public string? OwnerOf(TopicPartition partition) =>
-            _claims[partition].GroupBy(member => member.Generation).MaxBy(claims => claims.Key)?.ToList() is [var only] ? only.MemberId : null;
+        public string? OwnerOf(TopicPartition partition) => _owners.GetValueOrDefault(partition).Member;
 
-        public Group After(Assignor assignor, Dictionary<string, List<TopicPartition>> assignment) =>
-            new([.. members.Select(member => Owning(assignor, member, assignment[member.MemberId], generation: 100))], topics);
+        public List<MemberSubscription> MembersAfter(Assignor assignor, Dictionary<string, List<TopicPartition>> assignment) =>
+            members.ConvertAll(member => Owning(assignor, member, assignment[member.MemberId], generation: 100));
 
         public IEnumerable<Group> CoPartitioned() => topics.GroupBy(
             topic => (topic.Value.Partitions, string.Join(' ', SubscribersOf(topic.Key))), (_, alike) => new Group(members, alike.ToDictionary()));
@@ -191,14 +195,14 @@ public sealed partial class AssignorTests
         /// <summary>The sum of the squared loads is smallest for the most even assignment. Partitions of other topics do not count.</summary>
         public (int Imbalance, int RemoteReads, int Moves) CostOf(Dictionary<string, List<TopicPartition>> assignment)
         {
-            var racks = Partitions.SelectMany(RacksOf).ToHashSet();
+            _racks ??= [.. Partitions.SelectMany(RacksOf)];
             var (imbalance, remoteReads, moves) = (0, 0, 0);
             foreach (var member in members)
             {
                 var partitions = assignment[member.MemberId].FindAll(partition => topics.ContainsKey(partition.Topic));
                 imbalance += partitions.Count * partitions.Count;
                 moves += partitions.Count(partition => OwnerOf(partition) is { } owner && owner != member.MemberId);
-                if (member.Rack is { } rack && racks.Contains(rack))
+                if (member.Rack is { } rack && _racks.Contains(rack))
                 {
                     remoteReads += partitions.Select(RacksOf).Count(replicas => replicas.Any() && !replicas.Contains(rack));
                 }
@@ -213,6 +217,21 @@ public sealed partial class AssignorTests
             : from rest in AllAssignments(units[1..])
               from member in SubscribersOf(units[0][0].Topic)
               select new Dictionary<string, List<TopicPartition>>(rest) { [member] = [.. rest[member], .. units[0]] };
+
+        private static Dictionary<TopicPartition, (int Generation, string? Member)> OwnersOf(List<MemberSubscription> members)
+        {
+            var owners = new Dictionary<TopicPartition, (int Generation, string? Member)>();
+            foreach (var member in members.OrderBy(member => member.Generation))
+            {
+                foreach (var partition in member.Owned)
+                {
+                    var isDisputed = owners.TryGetValue(partition, out var rival) && rival.Generation == member.Generation;
+                    owners[partition] = (member.Generation, isDisputed ? null : member.MemberId);
+                }
+            }
+
+            return owners;
+        }
 
         private IEnumerable<string> SubscribersOf(string topic) =>
             members.Where(member => member.Topics.Contains(topic)).Select(member => member.MemberId);

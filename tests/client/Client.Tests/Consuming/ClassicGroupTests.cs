@@ -7,18 +7,18 @@ namespace Milena.Client.Tests.Consuming;
 
 [Trait("Set", "Full")]
 [Collection(NodeFixture.Collection)]
-public sealed class ClassicGroupOnMilenaTests(NodeFixture node) : ClassicGroupTests(node.Port);
+public sealed class ClassicGroupOnMilenaTests(NodeFixture node) : ClassicGroupTests(node);
 
 [Trait("Set", "Full")]
 [Collection(KafkaFixture.Collection)]
-public sealed class ClassicGroupOnKafkaTests(KafkaFixture kafka) : ClassicGroupTests(kafka.Port);
+public sealed class ClassicGroupOnKafkaTests(KafkaFixture kafka) : ClassicGroupTests(kafka);
 
-public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
+public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
 {
     private static readonly ConsumerOptions Quick = new() { HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
     private static readonly ConsumerOptions Cooperative = Quick with { Assignors = [Assignor.CooperativeSticky] };
 
-    private readonly ConcurrentQueue<string> _events = new();
+    private readonly Recorded<string> _events = [];
 
     [SkippableFact]
     public async Task Partitions_that_stay_are_not_revoked_when_all_members_are_cooperative()
@@ -26,14 +26,13 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         CreateTopic("stay", 4);
         await using var first = Client.CreateConsumer<string, int>("stayers", Cooperative);
         first.Subscribe(["stay"], Noting("first"));
-        await ReadUntilAsync(first, () => first.Assignment.Count == 4, "all partitions");
+        await ReadToAsync(first, () => first.Assignment.Count == 4, "all partitions");
         await using var second = Client.CreateConsumer<string, int>("stayers", Cooperative);
         second.Subscribe(["stay"], Noting("second"));
-        var reading = ReadUntilAsync(second, () => second.Assignment.Count == 2, "half of the partitions");
-        await ReadUntilAsync(first, () => reading.IsCompleted, "the second member");
-        await reading;
+        var reading = ReadToAsync(second, () => second.Assignment.Count == 2, "half of the partitions");
+        await ReadDuringAsync(first, reading, "the second member");
         Assert.Equal(4, first.Assignment.Concat(second.Assignment).Distinct().Count());
-        Assert.Equal(["first assigned 4", "first revoked 2", "second assigned 2"], _events);
+        Assert.Equal(["first assigned 4", "first revoked 2", "second assigned 2"], await _events.WhenCountAsync(3));
     }
 
     [SkippableFact]
@@ -43,13 +42,15 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         var first = Client.CreateConsumer<string, int>(["once"], "oncers", Quick);
         await using var second = Client.CreateConsumer<string, int>(["once"], "oncers", Quick);
         for (var partition = 0; partition < 6; partition++) await SendAsync("once", partition, partition * 100, 100);
-        var early = ReadUntilAsync(second, () => second.Assignment.Count == 3, "three partitions");
-        var values = (await ReadUntilAsync(first, () => early.IsCompleted && first.Assignment.Count == 3, "both members"))
+        var early = ReadToAsync(second, () => second.Assignment.Count == 3, "three partitions");
+        var values = (await ReadToAsync(first, () => first.Assignment.Count == 3, "both members", after: early))
             .Select(record => record.Value).ToList();
         values.AddRange((await early).Select(record => record.Value));
         await first.CommitAsync(Deadline);
         await first.DisposeAsync();
-        values.AddRange((await ReadUntilAsync(second, () => second.Assignment.Count == 6 && second.Assignment.All(partition => second.Position(partition) == 100), "the rest")).Select(record => record.Value));
+        var rest = await ReadToAsync(
+            second, () => second.Assignment is { Count: 6 } all && all.All(partition => second.Position(partition) == 100), "the rest");
+        values.AddRange(rest.Select(record => record.Value));
         Assert.Equal(Enumerable.Range(0, 600), values.Order());
     }
 
@@ -68,19 +69,18 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         };
         await using var first = Client.CreateConsumer<string, int>("sharers", Cooperative);
         first.Subscribe(["single"], Counting("first"));
-        await ReadUntilAsync(first, () => shared.ContainsKey("first"), "the first share");
+        await ReadToAsync(first, () => shared.ContainsKey("first"), "the first share");
         await using var second = Client.CreateConsumer<string, int>("sharers", Cooperative);
         second.Subscribe(["single"], Counting("second"));
-        var reading = ReadUntilAsync(second, () => shared.ContainsKey("second"), "an empty share");
-        await ReadUntilAsync(first, () => reading.IsCompleted && shared["first"] > 1, "the second member");
+        var reading = ReadToAsync(second, () => shared.ContainsKey("second"), "an empty share");
+        await ReadToAsync(first, () => shared["first"] > 1, "the second member", after: reading);
         Assert.Equal((1, 0), (first.Assignment.Count, second.Assignment.Count));
 
         // The leader is asked again without a reason that others would have.
         var before = shared["second"];
         first.Rejoin();
-        reading = ReadUntilAsync(second, () => shared["second"] > before, "another share");
-        await ReadUntilAsync(first, () => reading.IsCompleted, "the second member");
-        await reading;
+        reading = ReadToAsync(second, () => shared["second"] > before, "another share");
+        await ReadDuringAsync(first, reading, "the second member");
     }
 
     [SkippableFact]
@@ -118,6 +118,8 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
             "sloths", Quick with { MaxPollInterval = TimeSpan.FromMilliseconds(400), AutoCommitInterval = TimeSpan.Zero });
         slow.Subscribe(["slow"], Noting("slow"));
         var record = await slow.NextAsync(Deadline);
+        // A stall may cost it its place at other moments too.
+        var before = _events.Count;
         // It works on the record until another member has it.
         await using (var other = Client.CreateConsumer<string, int>(["slow"], "sloths", Quick))
         {
@@ -129,7 +131,7 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         // The group has no members now, and so takes offsets from outside.
         await Assert.ThrowsAsync<CommitFailedException>(() => slow.CommitAsync(record, Deadline));
         Assert.Equal([1], await ReadAsync(slow, 1));
-        Assert.Equal(["slow assigned 1", "slow lost 1", "slow assigned 1"], _events);
+        Assert.Equal(["slow lost 1", "slow assigned 1"], _events.Skip(before).Take(2));
     }
 
     [SkippableFact]
@@ -140,12 +142,12 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         await using var other = Client.CreateConsumer<string, int>("named", options);
         other.Subscribe(["names"], Noting("other"));
         var member = Client.CreateConsumer<string, int>(["names"], "named", options with { InstanceId = "one" });
-        var joining = ReadUntilAsync(member, () => member.Assignment.Count == 1, "one partition");
-        await ReadUntilAsync(other, () => joining.IsCompleted && other.Assignment.Count == 1, "the other partition");
+        var joining = ReadToAsync(member, () => member.Assignment.Count == 1, "one partition");
+        await ReadToAsync(other, () => _events.LastOrDefault() == "other assigned 1", "the other partition", after: joining);
         var (before, events) = (member.Assignment, _events.Count);
         await member.DisposeAsync();
         await using var back = Client.CreateConsumer<string, int>(["names"], "named", options with { InstanceId = "one" });
-        await ReadUntilAsync(back, () => back.Assignment.Count == 1, "its partition");
+        await ReadToAsync(back, () => back.Assignment.Count == 1, "its partition");
         Assert.Equal(before, back.Assignment);
         Assert.Equal(events, _events.Count);
     }
@@ -155,9 +157,9 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
     {
         CreateTopic("fence", 1);
         await using var old = Client.CreateConsumer<string, int>(["fence"], "fenced", Quick with { InstanceId = "one" });
-        await ReadUntilAsync(old, () => old.Assignment.Count == 1, "its partition");
+        await ReadToAsync(old, () => old.Assignment.Count == 1, "its partition");
         await using var young = Client.CreateConsumer<string, int>(["fence"], "fenced", Quick with { InstanceId = "one" });
-        await ReadUntilAsync(young, () => young.Assignment.Count == 1, "its partition");
+        await ReadToAsync(young, () => young.Assignment.Count == 1, "its partition");
         var failure = await Assert.ThrowsAsync<ClientException>(async () => await old.NextAsync(Deadline));
         Assert.Equal(ErrorCode.FencedInstanceId, failure.Code);
     }
@@ -168,11 +170,11 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         CreateTopic("later-1", 1);
         await using var consumer = Client.CreateConsumer<string, int>("latecomers", Quick);
         consumer.Subscribe(new Regex("^later-"));
-        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 1, "the first topic");
+        await ReadToAsync(consumer, () => consumer.Assignment.Count == 1, "the first topic");
         CreateTopic("later-2", 1);
-        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 2, "the second topic");
+        await ReadToAsync(consumer, () => consumer.Assignment.Count == 2, "the second topic");
         AddPartitions("later-2", 3);
-        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 4, "the new partitions");
+        await ReadToAsync(consumer, () => consumer.Assignment.Count == 4, "the new partitions");
         await SendAsync("later-2", 2, 7, 1);
         Assert.Equal([7], await ReadAsync(consumer, 1));
     }
@@ -207,10 +209,9 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         Assert.Equal([0, 1, 2], await ReadAsync(consumer, 3));
         var partition = new TopicPartition("auto", 0);
         await using var observer = Client.CreateConsumer<string, int>("autos");
-        var asking = Wait.UntilAsync(
-            async () => (await observer.CommittedAsync([partition], Deadline)).GetValueOrDefault(partition), committed => committed.Offset >= 3);
-        await ReadUntilAsync(consumer, () => asking.IsCompleted, "the commit");
-        Assert.Equal(3, (await asking).Offset);
+        async Task<long> CommittedAsync() => (await observer.CommittedAsync([partition], Deadline)).GetValueOrDefault(partition).Offset;
+        await ReadDuringAsync(consumer, Server.WhenAsync(async () => await CommittedAsync() >= 3), "the commit");
+        Assert.Equal(3, await CommittedAsync());
     }
 
     [SkippableFact]
@@ -218,7 +219,7 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
     {
         CreateTopic("odd", 1);
         await using var first = Client.CreateConsumer<string, int>(["odd"], "odds", Quick with { Assignors = [Assignor.RoundRobin] });
-        await ReadUntilAsync(first, () => first.Assignment.Count == 1, "its partition");
+        await ReadToAsync(first, () => first.Assignment.Count == 1, "its partition");
         await using var second = Client.CreateConsumer<string, int>(["odd"], "odds", Quick with { Assignors = [Assignor.Sticky] });
         var failure = await Assert.ThrowsAsync<ClientException>(async () => await second.NextAsync(Deadline));
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, failure.Code);
@@ -229,7 +230,7 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
     {
         CreateTopic("end", 1);
         var consumer = Client.CreateConsumer<string, int>(["end"], "enders", Quick);
-        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 1, "its partition");
+        await ReadToAsync(consumer, () => consumer.Assignment.Count == 1, "its partition");
         var waiting = consumer.NextAsync(Deadline).AsTask();
         await consumer.DisposeAsync();
         await Assert.ThrowsAsync<ObjectDisposedException>(() => waiting);
@@ -245,12 +246,12 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
         CreateTopic(dropped, 1);
         await using var consumer = Client.CreateConsumer<string, int>(
             [kept, dropped], group, Cooperative with { GroupProtocol = protocol, MaxPollInterval = TimeSpan.FromSeconds(2) });
-        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 2, "both partitions");
+        await ReadToAsync(consumer, () => consumer.Assignment.Count == 2, "both partitions");
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(Deadline);
         consumer.Subscribe([kept], new RebalanceCallbacks
         {
-            Revoked = _ => Wait.UntilAsync(
-                async () => !_events.IsEmpty || (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count == 0),
+            Revoked = _ => Server.WhenAsync(
+                async () => _events.Count > 0 || (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count == 0),
             Lost = partitions => Note($"lost {partitions.Count(partition => partition.Topic == kept)}"),
             Shared = () => Task.WhenAll(Note("shared"), reading.CancelAsync()),
         });
@@ -267,7 +268,7 @@ public abstract class ClassicGroupTests(int port) : ConsumerTest(port)
 
     private Task Note(string happened)
     {
-        _events.Enqueue(happened);
+        _events.Add(happened);
         return Task.CompletedTask;
     }
 }

@@ -1,4 +1,5 @@
 using Milena.Support;
+using Milena.Testing;
 
 namespace Milena.Client.Tests.Consuming;
 
@@ -8,17 +9,16 @@ public sealed class ConsumerOutageTests
     [Fact]
     public async Task A_group_goes_on_when_its_cluster_comes_back()
     {
-        string[] settings = ["--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4"];
-        using var node = new NodeProcess().Start(settings);
+        await using var broker = await MilenaTestBroker.StartAsync();
         var deadline = Wait.Token();
-        await using var client = MilenaClient.Connect(node.Address);
+        await using var client = MilenaClient.Connect(broker.BootstrapServers);
         await client.SendAsync("outage", "key", 1, deadline);
         await using var consumer = client.CreateConsumer<string, int>(
             ["outage"], "survivors", new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(200) });
         Assert.Equal(1, (await consumer.NextAsync(deadline)).Value);
         var next = consumer.NextAsync(deadline).AsTask();
-        node.Kill();
-        node.Start(settings);
+        await broker.KillAsync();
+        await broker.RestartAsync(cancellation: deadline);
         await client.SendAsync("outage", "key", 2, deadline);
         Assert.Equal(2, (await next).Value);
         await consumer.CommitAsync(deadline);
@@ -27,7 +27,7 @@ public sealed class ConsumerOutageTests
     [Fact]
     public async Task Without_a_cluster_a_consumer_can_be_cancelled_and_disposed()
     {
-        var address = $"127.0.0.1:{FreePorts.One()}";
+        var address = $"127.0.0.1:{Support.FreePorts.One()}";
         await using (var impatient = MilenaClient.Connect(address, new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(300) }))
         {
             await using var failing = impatient.CreateConsumer<string, int>(["nowhere"], "nobodies");

@@ -7,13 +7,13 @@ namespace Milena.Client.Tests.Consuming;
 
 [Trait("Set", "Full")]
 [Collection(NodeFixture.Collection)]
-public sealed class ConsumerPositionOnMilenaTests(NodeFixture node) : ConsumerPositionTests(node.Port);
+public sealed class ConsumerPositionOnMilenaTests(NodeFixture node) : ConsumerPositionTests(node);
 
 [Trait("Set", "Full")]
 [Collection(KafkaFixture.Collection)]
-public sealed class ConsumerPositionOnKafkaTests(KafkaFixture kafka) : ConsumerPositionTests(kafka.Port);
+public sealed class ConsumerPositionOnKafkaTests(KafkaFixture kafka) : ConsumerPositionTests(kafka);
 
-public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
+public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(server)
 {
     private static readonly DateTimeOffset Noon = new(2026, 1, 1, 12, 0, 0, TimeSpan.Zero);
 
@@ -35,7 +35,7 @@ public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
         Assert.Equal([0], await ReadAsync(consumer, 1));
         Assert.Equal((1L, 4L), (consumer.Position(partition), consumer.Lag(partition)));
         consumer.SeekToEnd(partition);
-        await ReadUntilAsync(consumer, () => consumer.Position(partition) == 5, "the end");
+        await ReadToAsync(consumer, () => consumer.Position(partition) == 5, "the end");
         await SendAsync("seek", 0, 9, 1);
         Assert.Equal([9], await ReadAsync(consumer, 1));
         Assert.Throws<InvalidOperationException>(() => consumer.Seek(new TopicPartition("seek", 1), 0));
@@ -52,10 +52,10 @@ public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
         Assert.Equal([7], await ReadAsync(consumer, 1));
         Assert.Equal(0, consumer.Lag(partition));
         consumer.Seek(partition, 1);
-        await ReadUntilAsync(consumer, () => consumer.Lag(partition) == 0, "the lag after a seek");
+        await ReadToAsync(consumer, () => consumer.Lag(partition) == 0, "the lag after a seek");
         consumer.Unassign(partition);
         consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = 1 });
-        await ReadUntilAsync(consumer, () => consumer.Lag(partition) == 0, "the lag after an assignment");
+        await ReadToAsync(consumer, () => consumer.Lag(partition) == 0, "the lag after an assignment");
     }
 
     [SkippableTheory]
@@ -108,7 +108,7 @@ public abstract class ConsumerPositionTests(int port) : ConsumerTest(port)
 
         await using var latest = Client.CreateConsumer<string, int>(options: new ConsumerOptions { OffsetReset = OffsetReset.Latest });
         latest.Assign(partition);
-        await ReadUntilAsync(latest, () => latest.Position(partition) == 3, "the end");
+        await ReadToAsync(latest, () => latest.Position(partition) == 3, "the end");
         await SendAsync("reset", 0, 0, 1);
         Assert.Equal([0], await ReadAsync(latest, 1));
 

@@ -3,14 +3,14 @@ using Milena.Model;
 namespace Milena.Client.Tests.Consuming;
 
 [Collection(NodeFixture.Collection)]
-public sealed class ConsumerProtocolOnMilenaTests(NodeFixture node) : ConsumerProtocolTests(node.Port);
+public sealed class ConsumerProtocolOnMilenaTests(NodeFixture node) : ConsumerProtocolTests(node);
 
 [Trait("Set", "Full")]
 [Collection(KafkaFixture.Collection)]
-public sealed class ConsumerProtocolOnKafkaTests(KafkaFixture kafka) : ConsumerProtocolTests(kafka.Port);
+public sealed class ConsumerProtocolOnKafkaTests(KafkaFixture kafka) : ConsumerProtocolTests(kafka);
 
 /// <summary>Groups whose partitions the coordinator shares out (KIP-848).</summary>
-public abstract class ConsumerProtocolTests(int port) : ConsumerTest(port)
+public abstract class ConsumerProtocolTests(IServer server) : ConsumerTest(server)
 {
     private static readonly ConsumerOptions Newer = new() { GroupProtocol = GroupProtocol.Consumer };
 
@@ -21,11 +21,10 @@ public abstract class ConsumerProtocolTests(int port) : ConsumerTest(port)
         var events = new List<string>();
         var first = Client.CreateConsumer<string, int>("newcomers", Newer);
         first.Subscribe(["newer"], new RebalanceCallbacks { Revoked = partitions => Task.Run(() => events.Add($"revoked {partitions.Count}")) });
-        await ReadUntilAsync(first, () => first.Assignment.Count == 4, "all partitions");
+        await ReadToAsync(first, () => first.Assignment.Count == 4, "all partitions");
         await using var second = Client.CreateConsumer<string, int>(["newer"], "newcomers", Newer);
-        var reading = ReadUntilAsync(second, () => second.Assignment.Count == 2, "half of the partitions");
-        await ReadUntilAsync(first, () => reading.IsCompleted, "the second member");
-        await reading;
+        var reading = ReadToAsync(second, () => second.Assignment.Count == 2, "half of the partitions");
+        await ReadDuringAsync(first, reading, "the second member");
         Assert.Equal(4, first.Assignment.Concat(second.Assignment).Distinct().Count());
         Assert.Equal(["revoked 2"], events);
         for (var partition = 0; partition < 4; partition++) await SendAsync("newer", partition, partition, 1);
@@ -48,11 +47,10 @@ public abstract class ConsumerProtocolTests(int port) : ConsumerTest(port)
             {
                 Revoked = _ => Interlocked.Increment(ref calls) == 1 ? throw new InvalidOperationException("failed") : Task.CompletedTask
             });
-        await ReadUntilAsync(first, () => first.Assignment.Count == 2, "all partitions");
+        await ReadToAsync(first, () => first.Assignment.Count == 2, "all partitions");
         await using var second = Client.CreateConsumer<string, int>(["failing"], "failers", Newer);
-        var reading = ReadUntilAsync(second, () => second.Assignment.Count == 1, "the partition that goes");
-        await Assert.ThrowsAsync<InvalidOperationException>(() => ReadUntilAsync(first, () => false, "the callback's failure"));
-        await ReadUntilAsync(first, () => reading.IsCompleted, "the second member");
-        await reading;
+        var reading = ReadToAsync(second, () => second.Assignment.Count == 1, "the partition that goes");
+        await Assert.ThrowsAsync<InvalidOperationException>(() => ReadToAsync(first, () => false, "the callback's failure"));
+        await ReadDuringAsync(first, reading, "the second member");
     }
 }

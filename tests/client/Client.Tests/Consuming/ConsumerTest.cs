@@ -1,4 +1,3 @@
-using Milena.Compatibility.Tests.Differential;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;
@@ -6,11 +5,13 @@ using Milena.Support;
 namespace Milena.Client.Tests.Consuming;
 
 /// <summary>A client for one test, and what the test needs done to its server.</summary>
-public abstract class ConsumerTest(int port) : IAsyncLifetime
+public abstract class ConsumerTest(IServer server) : IAsyncLifetime
 {
     private readonly List<MilenaClient> _clients = [];
 
-    protected string Address => $"127.0.0.1:{port}";
+    protected IServer Server => server;
+
+    protected string Address => $"127.0.0.1:{server.Port}";
 
     /// <summary>Ends what would wait for ever.</summary>
     protected CancellationToken Deadline { get; } = Wait.Token();
@@ -19,7 +20,7 @@ public abstract class ConsumerTest(int port) : IAsyncLifetime
 
     public Task InitializeAsync()
     {
-        Skip.If(port == 0, "KAFKA_LIBS names no folder of Kafka's jars");
+        Skip.If(server.Port == 0, "KAFKA_LIBS names no folder of Kafka's jars");
         Connect(new ClientOptions { MetadataMaxAge = TimeSpan.FromMilliseconds(300) });
         return Task.CompletedTask;
     }
@@ -95,7 +96,7 @@ public abstract class ConsumerTest(int port) : IAsyncLifetime
     protected T Ask<T>(ApiKey key, short version, IRequestMessage request)
         where T : class, IResponseMessage
     {
-        using var wire = new WireClient("127.0.0.1", port);
+        using var wire = new WireClient("127.0.0.1", server.Port);
         return Assert.IsType<T>(wire.Ask(key, version, request));
     }
 
@@ -105,25 +106,38 @@ public abstract class ConsumerTest(int port) : IAsyncLifetime
             .Select(number => Client.SendAsync<string, int>(topic, null, number, partition: partition, cancellation: Deadline).AsTask()));
 
     /// <summary>Reads until the condition holds, so that the group can go on meanwhile.</summary>
-    protected async Task<List<ConsumedRecord<string, int>>> ReadUntilAsync(Consumer<string, int> consumer, Func<bool> condition, string what)
+    /// <param name="condition">On the consumer's assignment, positions or lag, or on what its rebalance callbacks have done.</param>
+    /// <param name="after">Must have completed too, such as the wait of another member.</param>
+    protected async Task<List<ConsumedRecord<string, int>>> ReadToAsync(
+        Consumer<string, int> consumer, Func<bool> condition, string what, Task? after = null)
     {
         var records = new List<ConsumedRecord<string, int>>();
-        while (!condition())
+        while (true)
         {
-            using var moment = CancellationTokenSource.CreateLinkedTokenSource(Deadline);
-            moment.CancelAfter(TimeSpan.FromMilliseconds(50));
+            var change = after is { IsCompleted: false } ? after : consumer.NextChange();
+            if (change != after && condition())
+            {
+                await (after ?? Task.CompletedTask);
+                return records;
+            }
+
+            using var reading = CancellationTokenSource.CreateLinkedTokenSource(Deadline);
+            var next = consumer.NextBatchAsync(reading.Token).AsTask();
+            await Task.WhenAny(next, change);
+            await reading.CancelAsync();
             try
             {
-                records.AddRange(await consumer.NextBatchAsync(moment.Token));
+                records.AddRange(await next);
             }
             catch (OperationCanceledException)
             {
                 Assert.False(Deadline.IsCancellationRequested, $"waited in vain: {what}");
             }
         }
-
-        return records;
     }
+
+    /// <summary>Reads until a task has completed, so that the group can go on meanwhile.</summary>
+    protected Task ReadDuringAsync(Consumer<string, int> consumer, Task task, string what) => ReadToAsync(consumer, () => true, what, task);
 
     protected async Task<List<int>> ReadAsync(Consumer<string, int> consumer, int count)
     {

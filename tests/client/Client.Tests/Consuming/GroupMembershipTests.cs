@@ -10,6 +10,7 @@ namespace Milena.Client.Tests.Consuming;
 public sealed class GroupMembershipTests
 {
     private readonly CancellationToken _deadline = Wait.Token();
+    private readonly TestSignal _heartbeat = new();
     private int _heartbeats;
     private int _goodbyes;
     private bool _isForgotten;
@@ -20,7 +21,7 @@ public sealed class GroupMembershipTests
         await using var client = Connect();
         await using var consumer = await JoinAsync(client);
         var (place, before) = (consumer.GroupMetadata, Volatile.Read(ref _heartbeats));
-        await Wait.UntilAsync(() => Volatile.Read(ref _heartbeats) > before + 5);
+        await _heartbeat.WhenAsync(() => Volatile.Read(ref _heartbeats) > before + 5);
         Assert.Equal(place, consumer.GroupMetadata);
     }
 
@@ -31,7 +32,7 @@ public sealed class GroupMembershipTests
         await using var consumer = await JoinAsync(client);
         Assert.Equal(3, consumer.GroupMetadata!.Generation);
         Volatile.Write(ref _isForgotten, true);
-        await Wait.UntilAsync(() => consumer.GroupMetadata?.MemberId == "");
+        await Wait.WhenAsync(consumer.NextChange, () => consumer.GroupMetadata?.MemberId == "");
         Assert.InRange(consumer.GroupMetadata!.Generation, 0, int.MaxValue);
     }
 
@@ -68,7 +69,7 @@ public sealed class GroupMembershipTests
         await asked.Task.WaitAsync(_deadline);
         var began = Stopwatch.StartNew();
         var closing = consumer.DisposeAsync().AsTask();
-        await Wait.UntilAsync(() => consumer.GroupMetadata!.Generation < 0);
+        await Wait.WhenAsync(consumer.NextChange, () => consumer.GroupMetadata!.Generation < 0);
         answered.SetResult();
         await closing;
         await Assert.ThrowsAnyAsync<Exception>(() => next);
@@ -91,7 +92,7 @@ public sealed class GroupMembershipTests
             [ModelBrokers.Topic], "group", new ConsumerOptions { GroupProtocol = protocol, HeartbeatInterval = TimeSpan.FromMilliseconds(20) });
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
         var next = consumer.NextBatchAsync(reading.Token).AsTask();
-        await Wait.UntilAsync(() => consumer.GroupMetadata?.MemberId == "member");
+        await Wait.WhenAsync(consumer.NextChange, () => consumer.GroupMetadata?.MemberId == "member");
         await reading.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
         return consumer;
@@ -115,6 +116,7 @@ public sealed class GroupMembershipTests
                 return new SyncGroupResponse();
             case HeartbeatRequest:
                 Interlocked.Increment(ref _heartbeats);
+                _heartbeat.Notify();
                 return new HeartbeatResponse { ErrorCode = Volatile.Read(ref _isForgotten) ? ErrorCode.UnknownMemberId : ErrorCode.None };
             case ConsumerGroupHeartbeatRequest { MemberEpoch: < 0 }:
                 Interlocked.Increment(ref _goodbyes);

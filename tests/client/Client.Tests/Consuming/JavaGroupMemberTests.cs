@@ -6,7 +6,7 @@ namespace Milena.Client.Tests.Consuming;
 
 [Trait("Set", "Full")]
 [Collection(NodeFixture.Collection)]
-public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node.Port)
+public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node)
 {
     [SkippableTheory]
     [InlineData("range")]
@@ -20,11 +20,11 @@ public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node.P
         var offered = new[] { Assignor.Range, Assignor.Sticky, Assignor.CooperativeSticky }.Single(one => one.Name == assignor);
         var options = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100), Assignors = [offered] };
         await using var consumer = Client.CreateConsumer<string, int>([topic], $"mixed-{assignor}", options);
-        await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 4, "all partitions");
+        await ReadToAsync(consumer, () => consumer.Assignment.Count == 4, "all partitions");
         using var java = StartJava(topic, assignor);
         try
         {
-            await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 2, "the Java consumer");
+            await ReadToAsync(consumer, () => consumer.Assignment.Count == 2, "the Java consumer");
             for (var partition = 0; partition < 4; partition++) await Client.Producer.SendAsync(
                 topic, null, "1234"u8.ToArray(), partition: partition, cancellation: Deadline);
             await ReadAsync(consumer, 2);
@@ -32,7 +32,7 @@ public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node.P
                 ["1234", "1234"], [await java.StandardOutput.ReadLineAsync(Deadline) ?? "", await java.StandardOutput.ReadLineAsync(Deadline) ?? ""]);
             // Then it leaves the group; after a kill, its session would have to end first.
             using var ending = Process.Start("kill", ["-TERM", $"{java.Id}"]);
-            await ReadUntilAsync(consumer, () => consumer.Assignment.Count == 4, "the partitions of the Java consumer");
+            await ReadToAsync(consumer, () => consumer.Assignment.Count == 4, "the partitions of the Java consumer");
         }
         finally
         {

@@ -3,7 +3,7 @@ using Milena.Model;
 namespace Milena.Client.Tests.Consuming;
 
 /// <summary>Share groups (KIP-932): records go to one member each, and come back until one accepts them.</summary>
-public abstract class ShareConsumerTests(int port) : ConsumerTest(port)
+public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
 {
     protected static readonly ShareConsumerOptions ByHand = new() { AcceptsByItself = false, MaxWait = TimeSpan.FromMilliseconds(100) };
 
@@ -91,7 +91,7 @@ public abstract class ShareConsumerTests(int port) : ConsumerTest(port)
 /// <summary>And what only Milena has, or Kafka from 4.4 on.</summary>
 [Trait("Set", "Full")]
 [Collection(NodeFixture.Collection)]
-public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumerTests(node.Port)
+public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumerTests(node)
 {
     [SkippableFact]
     public async Task What_the_group_gives_up_goes_to_its_dead_letter_topic()
@@ -142,4 +142,4 @@ public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumer
 
 [Trait("Set", "Full")]
 [Collection(KafkaFixture.Collection)]
-public sealed class ShareConsumerOnKafkaTests(KafkaFixture kafka) : ShareConsumerTests(kafka.Port);
+public sealed class ShareConsumerOnKafkaTests(KafkaFixture kafka) : ShareConsumerTests(kafka);

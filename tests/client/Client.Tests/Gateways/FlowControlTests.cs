@@ -10,6 +10,7 @@ public sealed class FlowControlTests
 {
     /// <summary>Replaced as a whole: a sender that waited goes on in another thread.</summary>
     private volatile ImmutableList<Piece> _sent = [];
+    private readonly TestSignal _sending = new();
 
     [Theory]
     [InlineData(1)]
@@ -29,16 +30,16 @@ public sealed class FlowControlTests
 
         await outgoing.FlushAsync();
         Assert.All(_sent, piece => Assert.InRange(piece.Body.Length, 1, Piece.MaxBytes));
-        var arrived = new List<string>();
+        var arrived = new List<byte[]>();
         var credit = new IncomingCredit(int.MaxValue);
-        var assembler = new FrameAssembler((bytes, length) => arrived.Add(Convert.ToHexString(bytes, 0, length)));
+        var assembler = new FrameAssembler((bytes, length) => arrived.Add(bytes[..length]));
         foreach (var piece in _sent)
         {
             Assert.Null(credit.WhyRefused(piece));
             assembler.Add(piece.Body.Span);
         }
 
-        Assert.Equal(frames.Select(frame => Convert.ToHexString(frame.AsSpan(sizeof(int)))), arrived);
+        Assert.Equal(frames, arrived, (frame, body) => frame.AsSpan(sizeof(int)).SequenceEqual(body));
     }
 
     [Fact]
@@ -52,7 +53,7 @@ public sealed class FlowControlTests
             Assert.InRange(_sent.Sum(piece => (long)piece.Body.Length) - taken, 1, window);
             var before = _sent.Count;
             outgoing.Taken(taken + _sent[^1].Body.Length);
-            await Wait.UntilAsync(() => _sent.Count > before || writing.IsCompleted);
+            await Wait.WhenAsync(() => Task.WhenAny(_sending.Next(), writing), () => _sent.Count > before || writing.IsCompleted);
         }
 
         await writing;
@@ -105,7 +106,11 @@ public sealed class FlowControlTests
         Assert.Throws<InvalidDataException>(() => new FrameAssembler((_, _) => { }).Add(bytes));
     }
 
-    private void Send(Piece piece) => _sent = _sent.Add(piece);
+    private void Send(Piece piece)
+    {
+        _sent = _sent.Add(piece);
+        _sending.Notify();
+    }
 
     private static byte[] Frame(Random random, int length)
     {

@@ -21,8 +21,11 @@ internal sealed class GatewayInTest : IAsyncDisposable
     {
         System = ActorSystem.Create("milena", QuietSystem.With("akka.actor.provider = remote").WithFallback(SessionSerializer.Settings));
         Gateway = gateway is null ? ActorRefs.Nobody : System.ActorOf(gateway, SessionSettings.GatewayName);
-        _carrier = new RemotingCarrier(settings: client ?? new SessionSettings { OpenTimeout = Wait.Timeout, MaxSilence = Wait.Timeout });
+        _carrier = new RemotingCarrier(settings: client ?? LongTimeouts);
     }
+
+    /// <summary>For a client that no stall of the machine makes give up.</summary>
+    public static SessionSettings LongTimeouts { get; } = new() { OpenTimeout = Wait.Timeout, MaxSilence = Wait.Timeout };
 
     public ActorSystem System { get; }
 

@@ -16,8 +16,11 @@ public sealed class ClusterFixture : IAsyncLifetime
     public string Address => string.Join(',', Enumerable.Range(1, 3).Select(id => $"akka.tcp://milena@127.0.0.1:{Cluster.ClusterPortOf(id)}"));
 
     public async Task InitializeAsync() => Cluster = await InProcessCluster.StartedAsync(
-        nodes: 3, "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4", "--set",
-        "offsets.topic.replication.factor=3", "--set", "default.replication.factor=3");
+        nodes: 3,
+        [
+            "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4", "--set", "offsets.topic.replication.factor=3",
+            "--set", "default.replication.factor=3", .. StableCluster.Arguments,
+        ]);
 
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 }
@@ -62,7 +65,11 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
         values.ForEach(random.NextBytes);
         foreach (var value in values) await _client.SendAsync("images", "key", value, _deadline);
         await using var consumer = _client.CreateConsumer<string, byte[]>(["images"], group: null);
-        foreach (var value in values) Assert.Equal(value, (await consumer.NextAsync(_deadline)).Value);
+        foreach (var value in values)
+        {
+            var record = await consumer.NextAsync(_deadline);
+            Assert.True(value.SequenceEqual(record.Value!), $"The record at offset {record.Offset} differs.");
+        }
     }
 
     [Fact]
@@ -78,20 +85,17 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
     public async Task Answers_name_the_nodes_by_their_addresses_for_remoting()
     {
         var ports = Enumerable.Range(1, 3).Select(nodes.Cluster.ClusterPortOf).ToList();
-        await using var carrier = new RemotingCarrier();
+        await using var carrier = new RemotingCarrier(settings: GatewayInTest.LongTimeouts);
         await using var connection = await carrier.ConnectAsync("localhost", ports[0], "test", Wait.Timeout, _deadline);
         using var metadata = await AskAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest { Topics = [] });
         Assert.Equal(ports, metadata.Message.Brokers.OrderBy(broker => broker.NodeId).Select(broker => broker.Port));
         using var cluster = await AskAsync<DescribeClusterResponse>(ApiKey.DescribeCluster, new DescribeClusterRequest());
         Assert.Equal(ports, cluster.Message.Brokers.OrderBy(broker => broker.BrokerId).Select(broker => broker.Port));
-        var coordinator = await Wait.UntilAsync(
-            async () =>
-            {
-                using var found = await AskAsync<FindCoordinatorResponse>(
-                    ApiKey.FindCoordinator, new FindCoordinatorRequest { CoordinatorKeys = ["group"] });
-                return found.Message.Coordinators[0];
-            },
-            found => found.ErrorCode != ErrorCode.CoordinatorNotAvailable);
+        // The first call about a group creates the offsets topic.
+        await _client.Admin.ListGroupOffsetsAsync("group", _deadline);
+        await nodes.Cluster.WhenMetadataIsAppliedAsync();
+        using var found = await AskAsync<FindCoordinatorResponse>(ApiKey.FindCoordinator, new FindCoordinatorRequest { CoordinatorKeys = ["group"] });
+        var coordinator = found.Message.Coordinators[0];
         Assert.Equal(ports[coordinator.NodeId - 1], coordinator.Port);
 
         Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request)

@@ -82,7 +82,7 @@ public sealed class RemotingErrorTests
     [Fact]
     public async Task A_node_that_falls_silent()
     {
-        var settings = new SessionSettings { SignOfLife = TimeSpan.FromMilliseconds(100), MaxSilence = TimeSpan.FromMilliseconds(500) };
+        var settings = GatewayInTest.LongTimeouts with { SignOfLife = TimeSpan.FromMilliseconds(100), MaxSilence = TimeSpan.FromMilliseconds(500) };
         await using var node = new GatewayInTest(
             Props.Create(() => new Scripted((message, _) => message is OpenSession ? new SessionOpened(1, 1000) : null)), settings);
         Assert.Contains("silent", (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message, StringComparison.Ordinal);

@@ -2,42 +2,45 @@ using Milena.Model;
 using Milena.Protocol;
 using Milena.Remoting;
 using Milena.Support;
+using Milena.Testing;
 
 namespace Milena.Client.Tests.Gateways;
 
 [Trait("Set", "Full")]
 public sealed class RemotingFailoverTests
 {
+    /// <remarks>The node is a process, because a node in this process would close its associations itself.</remarks>
     [Fact]
-    public async Task A_request_under_way_to_a_node_that_is_killed_fails_at_once()
+    public async Task A_request_under_way_to_a_killed_node_fails_at_once_and_clients_go_on_after_the_restart()
     {
-        var port = FreePorts.InARow(2);
-        using var node = new NodeProcess().Start("--cluster-listen", $"127.0.0.1:{port}");
+        var (port, endless) = (Support.FreePorts.InARow(2), TimeSpan.FromHours(1));
+        string[] listen = ["--cluster-listen", $"127.0.0.1:{port}"];
+        using var node = new NodeProcess().Start(listen);
+        var options = new ClientOptions { Producer = new ProducerOptions { DeliveryTimeout = endless } };
+        await using var client = MilenaClient.Connect($"akka.tcp://milena@{listen[1]}", options);
+        var topic = await client.Admin.CreateTopicAsync("orders", partitions: 1);
+        Assert.Equal(0, (await client.SendAsync("orders", "key", 0)).Offset);
+
         // Silence is never the reason here: what is noticed is the lost association.
-        await using var carrier = new RemotingCarrier(
-            settings: new SessionSettings { OpenTimeout = Wait.Timeout, MaxSilence = TimeSpan.FromHours(1) });
+        await using var carrier = new RemotingCarrier(settings: GatewayInTest.LongTimeouts with { MaxSilence = endless });
         await using var connection = await carrier.ConnectAsync("127.0.0.1", port, "test", Wait.Timeout, CancellationToken.None);
-        var join = connection.AskAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest(), Wait.Timeout, CancellationToken.None);
-        using (await join)
+        var fetch = new FetchRequest
         {
-            node.Pause(true);
+            MaxWaitMs = (int)endless.TotalMilliseconds,
+            MinBytes = 1,
+            Topics = [new() { TopicId = topic.Id, Partitions = [new() { CurrentLeaderEpoch = -1, FetchOffset = 1, PartitionMaxBytes = 1000 }] }],
+        };
+        var underWay = connection.AskAsync<FetchResponse>(ApiKey.Fetch, fetch, endless, CancellationToken.None);
+        // Requests start in their order, so the node holds the fetch when this one has its response.
+        using (await connection.AskAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest(), Wait.Timeout, CancellationToken.None))
+        {
+            Assert.False(underWay.IsCompleted);
         }
 
-        var underWay = connection.AskAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest(), TimeSpan.FromHours(1), CancellationToken.None);
-        Assert.False(underWay.IsCompleted);
         node.Kill();
         await Assert.ThrowsAsync<IOException>(() => underWay.InTime());
         Assert.True(connection.IsClosed);
-    }
 
-    [Fact]
-    public async Task A_client_goes_on_when_its_node_is_killed_and_starts_again()
-    {
-        string[] listen = ["--cluster-listen", $"127.0.0.1:{FreePorts.InARow(2)}"];
-        using var node = new NodeProcess().Start(listen);
-        await using var client = MilenaClient.Connect($"akka.tcp://milena@{listen[1]}");
-        Assert.Equal(0, (await client.SendAsync("orders", "key", 0)).Offset);
-        node.Kill();
         var next = client.SendAsync("orders", "key", 1).AsTask();
         node.Start(listen);
         Assert.Equal(1, (await next.InTime()).Offset);
@@ -46,33 +49,21 @@ public sealed class RemotingFailoverTests
     [Fact]
     public async Task Records_go_through_the_other_nodes_when_one_of_three_is_killed()
     {
-        var nodes = Enumerable.Range(1, 3).Select(id => (Id: id, Address: $"127.0.0.1:{FreePorts.InARow(2)}", Node: new NodeProcess())).ToList();
-        try
-        {
-            var join = string.Join(',', nodes.Select(node => node.Address));
-            await Task.WhenAll(nodes.Select(node => Task.Run(() => node.Node.Start(
-                "--node-id", $"{node.Id}", "--cluster-listen", node.Address, "--join", join, "--set", "default.replication.factor=3", "--set",
-                "min.insync.replicas=2"))));
-            await using var client = MilenaClient.Connect(string.Join(',', nodes.Select(node => $"akka.tcp://milena@{node.Address}")));
-            Assert.Equal(0, (await client.SendAsync("orders", "key", 0)).Offset);
-            await using var carrier = new RemotingCarrier();
-            await using (var connection = await carrier.ConnectAsync(
-                "127.0.0.1", PortOf(nodes[0].Address), "test", Wait.Timeout, CancellationToken.None))
-            {
-                using var metadata = await connection.AskAsync<MetadataResponse>(
-                    ApiKey.Metadata, new MetadataRequest { Topics = [new() { Name = "orders" }] }, Wait.Timeout, CancellationToken.None);
-                nodes.Single(node => node.Id == metadata.Message.Topics[0].Partitions[0].LeaderId).Node.Kill();
-            }
+        var topic = new TestTopic("orders") { Settings = new Dictionary<string, string> { ["min.insync.replicas"] = "2" } };
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3, Topics = [topic] }, Wait.Token());
+        await using var client = MilenaClient.Connect(broker.AkkaAddresses);
+        Assert.Equal(0, (await client.SendAsync("orders", "key", 0)).Offset);
 
-            for (var number = 1; number <= 100; number++) Assert.Equal(
-                number, (await client.SendAsync("orders", "key", number).AsTask().InTime()).Offset);
-        }
-        finally
+        // The leader is killed when both followers could take over.
+        var partition = await Wait.WhenAsync(
+            broker.NextChangeAsync,
+            () => Task.FromResult(broker.MetadataOf(1)?.TopicsById.Values.Single(known => known.Name == "orders").Partitions[0]),
+            state => state is { Leader: > 0, Isr.Length: 3 });
+        await broker.KillAsync(partition!.Leader);
+
+        for (var number = 1; number <= 100; number++)
         {
-            nodes.ForEach(node => node.Node.Dispose());
+            Assert.Equal(number, (await client.SendAsync("orders", "key", number).AsTask().InTime()).Offset);
         }
     }
-
-    private static int PortOf(string address) =>
-        int.Parse(address.AsSpan(address.IndexOf(':') + 1), System.Globalization.CultureInfo.InvariantCulture);
 }

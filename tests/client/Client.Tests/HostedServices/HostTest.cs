@@ -7,6 +7,8 @@ namespace Milena.Client.Tests.HostedServices;
 /// <summary>A host that is started by its test, with a client that looks on from outside.</summary>
 public abstract class HostTest(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
 {
+    protected NodeFixture Node => node;
+
     protected string Address => node.Address;
 
     protected MilenaClient Observer { get; } = MilenaClient.Connect(node.Address);
@@ -20,7 +22,8 @@ public abstract class HostTest(NodeFixture node) : IClassFixture<NodeFixture>, I
 
     protected async Task<IHost> StartAsync(Action<IServiceCollection> configure)
     {
-        var builder = new HostApplicationBuilder();
+        // The defaults would watch the output folder for changed settings, and print each failure that a test provokes.
+        var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         configure(builder.Services);
         var host = builder.Build();
         await host.StartAsync(Deadline);
@@ -29,4 +32,8 @@ public abstract class HostTest(NodeFixture node) : IClassFixture<NodeFixture>, I
 
     protected async Task<IEnumerable<long>> CommittedAsync(string group) =>
         (await Observer.Admin.ListGroupOffsetsAsync(group, Deadline)).Values.Select(offset => offset.Offset);
+
+    /// <summary>Waits until the committed offsets of a group add up to a number.</summary>
+    protected Task WhenCommittedAsync(string group, long sum) =>
+        Wait.WhenAsync(node.Broker.NextChangeAsync, async () => (await CommittedAsync(group)).Sum(), committed => committed == sum);
 }

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Milena.Client.Hosting;
 using Milena.Model;
 using Milena.Support;
+using Milena.Testing;
 
 namespace Milena.Client.Tests.HostedServices;
 
@@ -44,7 +45,7 @@ public sealed partial class HostedConsumerTests
             "narrow-dead", configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" }, cancellation: Deadline);
         await SendAsync("narrow", 1);
         using var host = await StartFailingAsync("narrow", new ProducerOptions { Acks = 0, Idempotent = false });
-        await Wait.UntilAsync(async () => _events.Count > 2 || (await CommittedAsync("narrow")).Sum() > 0);
+        await WhenAsync(async () => _events.Count > 2 || (await CommittedAsync("narrow")).Sum() > 0);
         await host.StopAsync(Deadline);
         Assert.Equal(0, (await CommittedAsync("narrow")).Sum());
     }
@@ -56,7 +57,7 @@ public sealed partial class HostedConsumerTests
         using var host = await StartFailingAsync("apart", new ProducerOptions { TransactionalId = "apart" });
         await using (await host.Services.GetRequiredService<MilenaClient>().Producer.BeginTransactionAsync(Deadline))
         {
-            await Wait.UntilAsync(async () => (await CommittedAsync("apart")).Sum() == 1);
+            await WhenCommittedAsync("apart", 1);
         }
 
         await using var dead = Observer.CreateConsumer<string, int>(["apart-dead"], group: null, new() { ReadCommitted = true });
@@ -121,12 +122,12 @@ public sealed partial class HostedConsumerTests
         void AddMember(IServiceCollection services) => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "manual",
             group: "manual",
-            (record, _, _) => Task.Run(() => _events.Enqueue($"{record.Value}"), CancellationToken.None),
+            (record, _, _) => Task.Run(() => _events.Add($"{record.Value}"), CancellationToken.None),
             new() { Consumer = Quick with { AutoCommitInterval = TimeSpan.Zero } });
         using var first = await StartAsync(AddMember);
-        await Wait.UntilAsync(() => !_events.IsEmpty);
+        await _events.WhenCountAsync(1);
         using var second = await StartAsync(AddMember);
-        await Wait.UntilAsync(async () => _events.Count > 1 || (await CommittedAsync("manual")).Any());
+        await WhenAsync(async () => _events.Count > 1 || (await CommittedAsync("manual")).Any());
         await Task.WhenAll(first.StopAsync(Deadline), second.StopAsync(Deadline));
         Assert.Equal(["1"], _events);
     }
@@ -136,10 +137,10 @@ public sealed partial class HostedConsumerTests
     {
         await SendAsync("gone", 1);
         using var host = await StartWatchedAsync("gone");
-        await Wait.UntilAsync(async () => (await CommittedAsync("gone")).Sum() == 1);
-        await UntilAsync(host, HealthStatus.Healthy);
+        await WhenCommittedAsync("gone", 1);
+        await UntilHealthAsync(host, HealthStatus.Healthy);
         await Observer.Admin.DeleteTopicAsync("gone", Deadline);
-        await UntilAsync(host, HealthStatus.Degraded, "'gone' does not exist");
+        await UntilHealthAsync(host, HealthStatus.Degraded, "'gone' does not exist");
         await host.StopAsync(Deadline);
     }
 
@@ -147,18 +148,18 @@ public sealed partial class HostedConsumerTests
     public async Task The_health_check_tells_of_a_rebalance_that_another_member_holds_up()
     {
         using var host = await StartWatchedAsync("held");
-        await UntilAsync(host, HealthStatus.Healthy);
+        await UntilHealthAsync(host, HealthStatus.Healthy);
         await SendAsync("held-other", 1);
         // This member reads once and then works, so it never joins again.
         await using (var busy = Observer.CreateConsumer<string, int>(["held-other"], "held", Quick))
         {
             await busy.NextAsync(Deadline);
-            await UntilAsync(host, HealthStatus.Healthy);
+            await UntilHealthAsync(host, HealthStatus.Healthy);
             await Observer.Admin.CreatePartitionsAsync("held", 2, Deadline);
-            await UntilAsync(host, HealthStatus.Degraded, "rebalance");
+            await UntilHealthAsync(host, HealthStatus.Degraded, "rebalance");
         }
 
-        await UntilAsync(host, HealthStatus.Healthy);
+        await UntilHealthAsync(host, HealthStatus.Healthy);
         await host.StopAsync(Deadline);
     }
 
@@ -175,9 +176,9 @@ public sealed partial class HostedConsumerTests
         await transaction.AddPositionsAsync(reader, Deadline);
 
         using var host = await StartWatchedAsync("pending");
-        await UntilAsync(host, HealthStatus.Degraded, "pending-0 cannot be fetched");
+        await UntilHealthAsync(host, HealthStatus.Degraded, "pending-0 cannot be fetched");
         await transaction.CommitAsync(Deadline);
-        await UntilAsync(host, HealthStatus.Healthy);
+        await UntilHealthAsync(host, HealthStatus.Healthy);
         await host.StopAsync(Deadline);
     }
 
@@ -211,12 +212,12 @@ public sealed partial class HostedConsumerTests
     [Fact]
     public async Task A_consumer_that_stops_gives_up_its_commit_and_its_dead_letter_when_no_broker_answers()
     {
-        using var mortal = new NodeProcess().Start("--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1");
+        await using var mortal = await MilenaTestBroker.StartAsync(cancellation: Deadline);
         var (sent, killed, endless) = (Signal(), Signal(), TimeSpan.FromHours(1));
         var logs = new KeptLogs { Heard = message => _ = message.StartsWith("Records wait", StringComparison.Ordinal) && killed.TrySetResult() };
         using var host = await StartAsync(services => services
             .Configure<HostOptions>(options => options.ShutdownTimeout = endless)
-            .AddMilenaClient(mortal.Address, options => options with { Logs = logs, CallTimeout = endless, RequestTimeout = endless })
+            .AddMilenaClient(mortal.BootstrapServers, options => options with { Logs = logs, CallTimeout = endless, RequestTimeout = endless })
             .AddMilenaConsumer<string, int>(
                 "orphan",
                 group: "orphan",
@@ -226,7 +227,7 @@ public sealed partial class HostedConsumerTests
                     // The first dead letter is written, and the second waits in the producer.
                     if (record.Value == 2)
                     {
-                        mortal.Kill();
+                        await mortal.KillAsync();
                     }
 
                     throw new InvalidOperationException("never");
@@ -254,7 +255,7 @@ public sealed partial class HostedConsumerTests
             name,
             (record, _, _) =>
             {
-                _events.Enqueue($"{record.Value}");
+                _events.Add($"{record.Value}");
                 throw new InvalidOperationException("never");
             },
             Impatient with { MaxAttempts = 1, DeadLetterTopic = $"{name}-dead", Consumer = Quick }));

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Milena.Client.Hosting;
-using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices;
 
@@ -25,14 +24,16 @@ public sealed partial class HostedConsumerTests
             new() { Consumer = Quick, RetryTopics = [new("tiers-1", TimeSpan.Zero), new("tiers-2", delay)], DeadLetterTopic = "tiers-dead" }));
         await using var dead = Observer.CreateConsumer<string, byte[]>(["tiers-dead"], group: null);
         var letter = await dead.NextAsync(Deadline);
-        await Wait.UntilAsync(async () => (await CommittedAsync("tiers")).Sum() == 4);
+        await WhenCommittedAsync("tiers", 4);
         await host.StopAsync(Deadline);
-        Assert.Equal([1, 2, 1, 1], attempts.Select(attempt => attempt.Record.Value));
+        // The second record and the first retry lie in different partitions, so either may come first.
+        Assert.Equal([1, 1, 1, 2], attempts.Select(attempt => attempt.Record.Value).Order());
         var ofFirst = attempts.Where(attempt => attempt.Record.Value == 1).ToList();
         Assert.Single(ofFirst.DistinctBy(one => (one.Record.TopicPartition, one.Record.Offset, one.Record.Timestamp, one.Record.Headers.Count)));
         Assert.InRange(ofFirst[2].At - ofFirst[1].At, delay - TimeSpan.FromMilliseconds(2), TimeSpan.MaxValue);
         Assert.Equal(("tiers", "0"), (Header(letter, "dead-letter.topic"), Header(letter, "dead-letter.offset")));
-        Assert.Equal(["retry_topic", "handled", "retry_topic", "dead_letter"], meters.Tags("milena.client.processed.messages", "milena.outcome"));
+        Assert.Equal(
+            ["dead_letter", "handled", "retry_topic", "retry_topic"], meters.Tags("milena.client.processed.messages", "milena.outcome").Order());
     }
 
     [Fact]
@@ -88,18 +89,18 @@ public sealed partial class HostedConsumerTests
     /// <summary>Runs a member until the group's committed offsets add up to a number, and returns the values that its handler has seen.</summary>
     private async Task<string[]> RunAsync(string topic, string group, HostedConsumerOptions options, long committed, int? failing = null)
     {
-        _events.Clear();
+        var before = _events.Count;
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             topic,
             group,
             (record, _, _) =>
             {
-                _events.Enqueue($"{record.Value}");
+                _events.Add($"{record.Value}");
                 return record.Value == failing ? throw new InvalidOperationException("not now") : Task.CompletedTask;
             },
             options));
-        await Wait.UntilAsync(async () => (await CommittedAsync(group)).Sum() == committed);
+        await WhenCommittedAsync(group, committed);
         await host.StopAsync(Deadline);
-        return [.. _events];
+        return [.. _events.Skip(before)];
     }
 }

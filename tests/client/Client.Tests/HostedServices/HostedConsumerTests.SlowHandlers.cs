@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Milena.Client.Hosting;
-using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices;
 
@@ -22,11 +21,11 @@ public sealed partial class HostedConsumerTests
         var (begun, done) = (Signal(), Signal());
         async Task HandleAsync(ConsumedRecord<string, int> record, IServiceProvider scope, CancellationToken stopping)
         {
-            _events.Enqueue($"{record.Value}");
+            _events.Add($"{record.Value}");
             if (record.Value == 2) done.TrySetResult();
             else if (begun.TrySetResult())
             {
-                await Wait.UntilAsync(
+                await WhenAsync(
                     async () => (await Observer.Admin.DescribeGroupAsync(name, cancellation: stopping)).Members.Count >= 2 || _events.Count != 1);
                 // The work that outlasts the interval. A slow machine only makes it longer.
                 await Task.Delay(interval * 4, stopping);

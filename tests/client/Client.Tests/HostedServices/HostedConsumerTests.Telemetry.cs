@@ -6,6 +6,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Milena.Client.Hosting;
 using Milena.Support;
+using Milena.Testing;
 
 namespace Milena.Client.Tests.HostedServices;
 
@@ -34,7 +35,7 @@ public sealed partial class HostedConsumerTests
                 ? services.AddMilenaBatchConsumer<string, int, FailsOnce>([name], name, Impatient with { Consumer = Quick })
                 : services.AddMilenaConsumer<string, int, FailsOnce>([name], name, Impatient with { Consumer = Quick });
         });
-        await Wait.UntilAsync(async () => (await CommittedAsync(name)).Sum() == 1);
+        await WhenCommittedAsync(name, 1);
         await host.StopAsync(Deadline);
         Assert.Equal([$"{name} 7, attempt 1", "inner", $"{name} 7, attempt 2", "inner", "handled", "after"], _events);
         Assert.Equal([ActivityStatusCode.Error, ActivityStatusCode.Unset], spans.Select(span => span.Status));
@@ -50,64 +51,68 @@ public sealed partial class HostedConsumerTests
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddHealthChecks().AddMilenaConsumers().Services
             .AddMilenaConsumer<string, int>(
                 "sick", "sick", (_, _, _) => cured.Task.IsCompleted ? cured.Task : throw new InvalidOperationException("not yet"), Impatient));
-        await UntilAsync(host, HealthStatus.Degraded, "Group sick: sick-0, offset 0");
+        await UntilHealthAsync(host, HealthStatus.Degraded, "Group sick: sick-0, offset 0");
         cured.SetResult();
-        await UntilAsync(host, HealthStatus.Healthy);
+        await UntilHealthAsync(host, HealthStatus.Healthy);
         await host.StopAsync(Deadline);
-        await UntilAsync(host, HealthStatus.Unhealthy, "stopped");
+        await UntilHealthAsync(host, HealthStatus.Unhealthy, "stopped");
     }
 
     [Fact]
     [Trait("Set", "Full")]
     public async Task The_log_and_the_health_check_tell_once_that_a_broker_is_away_and_that_it_is_back()
     {
-        using var own = new NodeProcess();
+        await using var own = await MilenaTestBroker.StartAsync(cancellation: Deadline);
+        await own.KillAsync();
+        var address = own.BootstrapServers;
         var logs = new KeptLogs();
-        using var host = await StartAsync(services => services.AddMilenaClient(own.Address, options => options with { Logs = logs })
+        using var host = await StartAsync(services => services.AddMilenaClient(address, options => options with { Logs = logs })
             .AddHealthChecks().AddMilenaConsumers().Services.AddMilenaConsumer<string, int>("away", "away", (_, _, _) => Task.CompletedTask));
-        foreach (var reason in new[] { $"No broker answers at {own.Address}", $"does not answer at {own.Address}" })
+        foreach (var reason in new[] { $"No broker answers at {address}", $"does not answer at {address}" })
         {
-            await UntilAsync(host, HealthStatus.Unhealthy, reason);
-            own.Start("--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1");
-            await UntilAsync(host, HealthStatus.Healthy);
-            if (reason.StartsWith("No", StringComparison.Ordinal)) own.Kill();
+            await UntilHealthAsync(host, HealthStatus.Unhealthy, reason);
+            await own.RestartAsync(cancellation: Deadline);
+            await UntilHealthAsync(host, HealthStatus.Healthy);
+            if (reason.StartsWith("No", StringComparison.Ordinal)) await own.KillAsync();
         }
 
         await host.StopAsync(Deadline);
         var told = logs.Messages.Where(message => message.EndsWith("goes on trying", StringComparison.Ordinal) || message.Contains("answers, after"));
-        Assert.Matches("^No broker answers.*\nThe broker at.*(\nBroker .*\nThe broker at.*){1,2}$", string.Join('\n', told));
+        // A connection that a stall delays is an outage too, so there may be more of them. None is logged twice.
+        Assert.Matches("^No broker answers.*\nThe broker at.*(\nBroker .*\nThe broker at.*)+(\nBroker .*)?$", string.Join('\n', told));
     }
 
-    private Task UntilAsync(IHost host, HealthStatus status, string reason = "") => Wait.UntilAsync(async () =>
+    /// <summary>Polls, as the users of a health check do. It has no signal, because some of its findings come from elapsed time alone.</summary>
+    private Task UntilHealthAsync(IHost host, HealthStatus status, string reason = "") => Wait.UntilAsync(async () =>
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline)).Entries["milena-consumers"] is var entry
         && entry.Status == status && entry.Description!.Contains(reason, StringComparison.Ordinal));
 
-    private sealed class Outer(ConcurrentQueue<string> events) : IConsumerMiddleware
+    private sealed class Outer(Recorded<string> events) : IConsumerMiddleware
     {
         public async Task InvokeAsync(HandlerContext context, Func<Task> next, CancellationToken stopping)
         {
-            events.Enqueue($"{context.Group} {context.Records.Single().Value}, attempt {context.Attempt}");
+            events.Add($"{context.Group} {context.Records.Single().Value}, attempt {context.Attempt}");
             await next();
-            events.Enqueue("after");
+            events.Add("after");
         }
     }
 
-    private sealed class Inner(ConcurrentQueue<string> events) : IConsumerMiddleware
+    private sealed class Inner(Recorded<string> events) : IConsumerMiddleware
     {
         public Task InvokeAsync(HandlerContext context, Func<Task> next, CancellationToken stopping)
         {
-            events.Enqueue("inner");
+            events.Add("inner");
             return next();
         }
     }
 
-    private sealed class FailsOnce(ConcurrentQueue<string> events) : IRecordHandler<string, int>, IBatchHandler<string, int>
+    private sealed class FailsOnce(Recorded<string> events) : IRecordHandler<string, int>, IBatchHandler<string, int>
     {
         public Task HandleAsync(ConsumedRecord<string, int> record, CancellationToken stopping) => HandleAsync([record], stopping);
 
         public Task HandleAsync(IReadOnlyList<ConsumedRecord<string, int>> records, CancellationToken stopping)
         {
-            events.Enqueue(events.Count > 2 ? "handled" : throw new InvalidOperationException("once"));
+            events.Add(events.Count > 2 ? "handled" : throw new InvalidOperationException("once"));
             return Task.CompletedTask;
         }
     }
@@ -120,7 +125,13 @@ public sealed partial class HostedConsumerTests
 
         public Meters(string group)
         {
-            _listener.InstrumentPublished = (instrument, listener) => listener.EnableMeasurementEvents(instrument);
+            _listener.InstrumentPublished = (instrument, listener) =>
+            {
+                if (instrument.Meter.Name == ClientTelemetry.Name)
+                {
+                    listener.EnableMeasurementEvents(instrument);
+                }
+            };
             _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Keep(instrument, value, tags));
             _listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Keep(instrument, value, tags));
             _listener.Start();

@@ -28,7 +28,7 @@ public sealed partial class HostedConsumerTests
         if (topic == "set-aside")
         {
             await using var dead = Observer.CreateConsumer<string, string>(["unreadable"], group: null);
-            _events.Enqueue((await dead.NextAsync(Deadline)).Value!);
+            _events.Add((await dead.NextAsync(Deadline)).Value!);
         }
 
         Assert.Equal(["no number"], _events);
@@ -63,7 +63,7 @@ public sealed partial class HostedConsumerTests
 
     private Task NoteAsync(UnreadableRecordException error)
     {
-        _events.Enqueue(Encoding.UTF8.GetString(error.Value!));
+        _events.Add(Encoding.UTF8.GetString(error.Value!));
         return Task.CompletedTask;
     }
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Milena.Client.Hosting;
 using Milena.Model;
+using Milena.Protocol;
 using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices;
@@ -24,13 +25,13 @@ public sealed partial class HostedConsumerTests
             group: "keys",
             async (record, _, stopping) =>
             {
-                _events.Enqueue($"{record.Value}");
+                _events.Add($"{record.Value}");
                 if (record.Key == "slow") await Task.Delay(Timeout.Infinite, stopping);
                 if (record.Value == 4) done.SetResult();
             },
             new HostedConsumerOptions { Workers = 4, Consumer = Quick }));
         await done.Task.WaitAsync(Deadline);
-        await Wait.UntilAsync(async () => (await CommittedAsync("keys")).Any(offset => offset > 0) && _events.Contains("1"));
+        await WhenAsync(async () => (await CommittedAsync("keys")).Any(offset => offset > 0) && _events.Contains("1"));
         await host.StopAsync(Deadline);
         Assert.Equal(["0", "1", "3", "4"], _events.Order());
         Assert.Equal([1L], await CommittedAsync("keys"));
@@ -41,26 +42,29 @@ public sealed partial class HostedConsumerTests
     {
         await SendKeysAsync("gaps", "slow", "slow", "fast");
         var (passed, release) = (Signal(), Signal());
-        void AddMember(IServiceCollection services) => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+        var requests = new Recorded<ApiKey>();
+        await using var watched = MilenaClient.Connect(new WatchedCarrier { Asking = (key, _) => requests.Add(key) }, Address);
+        void AddMember(IServiceCollection services) => services.AddMilenaConsumer<string, int>(
             "gaps",
             group: "gaps",
             async (record, _, _) =>
             {
                 if (record.Value == 0) await release.Task;
-                _events.Enqueue($"{record.Value}");
+                _events.Add($"{record.Value}");
                 passed.TrySetResult();
             },
             new HostedConsumerOptions { Workers = 2, Consumer = Quick with { AutoCommitInterval = TimeSpan.FromHours(1) } });
 
-        using var first = await StartAsync(AddMember);
+        using var first = await StartAsync(services => AddMember(services.AddSingleton(watched)));
         await passed.Task.WaitAsync(Deadline);
-        using var second = await StartAsync(AddMember);
-        await Wait.UntilAsync(async () => (await Observer.Admin.DescribeGroupAsync("gaps", cancellation: Deadline)).Members.Count == 2);
-        // Time for the first member to hear of the rebalance. If it is later than that, the test only proves less.
-        await Task.Delay(Quick.HeartbeatInterval * 4, Deadline);
+        using var second = await StartAsync(services => AddMember(services.AddMilenaClient(Address)));
+        await WhenAsync(async () => (await Observer.Admin.DescribeGroupAsync("gaps", cancellation: Deadline)).Members.Count == 2);
+        // The next heartbeat tells the first member of the rebalance. When it sends another one, it has the response.
+        var before = requests.Count;
+        await requests.WhenAsync(all => all.Skip(before).Count(key => key == ApiKey.Heartbeat) >= 2);
         release.SetResult();
-        await Wait.UntilAsync(async () => (await CommittedAsync("gaps")).Any());
-        await Wait.UntilAsync(() => _events.Count >= 3);
+        await WhenAsync(async () => (await CommittedAsync("gaps")).Any());
+        await _events.WhenCountAsync(3);
         await Task.WhenAll(first.StopAsync(Deadline), second.StopAsync(Deadline));
         Assert.Equal(["2", "0", "1"], _events);
     }
@@ -79,14 +83,14 @@ public sealed partial class HostedConsumerTests
         for (var value = 0; value < count; value++) await Observer.PostAsync(name, $"key-{value % 40}", value, Deadline);
         await Observer.Producer.FlushAsync(Deadline);
         var (handled, failed, busy) = (new ConcurrentQueue<(string, long)>(), new ConcurrentDictionary<int, bool>(), new HashSet<string>());
-        var (values, allowed) = (new ConcurrentDictionary<int, bool>(), count / 4);
+        var (values, allowed, progress) = (new ConcurrentDictionary<int, bool>(), count / 4, new TestSignal());
         string SequenceOf(ConsumedRecord<string, int> record) => byPartition ? $"{record.Partition}" : record.Key!;
         async Task HandleAsync(IReadOnlyList<ConsumedRecord<string, int>> records, IServiceProvider scope, CancellationToken stopping)
         {
             var sequences = records.Select(SequenceOf).ToHashSet();
             lock (busy)
             {
-                if (busy.Overlaps(sequences)) _events.Enqueue("Two workers have one sequence.");
+                if (busy.Overlaps(sequences)) _events.Add("Two workers have one sequence.");
                 busy.UnionWith(sequences);
             }
 
@@ -100,6 +104,8 @@ public sealed partial class HostedConsumerTests
                 handled.Enqueue((SequenceOf(record), record.Offset));
                 values[record.Value] = true;
             }
+
+            progress.Notify();
         }
 
         var options = Impatient with
@@ -113,13 +119,13 @@ public sealed partial class HostedConsumerTests
             services.AddMilenaClient(Address).AddMilenaBatchConsumer<string, int>([name], name, HandleAsync, options);
 
         using var first = await StartAsync(AddMember);
-        await Wait.UntilAsync(() => values.Count >= count / 4);
+        await progress.WhenAsync(() => values.Count >= count / 4);
         using var second = await StartAsync(AddMember);
-        await Wait.UntilAsync(async () =>
+        await WhenAsync(async () =>
             (await Observer.Admin.DescribeGroupAsync(name, cancellation: Deadline)).Members.Count(member => member.Partitions.Count > 0) == 2);
         await first.StopAsync(Deadline);
         Volatile.Write(ref allowed, count);
-        await Wait.UntilAsync(async () => (await CommittedAsync(name)).Sum() == count);
+        await WhenCommittedAsync(name, count);
         await second.StopAsync(Deadline);
         Assert.Equal(count, values.Count);
         Assert.Empty(_events);
@@ -136,17 +142,17 @@ public sealed partial class HostedConsumerTests
             group: "batches",
             (records, _, _) =>
             {
-                _events.Enqueue(string.Join('+', records.Select(record => record.Value).Order()));
+                _events.Add(string.Join('+', records.Select(record => record.Value).Order()));
                 return records.Any(record => record.Value == 2) ? throw new InvalidOperationException("never") : Task.CompletedTask;
             },
             options with { Consumer = Quick }));
         await SendAsync("batch-b", 3, 4);
-        await Wait.UntilAsync(async () => (await CommittedAsync("batches")).Sum() == 4);
+        await WhenCommittedAsync("batches", 4);
         await Observer.SendAsync("batch-b", "key", "no number", Deadline);
         await SendAsync("batch-b", 5, 6, 7, 8);
         await using var dead = Observer.CreateConsumer<string, byte[]>(["batch-dead"], group: null);
         var letters = new[] { await dead.NextAsync(Deadline), await dead.NextAsync(Deadline) };
-        await Wait.UntilAsync(async () => (await CommittedAsync("batches")).Sum() == 9);
+        await WhenCommittedAsync("batches", 9);
         await host.StopAsync(Deadline);
         Assert.Equal(["1", "1+2+3+4", "2", "3", "4", "5+6+7+8"], _events.Order(StringComparer.Ordinal));
         Assert.Equal(

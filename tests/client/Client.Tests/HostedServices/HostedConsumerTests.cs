@@ -1,8 +1,9 @@
-using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Milena.Client.Hosting;
+using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices;
 
@@ -10,7 +11,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
 {
     private static readonly HostedConsumerOptions Impatient = new() { RetryBackoff = TimeSpan.FromMilliseconds(10), MaxAttempts = 3 };
 
-    private readonly ConcurrentQueue<string> _events = new();
+    private readonly Recorded<string> _events = [];
 
     [Fact]
     public async Task Records_are_processed_in_scopes_of_their_own_and_committed_when_the_host_stops()
@@ -42,7 +43,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
             group: "triers",
             (record, _, _) =>
             {
-                _events.Enqueue($"{record.Value}");
+                _events.Add($"{record.Value}");
                 if (record.Value == 2 && ++attempts < 5) throw new InvalidOperationException("not yet");
                 if (record.Value == 3) done.SetResult();
                 return Task.CompletedTask;
@@ -66,7 +67,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
             group: "readers",
             (record, _, _) =>
             {
-                _events.Enqueue($"{record.Value}");
+                _events.Add($"{record.Value}");
                 if (record.Value == 2) throw new InvalidOperationException("never");
                 if (record.Value == 4) done.SetResult();
                 return Task.CompletedTask;
@@ -95,7 +96,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
             group: "lifters",
             (record, _, _) =>
             {
-                _events.Enqueue($"{record.Value}");
+                _events.Add($"{record.Value}");
                 if (record.Value == 2) done.SetResult();
                 else if (_events.Count <= 3) throw new InvalidOperationException("wrapped", new InsufficientMemoryException());
                 else if (_events.Count == 4) throw new InvalidOperationException("the first fault of its own");
@@ -158,14 +159,18 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
         foreach (var value in values) await Observer.SendAsync(topic, "key", value, Deadline);
     }
 
+    /// <summary>Waits for a condition on the handlers' events, and on the groups and their offsets.</summary>
+    private Task WhenAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Wait.WhenAsync(() => Task.WhenAny(_events.NextChange(), Node.Broker.NextChangeAsync()), condition, expected: expected);
+
     private static string Header(ConsumedRecord<string, byte[]> record, string name) =>
         Encoding.UTF8.GetString(record.Headers.Single(header => header.Key == name).Value!);
 
-    private sealed class Scoped(ConcurrentQueue<string> events) : IDisposable
+    private sealed class Scoped(Recorded<string> events) : IDisposable
     {
-        public void Note(int value) => events.Enqueue($"{value}");
+        public void Note(int value) => events.Add($"{value}");
 
-        public void Dispose() => events.Enqueue("disposed");
+        public void Dispose() => events.Add("disposed");
     }
 
     private sealed class Handler([FromKeyedServices("left")] TaskCompletionSource<int> seen) : IRecordHandler<string, int>

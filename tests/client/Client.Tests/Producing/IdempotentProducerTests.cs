@@ -190,17 +190,17 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
             return numbers.Contains(2) && lost.TrySetResult() ? Fate.LostAnswer : Fate.LostRequest;
         };
         await using var client = Connect(
-            brokers, new ProducerOptions { Linger = TimeSpan.Zero, BatchBytes = 1, DeliveryTimeout = TimeSpan.FromMinutes(1) }, time);
+            brokers, new ProducerOptions { Linger = TimeSpan.Zero, BatchBytes = 1, DeliveryTimeout = TimeSpan.FromMinutes(4) }, time);
         await SendAsync(client, 0, partition: 0);
         var never = new TaskCompletionSource();
         brokers.Latency = () => never.Task;
         var first = SendAsync(client, 1, partition: 0);
         await written.Task.WaitAsync(_deadline);
-        time.Advance(TimeSpan.FromSeconds(40));
+        time.Advance(TimeSpan.FromMinutes(2));
         Volatile.Write(ref isCut, true);
         var second = SendAsync(client, 2, partition: 0);
         await lost.Task.WaitAsync(_deadline);
-        time.Advance(TimeSpan.FromSeconds(40));
+        time.Advance(TimeSpan.FromMinutes(2));
         Assert.Equal(ErrorCode.RequestTimedOut, (await Assert.ThrowsAsync<ClientException>(() => first.WaitAsync(_deadline))).Code);
         brokers.Latency = () => Task.CompletedTask;
         Volatile.Write(ref isCut, false);

@@ -2,26 +2,21 @@ using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;
 using Milena.Testing;
-using Milena.Wire;
 
 namespace Milena.Client.Tests.Producing;
 
 [Trait("Set", "Full")]
-public sealed class ProducerFailureTests(NodeFixture shared) : IClassFixture<NodeFixture>, IDisposable
+public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeFixture>
 {
     private readonly string _topic = $"failures-{Guid.NewGuid():N}";
-    private readonly NodeProcess _node = shared.Node;
     private readonly CancellationToken _deadline = Wait.Token();
-
-    /// <summary>A test that fails must not leave the node paused for the next.</summary>
-    public void Dispose() => _node.Pause(paused: false);
 
     [Fact]
     public async Task Each_record_is_written_once_and_in_order_though_the_node_is_killed_meanwhile()
     {
         const int count = 60_000;
-        using var node = new NodeProcess().Start();
-        await using var client = MilenaClient.Connect(node.Address, new ClientOptions { Producer = new ProducerOptions { BatchBytes = 2000 } });
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: _deadline);
+        await using var client = MilenaClient.Connect(broker.BootstrapServers, new ClientOptions { Producer = new() { BatchBytes = 2000 } });
         await client.SendAsync(_topic, "key", -1, _deadline);
         var killed = Task.CompletedTask;
         for (var number = 0; number < count; number++)
@@ -29,10 +24,10 @@ public sealed class ProducerFailureTests(NodeFixture shared) : IClassFixture<Nod
             await client.PostAsync(_topic, "key", number, _deadline);
             if (number == count / 2)
             {
-                killed = Task.Run(() =>
+                killed = Task.Run(async () =>
                 {
-                    node.Kill();
-                    node.Start();
+                    await broker.KillAsync();
+                    await broker.RestartAsync(cancellation: _deadline);
                 });
             }
         }
@@ -69,9 +64,12 @@ public sealed class ProducerFailureTests(NodeFixture shared) : IClassFixture<Nod
     [Fact]
     public async Task A_caller_that_is_faster_than_the_cluster_waits_for_room()
     {
-        await using var client = Connect(new ProducerOptions { BufferBytes = 100_000 });
+        var responses = Task.CompletedTask;
+        var carrier = new WatchedCarrier { Answered = (_, _) => Volatile.Read(ref responses) };
+        await using var client = MilenaClient.Connect(carrier, node.Address, new ClientOptions { Producer = new() { BufferBytes = 100_000 } });
         await client.SendAsync(_topic, "key", new byte[10]);
-        _node.Pause(paused: true);
+        var resumed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Volatile.Write(ref responses, resumed.Task.WaitAsync(_deadline));
         var posts = new List<Task>();
         while (posts.TrueForAll(post => post.IsCompleted))
         {
@@ -81,7 +79,7 @@ public sealed class ProducerFailureTests(NodeFixture shared) : IClassFixture<Nod
         Assert.InRange(posts.Count, 90, 100);
         using var impatient = new CancellationTokenSource(TimeSpan.FromMilliseconds(20));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await client.PostAsync(_topic, "key", new byte[1000], impatient.Token));
-        _node.Pause(paused: false);
+        resumed.SetResult();
         await Task.WhenAll(posts);
         await client.Producer.FlushAsync(_deadline);
     }
@@ -89,30 +87,25 @@ public sealed class ProducerFailureTests(NodeFixture shared) : IClassFixture<Nod
     [Fact]
     public async Task A_record_that_cannot_be_delivered_in_time_fails_and_the_next_ones_are_written()
     {
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: _deadline);
         var time = new TestClock();
-        using var node = new NodeProcess().Start();
-        await using var client = MilenaClient.Connect(node.Address, new ClientOptions { Time = time });
+        await using var client = MilenaClient.Connect(broker.BootstrapServers, new ClientOptions { Time = time });
         await client.SendAsync(_topic, "key", 1);
-        var port = node.Port;
-        node.Kill();
+        await broker.KillAsync();
         var sending = client.SendAsync(_topic, "key", 2, _deadline).AsTask();
-        await Wait.UntilAsync(() =>
-        {
-            time.Advance(TimeSpan.FromSeconds(30));
-            return sending.IsCompleted;
-        });
+        time.Advance(new ProducerOptions().DeliveryTimeout);
         var late = await Assert.ThrowsAsync<ClientException>(() => sending);
         Assert.Equal((ErrorCode.RequestTimedOut, true), (late.Code, late.IsRetriable));
-        node.Start();
-        Assert.Equal(port, node.Port);
+        await broker.RestartAsync(cancellation: _deadline);
         await client.SendAsync(_topic, "key", 3, _deadline);
     }
 
     [Fact]
     public async Task A_request_that_a_broker_does_not_read_is_given_up_in_time()
     {
-        await using var connection = await new TcpCarrier().ConnectAsync("127.0.0.1", _node.Port, null, Wait.Timeout, _deadline);
-        _node.Pause(paused: true);
+        await using var carrier = new StallingCarrier();
+        await using var connection = await carrier.ConnectAsync("127.0.0.1", node.Port, null, Wait.Timeout, _deadline);
+        carrier.Stall();
         // More than the system takes on the way.
         var request = new ProduceRequest
         {
@@ -124,7 +117,6 @@ public sealed class ProducerFailureTests(NodeFixture shared) : IClassFixture<Nod
                 connection.AskAsync<ProduceResponse>(ApiKey.Produce, request, TimeSpan.FromMilliseconds(200), CancellationToken.None)
                     .WaitAsync(_deadline));
         Assert.True(connection.IsClosed);
-        _node.Pause(paused: false);
     }
 
     [Fact]
@@ -136,8 +128,9 @@ public sealed class ProducerFailureTests(NodeFixture shared) : IClassFixture<Nod
         }
 
         var producer = new ProducerOptions { Acks = 0, Idempotent = false, DeliveryTimeout = TimeSpan.FromSeconds(1) };
+        var carrier = new StallingCarrier();
         await using var client = MilenaClient.Connect(
-            _node.Address, new ClientOptions { Producer = producer, RequestTimeout = TimeSpan.FromSeconds(1) });
+            carrier, node.Address, new ClientOptions { Producer = producer, RequestTimeout = TimeSpan.FromSeconds(1) });
         while (true)
         {
             try
@@ -147,15 +140,14 @@ public sealed class ProducerFailureTests(NodeFixture shared) : IClassFixture<Nod
             }
             catch (ClientException e) when (e.IsRetriable)
             {
-                // The short times are for the node that is paused; a slow one may need another attempt.
+                // The short times are for the stalled connection; a slow node may need another attempt.
                 _deadline.ThrowIfCancellationRequested();
             }
         }
 
-        _node.Pause(paused: true);
+        carrier.Stall();
         for (var i = 0; i < 30; i++) await client.PostAsync(_topic, "key", new byte[1_000_000], _deadline);
         await Assert.ThrowsAsync<ClientException>(() => client.Producer.FlushAsync(_deadline));
-        _node.Pause(paused: false);
     }
 
     [Fact]
@@ -165,6 +157,8 @@ public sealed class ProducerFailureTests(NodeFixture shared) : IClassFixture<Nod
         await using var client = MilenaClient.Connect($"127.0.0.1:{port}", new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(300) });
         var failure = await Assert.ThrowsAsync<ClientException>(async () => await client.SendAsync(_topic, "key", "value"));
         Assert.Equal(ErrorCode.NetworkException, failure.Code);
+        // A record's time may be over before its first attempt, and then its error names no address. This call always makes one attempt.
+        failure = await Assert.ThrowsAsync<ClientException>(async () => await client.Producer.CountPartitionsAsync(_topic));
         Assert.Contains($"127.0.0.1:{port}", failure.Message, StringComparison.Ordinal);
     }
 
@@ -180,7 +174,7 @@ public sealed class ProducerFailureTests(NodeFixture shared) : IClassFixture<Nod
         await client.DisposeAsync();
     }
 
-    private MilenaClient Connect(ProducerOptions producer) => MilenaClient.Connect(_node.Address, new ClientOptions { Producer = producer });
+    private MilenaClient Connect(ProducerOptions producer) => MilenaClient.Connect(node.Address, new ClientOptions { Producer = producer });
 
     private async Task<List<int>> ReadAsync(MilenaClient client, int count)
     {

@@ -2,7 +2,6 @@ using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Client.Tests.Producing;
 
@@ -64,7 +63,7 @@ public sealed class SendCompletionTests
     [Fact]
     public async Task Calls_for_a_topic_that_does_not_exist_wait_side_by_side()
     {
-        var (time, asked, called) = (new TestClock(), 0, new TaskCompletionSource());
+        var (time, asked, called) = (new SteppedClock(), 0, new TaskCompletionSource());
         _brokers.Other = request =>
         {
             if (request is not MetadataRequest)
@@ -115,7 +114,7 @@ public sealed class SendCompletionTests
         {
             Producer = producer,
             RetryBackoff = TimeSpan.FromMilliseconds(1),
-            CallTimeout = TimeSpan.FromSeconds(10),
+            CallTimeout = time is null ? Wait.Timeout : TimeSpan.FromSeconds(10),
             Time = time ?? TimeProvider.System
         });
 

@@ -46,15 +46,19 @@ public sealed class TransactionEndTests
     [Fact]
     public async Task A_transaction_is_not_committed_without_a_record_that_nobody_waits_for()
     {
-        await using var client = Connect(callTimeout: TimeSpan.FromMilliseconds(200));
-        await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id" });
-        await using (var before = await producer.BeginTransactionAsync(_deadline))
+        // Time passes only while the client looks for the topic that is missing.
+        var time = new SteppedClock();
+        _brokers.Other = request =>
         {
-            // So the topic is known, and the short time-out counts for the one that is missing alone.
-            await PostAsync(producer, 0);
-            await before.CommitAsync(_deadline);
-        }
+            if (request is MetadataRequest { Topics: { } topics } && topics.Exists(topic => topic.Name == "none"))
+            {
+                time.Advance(TimeSpan.FromSeconds(30));
+            }
 
+            return Answer(request);
+        };
+        await using var client = Connect(time);
+        await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id" });
         var transaction = await producer.BeginTransactionAsync(_deadline);
         var refused = PostAsync(producer, 1, topic: "none");
         var written = PostAsync(producer, 2);
@@ -108,11 +112,8 @@ public sealed class TransactionEndTests
         }
     }
 
-    private MilenaClient Connect(TimeSpan? callTimeout = null) =>
-        MilenaClient.Connect(
-            _brokers,
-            "model:1",
-            new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1), CallTimeout = callTimeout ?? TimeSpan.FromSeconds(10) });
+    private MilenaClient Connect(TimeProvider? time = null) => MilenaClient.Connect(
+        _brokers, "model:1", new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1), Time = time ?? TimeProvider.System });
 
     private Task PostAsync(Producer producer, int number, string topic = ModelBrokers.Topic) =>
         producer.PostAsync(topic, null, number, Serdes.For<string>(), Serdes.For<int>(), partition: 0, cancellation: _deadline).AsTask();

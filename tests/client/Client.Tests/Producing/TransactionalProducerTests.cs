@@ -7,13 +7,13 @@ namespace Milena.Client.Tests.Producing;
 
 [Trait("Set", "Full")]
 [Collection(NodeFixture.Collection)]
-public sealed class TransactionalProducerOnMilenaTests(NodeFixture node) : TransactionalProducerTests(node.Port);
+public sealed class TransactionalProducerOnMilenaTests(NodeFixture node) : TransactionalProducerTests(node);
 
 [Trait("Set", "Full")]
 [Collection(KafkaFixture.Collection)]
-public sealed class TransactionalProducerOnKafkaTests(KafkaFixture kafka) : TransactionalProducerTests(kafka.Port);
+public sealed class TransactionalProducerOnKafkaTests(KafkaFixture kafka) : TransactionalProducerTests(kafka);
 
-public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
+public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(server)
 {
     private static readonly ConsumerOptions Committed = new() { ReadCommitted = true, AutoCommitInterval = TimeSpan.Zero };
 
@@ -159,12 +159,7 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
 
             await using var second = Client.CreateConsumer<string, int>(["moving"], "moving", options);
             var reading = second.NextAsync(Deadline).AsTask();
-            while (first.Assignment.Count == 2)
-            {
-                using var moment = CancellationTokenSource.CreateLinkedTokenSource(Deadline);
-                moment.CancelAfter(TimeSpan.FromMilliseconds(100));
-                await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first.NextAsync(moment.Token).AsTask());
-            }
+            Assert.Empty(await ReadToAsync(first, () => first.Assignment.Count < 2, "the revocation"));
 
             // The second one reads these records too.
             Assert.Contains((await reading).Value, new[] { 0, 10 });
@@ -199,12 +194,7 @@ public abstract class TransactionalProducerTests(int port) : ConsumerTest(port)
 
         await using var second = Client.CreateConsumer<string, int>(["kept"], "kept", options);
         var reading = second.NextAsync(Deadline).AsTask();
-        while (first.Assignment.Count == 2)
-        {
-            using var moment = CancellationTokenSource.CreateLinkedTokenSource(Deadline);
-            moment.CancelAfter(TimeSpan.FromMilliseconds(100));
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first.NextAsync(moment.Token).AsTask());
-        }
+        Assert.Empty(await ReadToAsync(first, () => first.Assignment.Count < 2, "the revocation"));
 
         await SendAsync("kept", 0, 20, 1);
         await SendAsync("kept", 1, 20, 1);

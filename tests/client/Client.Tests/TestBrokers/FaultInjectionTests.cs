@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Milena.Client.Hosting;
 using Milena.Streams;
+using Milena.Support;
 using Milena.Testing;
 using Xunit.Abstractions;
 
@@ -13,6 +14,7 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
     private static readonly ConsumerOptions Quick = new() { HeartbeatInterval = TimeSpan.FromMilliseconds(100), AutoCommitInterval = TimeSpan.Zero };
 
     private readonly ConcurrentDictionary<int, int> _handled = new();
+    private readonly TaskCompletionSource _repeated = new();
 
     [Theory]
     [InlineData(true)]
@@ -48,7 +50,13 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
                 Faults = [Fault.KilledBeforeCommit],
                 Broker = new TestBrokerOptions { Topics = ["orders"] },
                 CheckTimeout = TimeSpan.FromSeconds(1),
-                Check = (_, sent, _) => Task.Run(() => Assert.Equal(Enumerable.Repeat(1, sent), _handled.Values), CancellationToken.None),
+                Check = (_, sent, _) =>
+                {
+                    // It blocks, so that the short timeout cannot end the run before the record has come again.
+                    _repeated.Task.Wait(Wait.Timeout, CancellationToken.None);
+                    Assert.Equal(Enumerable.Repeat(1, sent), _handled.Values);
+                    return Task.CompletedTask;
+                },
             }));
 
         Assert.Contains(_handled.Values, count => count > 1);
@@ -73,7 +81,11 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
         return MilenaFaultTest.RunAsync(Options(CountAsync) with
         {
             Faults = [Fault.KilledBeforeCommit, Fault.KilledAfterCommit],
-            Broker = new TestBrokerOptions { Topics = [new TestTopic("orders", Partitions: 2), "counts"] },
+            Broker = new TestBrokerOptions
+            {
+                Topics = [new TestTopic("orders", Partitions: 2), "counts"],
+                Settings = new Dictionary<string, string> { ["transaction.state.log.num.partitions"] = "2" },
+            },
             Check = async (client, sent, timeout) =>
             {
                 await using var counts = client.CreateConsumer<int, long>(["counts"], group: null, new ConsumerOptions { ReadCommitted = true });
@@ -118,10 +130,18 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
             Assert.Empty(Enumerable.Range(0, sent).Except(_handled.Keys));
             return Task.CompletedTask;
         },
+        CheckTimeout = Wait.Timeout,
+        Seed = TestProfile.IsNightly ? null : 1,
         Log = output.WriteLine,
     };
 
-    private void Handle(ConsumedRecord<int, int> record) => _handled.AddOrUpdate(record.Value, 1, (_, count) => count + 1);
+    private void Handle(ConsumedRecord<int, int> record)
+    {
+        if (_handled.AddOrUpdate(record.Value, 1, (_, count) => count + 1) > 1)
+        {
+            _repeated.TrySetResult();
+        }
+    }
 
     private async Task ConsumeAsync(MilenaClient client, bool commitsFirst, CancellationToken killed)
     {

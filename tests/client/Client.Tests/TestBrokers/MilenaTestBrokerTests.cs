@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Confluent.Kafka;
 using Milena.Metadata.Image;
 using Milena.Support;
@@ -9,22 +11,35 @@ namespace Milena.Client.Tests.TestBrokers;
 public sealed class MilenaTestBrokerTests
 {
     [Fact]
-    public async Task A_record_that_the_own_client_sends_is_read_by_the_own_client()
+    public async Task The_next_change_comes_with_metadata_a_rebalance_a_commit_and_the_end_and_start_of_a_node()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
-        var deadline = Wait.Token();
+        var (admin, deadline) = (broker.Client.Admin, Wait.Token());
+        await ChangesAsync(() => admin.CreateTopicAsync("orders", partitions: 1, cancellation: deadline));
         await broker.Client.SendAsync("orders", "alice", "2 apples", deadline);
-        await foreach (var record in broker.Client.ConsumeAsync<string, string>("orders", group: "billing", deadline))
+        // It creates the offsets topic, so that the next changes are the coordinator's alone.
+        await admin.ListGroupOffsetsAsync("billing", deadline);
+        await using (var consumer = broker.Client.CreateConsumer<string, string>(["orders"], "billing", new() { AutoCommitInterval = TimeSpan.Zero }))
         {
-            Assert.Equal(("alice", "2 apples"), (record.Key, record.Value));
-            break;
+            await ChangesAsync(() => consumer.NextAsync(deadline).AsTask());
+            await ChangesAsync(() => consumer.CommitAsync(deadline));
+        }
+
+        await ChangesAsync(() => broker.KillAsync());
+        await ChangesAsync(() => broker.RestartAsync(cancellation: deadline));
+
+        async Task ChangesAsync(Func<Task> cause)
+        {
+            var change = broker.NextChangeAsync();
+            await cause();
+            await change.InTime();
         }
     }
 
     [Fact]
     public async Task A_share_group_reads_what_the_own_client_sends()
     {
-        await using var broker = await MilenaTestBroker.StartAsync();
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Settings = NodeFixture.Settings });
         var deadline = Wait.Token();
         await broker.Client.Admin.AlterConfigAsync(Client.ConfigResource.Group("packers"), "share.auto.offset.reset", "earliest", deadline);
         await broker.Client.SendAsync("orders", "alice", "2 apples", deadline);
@@ -67,7 +82,7 @@ public sealed class MilenaTestBrokerTests
         var configs = await admin.DescribeConfigsAsync([new() { Type = Confluent.Kafka.Admin.ResourceType.Topic, Name = "orders" }]);
         Assert.Equal("compact", configs[0].Entries["cleanup.policy"].Value);
         var client = broker.CreateClient(new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(200) });
-        var error = await Assert.ThrowsAsync<ClientException>(() => client.SendAsync("unknown", "key", "value").AsTask());
+        var error = await Assert.ThrowsAsync<ClientException>(async () => await client.Producer.CountPartitionsAsync("unknown"));
         Assert.Equal(Model.ErrorCode.UnknownTopicOrPartition, error.Code);
         await client.DisposeAsync();
         Assert.Contains(lines, line => line.StartsWith("node 1 Information Milena.", StringComparison.Ordinal));
@@ -101,6 +116,11 @@ public sealed class MilenaTestBrokerTests
         var address = broker.BootstrapServers;
         await broker.Client.SendAsync("orders", "alice", "2 apples");
         await broker.KillAsync();
+        using (var probe = new TcpClient())
+        {
+            await Assert.ThrowsAsync<SocketException>(() => probe.ConnectAsync(IPAddress.Loopback, broker.TestNodes[0].Port));
+        }
+
         await broker.RestartAsync();
         Assert.Equal(address, broker.BootstrapServers);
         await broker.Client.SendAsync("orders", "bob", "3 pears");
@@ -118,12 +138,8 @@ public sealed class MilenaTestBrokerTests
         await client.SendAsync("orders", "alice", "2 apples");
         await broker.KillAsync();
         var sending = client.SendAsync("orders", "bob", "3 pears").AsTask();
-        await Wait.UntilAsync(() =>
-        {
-            broker.Clock.Advance(TimeSpan.FromMinutes(1));
-            return sending.IsCompleted;
-        });
-        await Assert.ThrowsAsync<ClientException>(() => sending);
+        broker.Clock.Advance(new ClientOptions().Producer.DeliveryTimeout);
+        await Assert.ThrowsAsync<ClientException>(() => sending.InTime());
     }
 
     [Fact]
@@ -151,12 +167,48 @@ public sealed class MilenaTestBrokerTests
         await using var broker = await MilenaTestBroker.StartAsync(
             new TestBrokerOptions { Nodes = 3, Topics = [new TestTopic("orders", Partitions: 3)] });
         broker.CutOff(3);
-        await UntilAsync(partition => partition.Leader != 3 && !partition.Isr.Contains(3), "node 3 is out");
+        await WhenAllPartitionsAsync(partition => partition.Leader != 3 && !partition.Isr.Contains(3), "node 3 is out");
         for (var key = 0; key < 10; key++) await broker.Client.SendAsync("orders", key, "2 apples");
         broker.Heal(3);
-        await UntilAsync(partition => partition.Isr.Length == 3, "node 3 is in sync again");
+        await WhenAllPartitionsAsync(partition => partition.Isr.Length == 3, "node 3 is in sync again");
 
-        Task UntilAsync(Func<PartitionRegistration, bool> condition, string what) => Wait.UntilAsync(
-            () => broker.MetadataOf(1).TopicsById.Values.Single(topic => topic.Name == "orders").Partitions.All(condition), expected: what);
+        Task WhenAllPartitionsAsync(Func<PartitionRegistration, bool> condition, string what) => Wait.WhenAsync(
+            broker.NextChangeAsync, () => TopicAt(broker, 1, "orders")?.Partitions.All(condition) == true, expected: what);
     }
+
+    [Fact]
+    public async Task The_wait_for_metadata_lasts_until_a_node_that_was_cut_off_has_caught_up_and_skips_one_that_is_killed()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3, Settings = StableCluster.Settings });
+        // A node that the others remove would restart, and count as not running. The long session keeps it in the cluster.
+        var behind = (await broker.Client.Admin.DescribeQuorumAsync()).Leader == 3 ? 2 : 3;
+        await CreateWithoutAsync("first");
+        using (var cancelling = new CancellationTokenSource())
+        {
+            var cancelled = broker.WaitForMetadataAsync(cancelling.Token);
+            await cancelling.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
+        }
+
+        var waiting = broker.WaitForMetadataAsync();
+        Assert.False(waiting.IsCompleted);
+        broker.Heal(behind);
+        await waiting.InTime();
+        Assert.All([1, 2, 3], node => Assert.NotNull(TopicAt(broker, node, "first")));
+
+        await CreateWithoutAsync("second");
+        waiting = broker.WaitForMetadataAsync();
+        Assert.False(waiting.IsCompleted);
+        await broker.KillAsync(behind);
+        await waiting.InTime();
+
+        Task CreateWithoutAsync(string topic)
+        {
+            broker.CutOff(behind);
+            return ClusterSetup.CreateTopicsAsync(broker.TestNodes, [topic], Wait.Token());
+        }
+    }
+
+    private static TopicImage? TopicAt(MilenaTestBroker broker, int node, string topic) =>
+        broker.MetadataOf(node)?.TopicsById.Values.SingleOrDefault(known => known.Name == topic);
 }

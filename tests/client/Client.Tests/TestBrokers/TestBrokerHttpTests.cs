@@ -28,7 +28,8 @@ public sealed class TestBrokerHttpTests
     [Fact]
     public async Task Each_node_of_a_cluster_serves_the_same_schemas()
     {
-        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 2, SchemaRegistry = true });
+        await using var broker = await MilenaTestBroker.StartAsync(
+            new TestBrokerOptions { Nodes = 2, SchemaRegistry = true, Settings = StableCluster.Settings });
         var urls = broker.SchemaRegistryUrl.Split(',');
         Assert.Equal(2, urls.Distinct().Count());
         using var http = new HttpClient();

@@ -16,7 +16,12 @@ public sealed class TestClockTests
         broker.Clock.Advance(TimeSpan.FromHours(23));
         Assert.Equal(0, await FirstOffsetAsync(broker));
         broker.Clock.Advance(TimeSpan.FromHours(2));
-        await Wait.UntilAsync(async () => await FirstOffsetAsync(broker) == 1, expected: "the record has expired");
+        // A check of retention that was under way has seen the earlier time, so the clock also skips the wait for the next check.
+        await Wait.UntilAsync(async () =>
+        {
+            broker.Clock.Advance(TimeSpan.FromMinutes(5));
+            return await FirstOffsetAsync(broker) == 1;
+        });
         var position = await broker.Client.SendAsync("orders", "bob", "3 pears");
         Assert.Equal(1, position.Offset);
     }
@@ -31,6 +36,8 @@ public sealed class TestClockTests
             BootstrapServers = broker.BootstrapServers,
             GroupId = "billing",
             AutoOffsetReset = AutoOffsetReset.Earliest,
+            // A commit would renew the session.
+            EnableAutoCommit = false,
             SessionTimeoutMs = 300_000,
             HeartbeatIntervalMs = 290_000,
             MaxPollIntervalMs = 400_000,
@@ -42,7 +49,7 @@ public sealed class TestClockTests
         broker.Clock.Advance(TimeSpan.FromMinutes(3));
         Assert.Single((await DescribeAsync()).Members);
         broker.Clock.Advance(TimeSpan.FromMinutes(3));
-        await Wait.UntilAsync(async () => (await DescribeAsync()).Members.Count == 0, expected: "the member is gone");
+        await Wait.WhenAsync(broker.NextChangeAsync, async () => (await DescribeAsync()).Members.Count == 0, expected: "the member is gone");
 
         async Task<Confluent.Kafka.Admin.ConsumerGroupDescription> DescribeAsync() =>
             (await admin.DescribeConsumerGroupsAsync(["billing"])).ConsumerGroupDescriptions[0];
@@ -51,7 +58,8 @@ public sealed class TestClockTests
     [Fact]
     public async Task A_cluster_stays_whole_while_a_month_passes()
     {
-        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3, Topics = ["orders"] });
+        await using var broker = await MilenaTestBroker.StartAsync(
+            new TestBrokerOptions { Nodes = 3, Topics = ["orders"], Settings = StableCluster.Settings });
         using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
         for (var day = 0; day < 30; day++)
         {
@@ -96,10 +104,6 @@ public sealed class TestClockTests
         Assert.Equal(2, Volatile.Read(ref count));
     }
 
-    private static async Task<long> FirstOffsetAsync(MilenaTestBroker broker)
-    {
-        using var consumer = new ConsumerBuilder<Ignore, Ignore>(new ConsumerConfig { BootstrapServers = broker.BootstrapServers, GroupId = "none" })
-            .Build();
-        return await Task.Run(() => consumer.QueryWatermarkOffsets(new TopicPartition("orders", 0), Wait.Timeout).Low.Value);
-    }
+    private static async Task<long?> FirstOffsetAsync(MilenaTestBroker broker) =>
+        (await broker.Client.Admin.ListOffsetsAsync("orders", OffsetSpec.Earliest))[0].Offset;
 }

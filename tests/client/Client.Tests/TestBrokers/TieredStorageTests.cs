@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Confluent.Kafka;
 using Milena.Connectors.Tests.Http;
 using Milena.Connectors.Tests.S3;
@@ -29,7 +28,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions
             {
                 Nodes = 2,
-                Settings = new Dictionary<string, string>
+                Settings = new Dictionary<string, string>(StableCluster.Settings)
                 {
                     ["remote.log.storage.system.enable"] = "true",
                     ["milena.tier.url"] = new Uri(store.FullName).AbsoluteUri,
@@ -67,6 +66,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             var refused = await Assert.ThrowsAsync<Confluent.Kafka.Admin.IncrementalAlterConfigsException>(() => SetCopyingAsync(admin, false, "1"));
             Assert.Contains("must be -2", refused.Results[0].Error.Reason, StringComparison.Ordinal);
             await SetCopyingAsync(admin, false, "-2");
+            await broker.WaitForMetadataAsync(Wait.Token());
             await broker.Client.SendAsync(Topic, "key", Records);
             await SetCopyingAsync(admin, true, "3600000");
             broker.Clock.Advance(TimeSpan.FromHours(2));
@@ -87,7 +87,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     public async Task A_bucket_whose_server_is_killed_holds_up_nothing_gets_everything_when_it_is_back_and_gives_it_to_a_new_disk()
     {
         using var bucket = await server.CreateBucketAsync();
-        var lines = new ConcurrentQueue<string>();
+        var lines = new Recorded<string>();
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions
         {
             Settings = new Dictionary<string, string>
@@ -107,15 +107,14 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
                     Settings = new Dictionary<string, string> { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "3600000" }
                 }
             ],
-            Log = lines.Enqueue,
+            Log = lines.Add,
         });
         await broker.Client.SendAsync(Topic, "key", 0);
         await ConsumeAsync(broker, 1);
 
         server.Kill();
         broker.Clock.Advance(TimeSpan.FromHours(2));
-        await Wait.UntilAsync(
-            () => lines.Any(line => line.Contains("tiered storage cannot", StringComparison.Ordinal)), expected: "the log tells of the store");
+        await lines.FirstAsync(line => line.Contains("tiered storage cannot", StringComparison.Ordinal));
         for (var i = 1; i < Records; i++)
         {
             await broker.Client.SendAsync(Topic, "key", i);
@@ -222,7 +221,13 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     private static Task<List<int>> ConsumeAsync(MilenaTestBroker broker, int count = Records) => Task.Run(() =>
     {
         using var consumer = new ConsumerBuilder<string, int>(
-            new ConsumerConfig { BootstrapServers = broker.BootstrapServers, GroupId = "none", AutoOffsetReset = AutoOffsetReset.Error }).Build();
+            new ConsumerConfig
+            {
+                BootstrapServers = broker.BootstrapServers,
+                GroupId = "none",
+                AutoOffsetReset = AutoOffsetReset.Error,
+                EnableAutoCommit = false,
+            }).Build();
         consumer.Assign(new TopicPartitionOffset(Topic, 0, Offset.Beginning));
         return Enumerable.Range(0, count).Select(_ => consumer.Consume(Wait.Timeout)?.Message.Value ?? -1).ToList();
     });

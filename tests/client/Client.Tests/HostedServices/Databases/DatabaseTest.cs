@@ -53,6 +53,11 @@ public sealed class DatabaseFixture : IDisposable
 /// <summary>Instances of an application that share a database and a topic of the test's own.</summary>
 public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFixture<DatabaseFixture>
 {
+    /// <summary>A relay gives a record up after a third of it, and would then send it twice. No stall is that long.</summary>
+    protected static readonly TimeSpan Lease = TimeSpan.FromHours(1);
+
+    private readonly TestSignal _written = new();
+
     /// <summary>Of the database, the topic and the group.</summary>
     protected string Name { get; } = $"sales{Guid.NewGuid():N}";
 
@@ -77,10 +82,10 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
         {
             services.AddLogging(logs => logs.SetMinimumLevel(LogLevel.Warning)).AddSingleton(time ?? TimeProvider.System);
             services.AddMilenaClient(Address, options => options with { Time = TimeProvider.System });
-            services.AddDbContext<SalesDb>(options => Connect(options.AddInterceptors(new Commands(before))));
+            services.AddDbContext<SalesDb>(options => Connect(options.AddInterceptors(new Commands(before, _written))));
             if (hasRelay)
             {
-                services.AddMilenaOutbox<SalesDb>(options => options.PollInterval = TimeSpan.FromMilliseconds(20));
+                services.AddMilenaOutbox<SalesDb>(options => (options.PollInterval, options.Lease) = (TimeSpan.FromMilliseconds(50), Lease));
             }
 
             more?.Invoke(services);
@@ -98,14 +103,15 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
         await database.SaveChangesAsync();
     }
 
-    protected async Task UntilAsync(Func<SalesDb, Task<bool>> condition, string what)
+    /// <summary>Checks a condition after each UPDATE or DELETE of an instance, and after each change of a group or its offsets.</summary>
+    protected async Task WhenAsync(Func<SalesDb, Task<bool>> condition, string what)
     {
         await using var database = Open();
-        await Wait.UntilAsync(() => condition(database), expected: what);
+        await Wait.WhenAsync(() => Task.WhenAny(_written.Next(), Node.Broker.NextChangeAsync()), () => condition(database), expected: what);
     }
 
-    protected Task UntilRowsAsync(int count) =>
-        UntilAsync(async database => await database.Set<OutboxRecord>().CountAsync() == count, $"the outbox has {count} rows");
+    protected Task WhenRowsAreAsync(int count) =>
+        WhenAsync(async database => await database.Set<OutboxRecord>().CountAsync() == count, $"the outbox has {count} rows");
 
     /// <summary>All that the topic holds.</summary>
     protected async Task<List<ConsumedRecord<string, string>>> ReadAsync()
@@ -124,8 +130,15 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
 
     protected async Task<IEnumerable<string?>> ValuesAsync() => (await ReadAsync()).Select(record => record.Value);
 
-    private sealed class Commands(Func<string, Task>? before) : DbCommandInterceptor
+    private sealed class Commands(Func<string, Task>? before, TestSignal written) : DbCommandInterceptor
     {
+        public override ValueTask<int> NonQueryExecutedAsync(
+            DbCommand command, CommandExecutedEventData eventData, int result, CancellationToken cancellationToken)
+        {
+            written.Notify();
+            return ValueTask.FromResult(result);
+        }
+
         public override async ValueTask<InterceptionResult<int>> NonQueryExecutingAsync(
             DbCommand command, CommandEventData eventData, InterceptionResult<int> result, CancellationToken cancellationToken)
         {

@@ -4,7 +4,6 @@ using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Options;
-using Microsoft.Extensions.Time.Testing;
 using Milena.Client.EntityFrameworkCore;
 using Milena.Client.Hosting;
 using Milena.Support;
@@ -32,11 +31,11 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             });
         }
 
-        await UntilRowsAsync(0);
+        await WhenRowsAreAsync(0);
         await using var last = host.Services.CreateAsyncScope();
         await last.ServiceProvider.GetRequiredService<SalesDb>().AddToOutboxAsync<string, string>(Name, null, null);
         last.ServiceProvider.GetRequiredService<SalesDb>().SaveChanges();
-        await UntilRowsAsync(0);
+        await WhenRowsAreAsync(0);
 
         var records = await ReadAsync();
         Assert.Equal([("", "committed"), (null, null)], records.Select(record => (record.Key, record.Value)));
@@ -57,7 +56,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             await StoreAsync(some);
         }
 
-        await UntilRowsAsync(0);
+        await WhenRowsAreAsync(0);
         await Task.WhenAll(hosts.Select(host => host.StopAsync()));
         Array.ForEach(hosts, host => host.Dispose());
 
@@ -75,13 +74,13 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         await StoreAsync(("alice", "plums"));
 
         // The clock of the second instance is a year ahead, which does not end the lease.
-        var (time, tries) = (new FakeTimeProvider(DateTimeOffset.UtcNow.AddYears(1)), 0);
+        var (time, tries) = (new SteppedClock(DateTimeOffset.UtcNow.AddYears(1)), 0);
         using var second = await StartInstanceAsync(time: time, before: command =>
             Task.FromResult(command.StartsWith("UPDATE", StringComparison.Ordinal) ? Interlocked.Increment(ref tries) : 0));
-        await TickUntilAsync(_ => tries >= 3);
+        await WhenAsync(_ => Task.FromResult(Volatile.Read(ref tries) >= 3), "the second relay asks for the lease");
         Assert.Equal(["apples", "pears"], await ValuesAsync());
-        time.Advance(new OutboxOptions().Lease);
-        await TickUntilAsync(database => !database.Set<OutboxRecord>().Any());
+        time.Advance(Lease);
+        await WhenRowsAreAsync(0);
         Assert.Equal(["apples", "pears", "apples", "pears", "plums"], await ValuesAsync());
 
         foreach (var record in await ReadAsync())
@@ -92,14 +91,6 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         Assert.Equal(["apples", "pears", "plums"], await SoldAsync());
         end.SetResult();
         await Task.WhenAll(first.StopAsync(), second.StopAsync());
-
-        Task TickUntilAsync(Func<SalesDb, bool> condition) => UntilAsync(
-            database =>
-            {
-                time.Advance(TimeSpan.FromMilliseconds(20));
-                return Task.FromResult(condition(database));
-            },
-            "the second relay asks for the lease, and gets it");
     }
 
     [SkippableFact]
@@ -107,7 +98,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
     {
         await Observer.Admin.CreateTopicAsync(Name, partitions: 1);
         await Observer.Admin.AlterConfigAsync(ConfigResource.Topic(Name), "max.message.bytes", "2000");
-        await Wait.UntilAsync(
+        await Node.WhenAsync(
             async () => (await Observer.Admin.DescribeConfigsAsync(ConfigResource.Topic(Name)))["max.message.bytes"].Value == "2000",
             expected: "the broker knows the limit");
         // More records wait than a round reads.
@@ -115,7 +106,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         await StoreAsync([("alice", new string('x', 5000)), .. behind, ("bob", "pears")]);
         using var host = await StartInstanceAsync(services => services.AddHealthChecks().AddMilenaOutbox<SalesDb>(maxWait: TimeSpan.Zero));
 
-        await UntilRowsAsync(301);
+        await WhenRowsAreAsync(301);
         Assert.Equal(["pears"], await ValuesAsync());
         var health = (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["milena-outbox"];
         await using var database = Open();
@@ -124,7 +115,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         Assert.EndsWith(refused.Error!, health.Description, StringComparison.Ordinal);
 
         await database.Set<OutboxRecord>().Where(row => row.Id == refused.Id).ExecuteDeleteAsync();
-        await UntilRowsAsync(0);
+        await WhenRowsAreAsync(0);
         Assert.Equal(["pears", .. behind.Select(one => one.Item2)], await ValuesAsync());
         Assert.Equal(HealthStatus.Healthy, (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status);
         await host.StopAsync();
@@ -201,7 +192,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             }
 
             await database.SaveChangesAsync();
-            await UntilRowsAsync(0);
+            await WhenRowsAreAsync(0);
             await sender.StopAsync();
         }
 
@@ -225,7 +216,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             .AddMilenaConsumer<string, string>($"{Name}-other", "another group", (_, _, _) => Task.CompletedTask)
             .AddMilenaBatchConsumer<string, Sale>([Name], Name, SellAllAsync, options));
 
-        await UntilAsync(async database => (await CommittedAsync(Name)).Contains(18) && await database.Sales.CountAsync() >= 12, "all are handled");
+        await WhenAsync(async database => (await CommittedAsync(Name)).Contains(18) && await database.Sales.CountAsync() >= 12, "all are handled");
         await host.StopAsync();
         Assert.Equal(Enumerable.Range(0, 12).Select(number => $"{number:00}"), (await SoldAsync()).Order());
 
@@ -252,7 +243,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
 
         using var host = await StartInstanceAsync(services => services.AddMilenaInbox<SalesDb>(), hasRelay: false);
 
-        await UntilAsync(async one => await one.Set<InboxRecord>().CountAsync() == 1, "the old row is deleted");
+        await WhenAsync(async one => await one.Set<InboxRecord>().CountAsync() == 1, "the old row is deleted");
         Assert.False(await SellAsync(Record(2)));
         await host.StopAsync();
     }
@@ -289,17 +280,22 @@ public sealed class SqliteOutboxAndInboxTests(NodeFixture node, DatabaseFixture 
     public async Task Records_wait_while_no_broker_answers_and_keep_their_order_whatever_the_clock_of_the_relay_that_failed()
     {
         await StoreAsync(("alice", "apples"), ("alice", "pears"));
-        await UntilAsync(async database => await database.Set<OutboxLease>().ExecuteDeleteAsync() == 1, "a script has emptied the lease's table");
-        using (var cutOff = await StartInstanceAsync(time: new FakeTimeProvider(DateTimeOffset.UtcNow.AddYears(1)), more: services => services
+        await using (var database = Open())
+        {
+            // As a script may do.
+            Assert.Equal(1, await database.Set<OutboxLease>().ExecuteDeleteAsync());
+        }
+
+        using (var cutOff = await StartInstanceAsync(time: new SteppedClock(DateTimeOffset.UtcNow.AddYears(1)), more: services => services
             .Configure<MilenaOptions>(options => options.Addresses = $"127.0.0.1:{FreePorts.One()}")
             .Configure<OutboxOptions>(options => options.Lease = TimeSpan.FromSeconds(1))))
         {
-            await UntilAsync(database => database.Set<OutboxRecord>().AnyAsync(row => row.Error != null), "sending fails");
+            await WhenAsync(database => database.Set<OutboxRecord>().AnyAsync(row => row.Error != null), "sending fails");
             await cutOff.StopAsync();
         }
 
         using var host = await StartInstanceAsync();
-        await UntilRowsAsync(0);
+        await WhenRowsAreAsync(0);
         Assert.Equal(["apples", "pears"], await ValuesAsync());
         await host.StopAsync();
     }
@@ -338,11 +334,11 @@ public sealed class PostgreSqlOutboxAndInboxTests(NodeFixture node, DatabaseFixt
             await slow.AddToOutboxAsync(Name, "alice", "begun first");
             await slow.SaveChangesAsync();
             await StoreAsync(("alice", "committed first"));
-            await UntilRowsAsync(0);
+            await WhenRowsAreAsync(0);
             await transaction.CommitAsync();
         });
 
-        await UntilRowsAsync(0);
+        await WhenRowsAreAsync(0);
         Assert.Equal(["committed first", "begun first"], await ValuesAsync());
         await host.StopAsync();
     }

@@ -1,0 +1,51 @@
+using System.Net;
+using System.Net.Sockets;
+using Milena.Wire;
+
+namespace Milena.Client.Tests.Producing;
+
+/// <summary>Connections over TCP through a relay that can stop reading requests, as a broker does whose process stands still.</summary>
+internal sealed class StallingCarrier : ICarrier
+{
+    private readonly TcpCarrier _carrier = new();
+    private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile bool _isStalled;
+
+    public bool AnswersInOrder => true;
+
+    /// <summary>No later request reaches the broker, also on new connections.</summary>
+    public void Stall() => _isStalled = true;
+
+    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var connecting = _carrier.ConnectAsync("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, clientId, timeout, cancellation);
+        _ = RelayAsync(listener.AcceptTcpClientAsync(CancellationToken.None).AsTask(), host, port);
+        return await connecting;
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _disposed.TrySetResult();
+        return _carrier.DisposeAsync();
+    }
+
+    /// <remarks>Any error closes both sockets, which is how the client learns of it.</remarks>
+    private async Task RelayAsync(Task<TcpClient> accepting, string host, int port)
+    {
+        using var client = await accepting;
+        using var broker = new TcpClient();
+        await broker.ConnectAsync(host, port);
+        await Task.WhenAny(broker.GetStream().CopyToAsync(client.GetStream()), ForwardAsync(client.GetStream(), broker.GetStream()), _disposed.Task);
+    }
+
+    private async Task ForwardAsync(Stream client, Stream broker)
+    {
+        var buffer = new byte[4096];
+        for (var read = await client.ReadAsync(buffer); read > 0; read = await client.ReadAsync(buffer))
+        {
+            await (_isStalled ? _disposed.Task : broker.WriteAsync(buffer.AsMemory(0, read)).AsTask());
+        }
+    }
+}
