@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Milena.Client;
 using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
 
@@ -31,7 +30,7 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         builder.Stream<string, string>(Name("words")).GroupByKey().Count("counts");
         await using var app = builder.Start(_client, Name("app"), Often);
         await SendAsync("words", 40);
-        await Stores.UntilAsync(() => CountOf(app) == 40);
+        await app.WhenAsync(() => CountOf(app) == 40);
         await _client.Admin.CreatePartitionsAsync(Name("words"), 3, _deadline);
         await FailsAsync(app);
         // Also where the state is that of an earlier run.
@@ -59,16 +58,16 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         await using (var app = builder.Start(_client, Name("app"), Often))
         {
             await SendAsync("orders", 40);
-            await Stores.UntilAsync(() => CountOf(app) == 40);
+            await app.WhenAsync(() => CountOf(app) == 40);
             await _client.Admin.CreatePartitionsAsync(Name("orders"), 4, _deadline);
-            await Wait.UntilAsync(() => _client.Admin.DescribeGroupAsync(Name("app")), group => group.Members.Single().Partitions.Count == 5);
+            await milena.Broker.WhenAsync(async () => (await _client.Admin.DescribeGroupAsync(Name("app"))).Members is [{ Partitions.Count: 5 }]);
             await SendAsync("orders", 40);
-            await Stores.UntilAsync(() => CountOf(app) == 80);
+            await app.WhenAsync(() => CountOf(app) == 80);
         }
 
         await using var next = builder.Start(_client, Name("app"), Often);
         await SendAsync("orders", 40);
-        await Stores.UntilAsync(() => CountOf(next) == 120);
+        await next.WhenAsync(() => CountOf(next) == 120);
     }
 
     [Fact]
@@ -79,11 +78,11 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         builder.Stream<string, string>(new Regex($"^{Name("words")}")).GroupByKey().Count("counts");
         await using var app = builder.Start(_client, Name("app"), Often);
         await SendAsync("words-small", 40);
-        await Stores.UntilAsync(() => CountOf(app) == 40);
-        await Wait.UntilAsync(() => _client.Admin.ListGroupOffsetsAsync(Name("app")), offsets => offsets.Count > 0);
+        await app.WhenAsync(() => CountOf(app) == 40);
+        await milena.Broker.WhenCommittedAsync(Name("app"), atLeast: 1);
         await _client.Admin.CreateTopicAsync(Name("words-large"), 3);
         await SendAsync("words-large", 40);
-        await Stores.UntilAsync(() => CountOf(app) == 80);
+        await app.WhenAsync(() => CountOf(app) == 80);
         Assert.Equal(3, (await _client.Admin.DescribeTopicAsync($"{Name("app")}-counts-changelog")).Partitions.Count);
     }
 
@@ -105,7 +104,7 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
             await sender.SendAsync(Name("products"), $"key-{partition}", "tea", partition: partition, cancellation: _deadline);
         }
 
-        await Stores.UntilAsync(() => app.KeyValueStore<string, string>("products").Count == 3);
+        await app.WhenAsync(() => app.KeyValueStore<string, string>("products").Count == 3);
     }
 
     private static StreamsOptions Often => new()

@@ -1,11 +1,8 @@
 using System.Text.RegularExpressions;
 using Milena.Client;
 using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
-
-public sealed class BrokerFixture : MilenaFixture;
 
 /// <summary>Applications on a real broker, each test with topics and an application of its own.</summary>
 [Trait("Set", "Full")]
@@ -86,13 +83,13 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         await first.WhenRunningAsync(_deadline);
         await SendWordsAsync(40);
         await ReadAsync<string, long>("counts", 40);
-        var second = CountWords().Start(Client, Name("count"), options);
-        await Stores.UntilAsync(
-            () => Entries(second) > 0 && Entries(first) > 0 && Entries(first) + Entries(second) == 40, "both have a part of the words");
+        await using var second = CountWords().Start(Client, Name("count"), options);
+        await first.WhenAsync(
+            () => Entries(second) > 0 && Entries(first) > 0 && Entries(first) + Entries(second) == 40, "both have a part of the words", second);
         await SendWordsAsync(40);
         await ReadAsync<string, long>("counts", 80);
         await second.DisposeAsync();
-        await Stores.UntilAsync(() => Entries(first) == 40, "the first has all words again");
+        await first.WhenAsync(() => Entries(first) == 40, "the first has all words again");
         Assert.All(first.KeyValueStore<string, long>("counts").All(), entry => Assert.Equal(2, entry.Value));
     }
 
@@ -108,7 +105,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
             await Client.SendAsync(Name("orders"), $"customer{i}", $"product{i % 5}");
         }
 
-        await Stores.UntilAsync(
+        await app.WhenAsync(
             () => app.State == StreamsState.Running && app.KeyValueStore<string, long>("products").All().Sum(entry => entry.Value) == 60,
             "all are counted");
         Assert.All(app.KeyValueStore<string, long>("products").All(), entry => Assert.Equal(12, entry.Value));
@@ -190,11 +187,11 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         var counts = app.KeyValueStore<string, long>("counts");
         await Client.SendAsync(Name("first"), "tea", "x");
         await Client.SendAsync(Name("second"), "tea", "x");
-        await Stores.UntilAsync(() => app.State == StreamsState.Running && counts.TryGet("tea", out var tea) && tea == 2, "both are counted");
+        await app.WhenAsync(() => app.State == StreamsState.Running && counts.TryGet("tea", out var tea) && tea == 2, "both are counted");
         (await Client.Admin.DeleteTopicsAsync([Name("first")])).ThrowIfFailed();
-        await Wait.UntilAsync(() => Client.Admin.DescribeGroupAsync(Name("both")), group => group.Members.Single().Partitions.Count == 1);
+        await milena.Broker.WhenAsync(async () => (await Client.Admin.DescribeGroupAsync(Name("both"))).Members is [{ Partitions.Count: 1 }]);
         await Client.SendAsync(Name("second"), "tea", "x");
-        await Stores.UntilAsync(() => app.Failure is not null || (counts.TryGet("tea", out var tea) && tea == 3), "the third is counted");
+        await app.WhenAsync(() => app.Failure is not null || (counts.TryGet("tea", out var tea) && tea == 3), "the third is counted");
         Assert.Null(app.Failure);
     }
 
@@ -227,7 +224,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
                 .GroupBy((_, word) => word).Count("totals").ToStream().To(Name("counts"));
             await using var app = builder.Start(Client, Name("w"));
             await Client.SendAsync(Name("Words"), "key", "tea");
-            await Stores.UntilAsync(
+            await app.WhenAsync(
                 () => app.State == StreamsState.Running && app.KeyValueStore<string, long>("totals").TryGet("tea", out var tea) && tea == round,
                 "the word is counted");
             Assert.Equal(1, app.KeyValueStore<string, long>("totals").Count);
@@ -272,8 +269,9 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
             Client, Name("patient"), new StreamsOptions { OnUnreadable = _ => ErrorResponse.Continue, DeadLetterTopic = Name("dead") });
         var dead = Assert.Single(await ReadAsync<string, string>("dead", 1));
         Assert.Equal(("b", "no number"), (dead.Key, dead.Value));
-        await Stores.UntilAsync(() => patient.Dropped.GetValueOrDefault("it cannot be read") == 1, "the record is counted");
-        Assert.Contains(await ReadAsync<string, long>("out", 3), record => record.Value == 3);
+        await patient.WhenAsync(() => patient.Dropped.GetValueOrDefault("it cannot be read") == 1, "the record is counted");
+        await using var results = Client.CreateConsumer<string, long>([Name("out")], null);
+        Assert.Equal("c", (await results.FirstAsync(record => record.Value == 3, _deadline)).Key);
     }
 
     [Fact]

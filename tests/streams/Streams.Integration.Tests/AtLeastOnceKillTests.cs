@@ -34,7 +34,7 @@ public sealed class AtLeastOnceKillTests : IDisposable
         }
 
         // The test's reader would create a missing changelog, with one partition, and the application would refuse that.
-        await Wait.UntilAsync(async () => (await client.Admin.ListTopicsAsync()).Any(topic => topic.Name == Changelog));
+        await broker.WhenTopicExistsAsync(Changelog);
         var random = new Random(27);
         var sent = 0;
         for (var round = 0; round < Rounds; round++)

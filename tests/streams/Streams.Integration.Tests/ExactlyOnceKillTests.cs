@@ -20,7 +20,7 @@ public sealed class ExactlyOnceKillTests : IDisposable
     public async Task Each_record_counts_once_however_often_instances_are_killed_and_stopped()
     {
         Skip.If(OperatingSystem.IsWindows(), "it has no SIGSTOP");
-        await using var broker = await MilenaTestBroker.StartAsync(cancellation: Wait.Token());
+        await using var broker = await MilenaTestBroker.StartAsync(BrokerFixture.Options, Wait.Token());
         var client = broker.Client;
         foreach (var topic in new[] { "load", "load-out" })
         {
@@ -34,7 +34,7 @@ public sealed class ExactlyOnceKillTests : IDisposable
         for (var round = 0; round < Rounds; round++)
         {
             await SendAsync();
-            await UntilMembersAsync(2);
+            await WhenStableAsync(2);
             await SendAsync();
             var killed = _instances[random.Next(_instances.Count)];
             killed.Kill();
@@ -42,13 +42,13 @@ public sealed class ExactlyOnceKillTests : IDisposable
             killed.Dispose();
             Start(broker);
             await SendAsync();
-            await UntilMembersAsync(2);
+            await WhenStableAsync(2);
             await SendAsync();
             var stopped = _instances[random.Next(_instances.Count)];
             BenchStreams.Signal(stopped, "-STOP");
             await SendAsync();
             // The others go on with its tasks, and it wakes up in the middle of a transaction.
-            await UntilMembersAsync(1);
+            await WhenStableAsync(1);
             await SendAsync();
             BenchStreams.Signal(stopped, "-CONT");
             await SendAsync();
@@ -78,7 +78,8 @@ public sealed class ExactlyOnceKillTests : IDisposable
             await client.Producer.FlushAsync(Wait.Token());
         }
 
-        Task UntilMembersAsync(int count) => Wait.UntilAsync(
+        Task WhenStableAsync(int count) => Wait.WhenAsync(
+            broker.NextChangeAsync,
             async () => (await client.Admin.DescribeGroupsAsync([Application])).Values.GetValueOrDefault(Application),
             group => group is { State: "Stable" } && group.Members.Count == count);
     }

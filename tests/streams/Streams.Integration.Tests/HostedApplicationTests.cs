@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Diagnostics.Metrics;
 using System.Net;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -41,16 +42,18 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         Assert.Contains("waits for its topics", early.Reason, StringComparison.Ordinal);
 
         await SendAsync(creates: true);
-        await UntilCountedAsync(app, 1);
+        await WhenCountedAsync(app, 1);
         await app.WhenRunningAsync(Deadline);
         Assert.Equal(HealthStatus.Healthy, (await HealthAsync(host)).Status);
-        Assert.Equal(AnswerKind.Absent, (await app.GetAsync<string, long>("counts", "unknown", Deadline)).Kind);
+        var unknown = await Wait.WhenAsync(
+            app.NextChange, () => app.GetAsync<string, long>("counts", "unknown", Deadline), answer => answer.Kind != AnswerKind.NotReady);
+        Assert.Equal(AnswerKind.Absent, unknown.Kind);
         var (from, to) = (DateTimeOffset.UnixEpoch, DateTimeOffset.UtcNow.AddDays(1));
-        await Wait.UntilAsync(async () => (await app.GetWindowsAsync<string, long>("windows", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
-        await Wait.UntilAsync(
-            async () => (await app.GetSessionsAsync<string, long>("sessions", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
+        await WhenAsync(app, async () => (await app.GetWindowsAsync<string, long>("windows", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
+        await WhenAsync(
+            app, async () => (await app.GetSessionsAsync<string, long>("sessions", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
         await Assert.ThrowsAsync<StreamsException>(() => app.GetAsync<string, string>("counts", "word 0", Deadline));
-        await Wait.UntilAsync(() => Metric("stream-thread-metrics.process-total") == Words);
+        await app.WhenAsync(() => Metric("stream-thread-metrics.process-total") == Words);
 
         await host.StopAsync(Deadline);
         Assert.Equal(Words, await CommittedAsync());
@@ -66,7 +69,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         using var second = Build(options => options with { ApplicationServer = "second" });
         await Task.WhenAll(first.StartAsync(Deadline), second.StartAsync(Deadline));
         var (one, other) = (first.Services.GetRequiredService<StreamsApplication>(), second.Services.GetRequiredService<StreamsApplication>());
-        await Wait.UntilAsync(async () =>
+        await Wait.WhenAsync(() => Task.WhenAny(one.NextChange(), other.NextChange(), milena.Broker.NextChangeAsync()), async () =>
         {
             var answers = await Task.WhenAll(Enumerable.Range(0, Words).Select(async word => (
                 await one.GetAsync<string, long>("counts", $"word {word}", Deadline),
@@ -92,20 +95,21 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         });
         await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
-        await UntilCountedAsync(app, 1);
+        await WhenCountedAsync(app, 1);
         var round = 1;
         foreach (var threads in new[] { 3, 1 })
         {
             await Task.WhenAll(app.SetThreadCountAsync(threads, Deadline), SendAsync());
             Assert.Equal(threads, app.ThreadCount);
-            await Wait.UntilAsync(async () => await Client.Admin.DescribeGroupAsync(_id, cancellation: Deadline) is var group
+            await milena.Broker.WhenAsync(async () => await Client.Admin.DescribeGroupAsync(_id, cancellation: Deadline) is var group
                 && group.Members.Count == threads && group.Members.All(member => member.Partitions.Count > 0));
-            await UntilCountedAsync(app, ++round);
+            await WhenCountedAsync(app, ++round);
         }
 
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => app.SetThreadCountAsync(0, Deadline));
         await host.StopAsync(Deadline);
-        Assert.Equal(round * Words, await CommittedAsync());
+        // A transaction's marker may reach the group after the stop.
+        Assert.Equal(round * Words, await milena.Broker.WhenCommittedAsync(_id, atLeast: round * Words));
         await Assert.ThrowsAsync<StreamsException>(() => app.SetThreadCountAsync(2, Deadline));
     }
 
@@ -130,11 +134,11 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
 
         // Each commit is a round of the thread in which it could have taken a record.
         var commits = Metric("stream-thread-metrics.commit-total");
-        await Wait.UntilAsync(() => Metric("stream-thread-metrics.commit-total") >= commits + 3 && app.State == StreamsState.Running);
+        await app.WhenAsync(() => Metric("stream-thread-metrics.commit-total") >= commits + 3 && app.State == StreamsState.Running);
         Assert.Equal((1, 1), (seen, await CommittedAsync()));
         Assert.Equal($"The application {_id} is paused.", (await HealthAsync(host)).Description);
         app.Resume();
-        await UntilCountedAsync(app, 1);
+        await WhenCountedAsync(app, 1);
     }
 
     [Fact]
@@ -144,7 +148,8 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         var response = FailureResponse.Restart;
         using var host = Build(options => options with { OnFailure = _ => response }, step: () => throw new InvalidOperationException("No ink."));
         await host.StartAsync(Deadline);
-        await Wait.UntilAsync(async () => await HealthAsync(host) is { Status: HealthStatus.Degraded, Description: { } text }
+        var app = host.Services.GetRequiredService<StreamsApplication>();
+        await WhenAsync(app, async () => await HealthAsync(host) is { Status: HealthStatus.Degraded, Description: { } text }
             && text.Contains("No ink.", StringComparison.Ordinal));
         Assert.True(Metric("stream-metrics.failed-stream-threads") > 0);
         Assert.Equal(0, Environment.ExitCode);
@@ -167,6 +172,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
             entered.TrySetResult();
             leaves.Task.Wait();
         });
+        var service = ServiceOf(host);
         try
         {
             await host.StartAsync(Deadline);
@@ -178,6 +184,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         finally
         {
             leaves.SetResult();
+            await WhenEndedAsync(service);
         }
     }
 
@@ -229,7 +236,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         await client.SendAsync(Topic, "alice", new Basket(6));
         await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
-        await Wait.UntilAsync(() => app.Failure is not null || Metric("stream-thread-metrics.process-total") == 2);
+        await app.WhenAsync(() => app.Failure is not null || Metric("stream-thread-metrics.process-total") == 2);
         await host.StopAsync(Deadline);
         Assert.Null(app.Failure);
         var state = await Client.ConsumeAsync<string, string>($"{_id}-means-changelog", $"{_id}-state").FirstAsync(Deadline);
@@ -254,12 +261,16 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
             describe: streams => streams.Stream<string, string>(Topic, values: registry.Avro<string>()).To($"{Topic}-copy"));
         await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
-        await Wait.UntilAsync(async () => app.State == StreamsState.Failed || await CommittedAsync() == 1);
+        await WhenAsync(app, async () => app.State == StreamsState.Failed || await CommittedAsync() == 1);
         Assert.Equal((false, then), (skipped, app.State));
         if (then == StreamsState.Running)
         {
             var copy = await Client.ConsumeAsync<string, string>($"{Topic}-copy", Topic, registry.Avro<string>()).FirstAsync(Deadline);
             Assert.Equal("x", copy.Value);
+        }
+        else
+        {
+            await WhenEndedAsync(ServiceOf(host));
         }
 
         ErrorResponse Skip(FailedRecord failed)
@@ -274,6 +285,16 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         // Applications that have failed set it for the process of the tests.
         Environment.ExitCode = 0;
     }
+
+    private static BackgroundService ServiceOf(IHost host) => host.Services.GetServices<IHostedService>().OfType<BackgroundService>().Single();
+
+    /// <summary>An application that fails sets the exit code of the process. That must not happen during the next test.</summary>
+    private static Task<Task> WhenEndedAsync(BackgroundService service) => Task.WhenAny(service.ExecuteTask!).InTime();
+
+    /// <summary>Waits for a condition on the application and its group, which a query asks where a key is.</summary>
+    private Task WhenAsync(
+        StreamsApplication app, Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Wait.WhenAsync(() => Task.WhenAny(app.NextChange(), milena.Broker.NextChangeAsync()), condition, expected: expected);
 
     private IHost Build(
         Func<StreamsOptions, StreamsOptions>? configure = null, Action? step = null, Dictionary<string, string?>? settings = null,
@@ -309,11 +330,11 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     }
 
     /// <summary>After the first round, no word may ever be called absent, wherever its task is on its way to.</summary>
-    private async Task UntilCountedAsync(StreamsApplication app, long times)
+    private async Task WhenCountedAsync(StreamsApplication app, long times)
     {
         for (var word = 0; word < Words; word++)
         {
-            await Wait.UntilAsync(async () =>
+            await WhenAsync(app, async () =>
             {
                 var answer = await app.GetAsync<string, long>("counts", $"word {word}", Deadline);
                 Assert.True(answer.Value <= times && (times == 1 || answer.Kind != AnswerKind.Absent), answer.ToString());

@@ -36,7 +36,7 @@ public sealed class KafkaResetToolTests(BrokerFixture milena) : IClassFixture<Br
                 await app.WhenRunningAsync(deadline);
                 var counts = app.KeyValueStore<string, long>("counts");
                 await client.SendAsync("orders", "alice", "tea", timestamp: start.AddHours(2 + run), cancellation: deadline);
-                await Wait.UntilAsync(() => Volatile.Read(ref windows) >= 3 + run && counts.TryGet("tea", out var count) && count >= 3 + run);
+                await app.WhenAsync(() => Volatile.Read(ref windows) >= 3 + run && counts.TryGet("tea", out var count) && count >= 3 + run);
                 Assert.Equal(3 + run, counts.All().Single().Value);
                 Assert.Empty(app.Dropped);
             }

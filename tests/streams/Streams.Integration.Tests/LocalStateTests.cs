@@ -56,7 +56,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
         if (!tombstonesStay)
         {
             await Client.Admin.AlterConfigAsync(ConfigResource.Topic(Changelog), "delete.retention.ms", "1");
-            await Wait.UntilAsync(
+            await milena.Broker.WhenAsync(
                 async () => (await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(Changelog)))["delete.retention.ms"].Value == "1");
         }
 

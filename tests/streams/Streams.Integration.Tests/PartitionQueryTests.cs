@@ -35,7 +35,7 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
                 (await app.QueryAsync<IReadOnlyKeyValueStore<string, string>, string>("names", Keys, scope, Deadline))
                     .Partitions.OrderBy(one => one.Key).Select(one => one.Value.Outcome));
             app.Resume();
-            var result = await UntilAnsweredAsync<IReadOnlyKeyValueStore<string, string>, string>(app, Keys, scope);
+            var result = await WhenAnsweredAsync<IReadOnlyKeyValueStore<string, string>, string>(app, Keys, scope);
             Assert.Equal(("us-a eu-b eu-a", ""), (result.Partitions[0].Value, result.Partitions[1].Value));
             var names = app.KeyValueStore<string, string>("names");
             Assert.Equal(["eu-a", "eu-b"], names.WithPrefix("eu-").Select(entry => entry.Key));
@@ -73,7 +73,7 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
             await using var app = _builder.Start(
                 Client, _id, new StreamsOptions { StateDirectory = folder, OnRestoring = progress => fetched += progress.End - progress.Start });
             await app.WhenRunningAsync(Deadline);
-            var (all, late) = (await UntilAnsweredAsync(
+            var (all, late) = (await WhenAnsweredAsync(
                 app, (IReadOnlyVersions<string, string> names) => (names.VersionsOf("key"), names.VersionsOf("key", start.AddMinutes(1))), scope))
                 .Partitions[0].Value;
             Assert.Equal([new("a", start, start.AddMinutes(1)), new Versioned<string>("c", start.AddMinutes(2), null)], all);
@@ -107,18 +107,21 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
         await using var active = Start("a1");
         await active.WhenRunningAsync(Deadline);
         await using var near = Start("a2");
-        await UntilCopiedAsync(near, "a2");
+        await WhenCopiedAsync(near, "a2");
         await using var far = Start("b1");
-        await UntilCopiedAsync(far, "b1");
+        await WhenCopiedAsync(far, "b1");
 
-        Task UntilCopiedAsync(StreamsApplication app, string name) => Wait.UntilAsync(async () =>
-            await app.FindHostsAsync("names", "key", cancellation: Deadline) is { Partition: 0, Active.Address: "a1", Copies: [var copy] }
-            && copy == new StoreHost(name, IsHere: true) && app.State == StreamsState.Running
-            && (await app.QueryAsync("names", (IReadOnlyKeyValueStore<string, string> names) => names.Count, new() { WithCopies = true }))
-                .Partitions.GetValueOrDefault(0)?.Value == 1);
+        Task WhenCopiedAsync(StreamsApplication app, string name) => Wait.WhenAsync(
+            () => Task.WhenAny(app.NextChange(), milena.Broker.NextChangeAsync()),
+            async () => await app.FindHostsAsync("names", "key", cancellation: Deadline) is { Partition: 0, Active.Address: "a1", Copies: [var copy] }
+                && copy == new StoreHost(name, IsHere: true) && app.State == StreamsState.Running
+                && (await app.QueryAsync("names", (IReadOnlyKeyValueStore<string, string> names) => names.Count, new() { WithCopies = true }))
+                    .Partitions.GetValueOrDefault(0)?.Value == 1);
     }
 
-    private Task<QueryResult<T>> UntilAnsweredAsync<TStore, T>(StreamsApplication app, Func<TStore, T> query, QueryScope scope)
-        where TStore : class, IStateStore =>
-        Wait.UntilAsync(() => app.QueryAsync("names", query, scope, Deadline), result => result.Partitions[0].Outcome == PartitionOutcome.Answered);
+    private Task<QueryResult<T>> WhenAnsweredAsync<TStore, T>(StreamsApplication app, Func<TStore, T> query, QueryScope scope)
+        where TStore : class, IStateStore => Wait.WhenAsync(
+            app.NextChange,
+            () => app.QueryAsync("names", query, scope, Deadline),
+            result => result.Partitions[0].Outcome == PartitionOutcome.Answered);
 }

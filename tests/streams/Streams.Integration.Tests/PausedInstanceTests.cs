@@ -24,8 +24,9 @@ public sealed class PausedInstanceTests
         {
             var rounds = 0;
             await SendRoundAsync();
-            await Wait.UntilAsync(async () => (await client.Admin.ListTopicsAsync()).Any(topic => topic.Name == Changelog));
-            await Wait.UntilAsync(() => StateAsync(client), state => state.Count == Keys);
+            await broker.WhenTopicExistsAsync(Changelog);
+            // An instance commits its offsets after it has written its state.
+            await Wait.WhenAsync(broker.NextChangeAsync, () => StateAsync(client), state => state.Count == Keys);
 
             // Again and again, so that it has state to write when it is stopped.
             for (var since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < TimeSpan.FromSeconds(1.5);)
@@ -40,12 +41,12 @@ public sealed class PausedInstanceTests
             await using (builder.Start(client, "still", new StreamsOptions { CommitInterval = TimeSpan.FromSeconds(1) }))
             {
                 await SendRoundAsync();
-                await Wait.UntilAsync(() => StateAsync(client), state => state.Values.All(count => count >= rounds));
+                await Wait.WhenAsync(broker.NextChangeAsync, () => StateAsync(client), state => state.Values.All(count => count >= rounds));
             }
 
             BenchStreams.Signal(sleeper, "-CONT");
             // It is a member again when it has given up what it had.
-            await Wait.UntilAsync(() => client.Admin.DescribeGroupAsync("still"), group => group.Members.Sum(member => member.Partitions.Count) >= 4);
+            await broker.WhenAsync(async () => (await client.Admin.DescribeGroupAsync("still")).Members.Sum(member => member.Partitions.Count) >= 4);
             var least = (await StateAsync(client)).MinBy(count => count.Value);
             Assert.True(least.Value >= rounds, $"{least.Key}: {least.Value} of {rounds}");
 

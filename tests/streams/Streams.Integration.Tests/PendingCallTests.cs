@@ -35,8 +35,9 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
             _ => input.Peek((_, _) => _reached.SetResult()),
         };
         caused.MapValuesAsync(AskAsync).To(Output);
+        // No time passes: the only commit is that of the stop, and it waits for the call however long that takes.
         await using var app = await StartAsync(
-            new StreamsOptions { ExactlyOnce = exactlyOnce, TellsAtOnce = cause != "table", CommitInterval = TimeSpan.FromSeconds(5) });
+            new StreamsOptions { ExactlyOnce = exactlyOnce, TellsAtOnce = cause != "table", Time = new RunningClock(speed: 0) });
         var stopping = app.DisposeAsync();
         _answers.SetResult();
         await stopping;
@@ -46,8 +47,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         Assert.Equal("order", (await reader.NextAsync(Deadline)).Value);
         Assert.Equal("end", (await reader.NextAsync(Deadline)).Value);
         // A transaction's marker may reach the group later than the output topic.
-        await Wait.UntilAsync(async () => !exactlyOnce || await CommittedAsync() > 0);
-        Assert.Equal(1, await CommittedAsync());
+        Assert.Equal(1, exactlyOnce ? await milena.Broker.WhenCommittedAsync(_id, atLeast: 1) : await CommittedAsync());
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         await Client.SendAsync(Input, "other", "order", Deadline);
         Assert.Equal(0, await CommittedAsync());
         _answers.SetResult();
-        await Wait.UntilAsync(CommittedAsync, committed => committed >= 2);
+        await milena.Broker.WhenCommittedAsync(_id, atLeast: 2);
     }
 
     [Fact]

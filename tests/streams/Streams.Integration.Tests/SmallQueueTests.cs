@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Milena.Client;
 using Milena.Streams.Disk;
-using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
@@ -57,7 +56,7 @@ public sealed class SmallQueueTests(BrokerFixture milena) : IClassFixture<Broker
                 from key in Enumerable.Range(0, Keys).Select(number => $"{topic}{number}")
                 select client.SendAsync(topic, key, ValueOf(key, round)).AsTask());
             await using var app = builder.Start(client, "small", options);
-            await Wait.UntilAsync(() => !wrong.IsEmpty || last.Count(one => one.Value == half * Rounds / 2) >= 2 * Keys);
+            await app.WhenAsync(() => !wrong.IsEmpty || last.Count(one => one.Value == half * Rounds / 2) >= 2 * Keys);
         }
 
         disk.Delete(recursive: true);

@@ -1,21 +1,25 @@
 using System.Collections.Concurrent;
 using Milena.Client;
 using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>An instance in a process of its own is killed, and another one has copies of its tasks.</summary>
+/// <summary>An instance falls silent as a killed one does, and another one has copies of its tasks.</summary>
 [Trait("Set", "Full")]
-public sealed class StandbyReplicaTests
+public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     private const int Keys = 5000;
     private const int Partitions = 4;
 
+    /// <summary>The session of the instance that falls silent. The test skips it on the broker's clock.</summary>
+    private static readonly TimeSpan Session = TimeSpan.FromMinutes(1);
+
+    private volatile bool _isSilent;
+
     [Fact]
-    public async Task Tasks_move_to_copies_of_their_state_when_an_instance_joins_and_when_one_is_killed()
+    public async Task Tasks_move_to_copies_of_their_state_when_an_instance_joins_and_when_one_falls_silent()
     {
-        await using var broker = await MilenaTestBroker.StartAsync(cancellation: Wait.Token());
+        var broker = milena.Broker;
         await broker.Client.Admin.CreateTopicAsync("load", Partitions);
         for (var i = 0; i < 2 * Keys; i++)
         {
@@ -23,64 +27,52 @@ public sealed class StandbyReplicaTests
         }
 
         await broker.Client.Producer.FlushAsync(Wait.Token());
-        using var other = BenchStreams.Start(broker, "copied", "count");
-        try
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>("load").GroupByKey().Count("counts");
+        var options = new StreamsOptions
         {
-            await Wait.UntilAsync(async () => (await OffsetsOfStateAsync(broker.Client)).Sum() >= Keys);
-            var restored = new ConcurrentDictionary<int, RestoreProgress>();
-            var options = new StreamsOptions
-            {
-                StandbyCopies = 1,
-                AcceptableLag = 0,
-                CommitInterval = TimeSpan.FromSeconds(1),
-                Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromSeconds(1) },
-                OnRestoring = progress => restored[progress.Partition] = progress,
-            };
-            var builder = new StreamsBuilder();
-            builder.Stream<string, string>("load").GroupByKey().Count("counts");
-            await using var app = builder.Start(broker.Client, "copied", options);
-            // It takes half of the tasks over when it has copied their state, and goes on copying that of the others.
-            await Wait.UntilAsync(
-                () => restored.Count == Partitions / 2 && app is { State: StreamsState.Running, Copies.Count: Partitions / 2 }
-                    && app.Copies.All(copy => copy.IsComplete));
-            Assert.Equal(Enumerable.Range(0, Partitions), restored.Keys.Concat(app.Copies.Select(copy => copy.Partition)).Order());
+            StandbyCopies = 1,
+            CommitInterval = TimeSpan.FromMilliseconds(200),
+            Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(200), SessionTimeout = Session },
+        };
+        await using var client = MilenaClient.Connect(new WatchedCarrier { Asking = (_, _) => ThrowIfSilent() }, broker.BootstrapServers);
+        await using var other = builder.Start(client, "copied", options);
+        await broker.WhenCommittedAsync("copied", atLeast: 2 * Keys);
 
-            // Copies answer where they are asked to.
-            await Stores.UntilAsync(() => IsWhole(app.KeyValueStore<string, long>("counts", withCopies: true)));
-            var counts = app.KeyValueStore<string, long>("counts");
-            Assert.InRange(counts.Count, 1, Keys - 1);
-            other.Kill();
-            await other.WaitForExitAsync(Wait.Token());
-            broker.Clock.Advance(BenchStreams.SessionTimeout);
-            await Wait.UntilAsync(() => app.State == StreamsState.Running && restored.Count == Partitions);
-            Assert.Equal(Keys, counts.Count);
-            Assert.All(counts.All(), entry => Assert.True(entry.Value >= 2, $"{entry.Key}: {entry.Value}"));
-            // Nothing was left to read, and it was not little.
-            Assert.All(restored.Values, progress => Assert.Equal((progress.End, true), (progress.Start, progress.End > Keys / Partitions / 2)));
-        }
-        finally
+        var restored = new ConcurrentDictionary<int, RestoreProgress>();
+        await using var app = builder.Start(broker.Client, "copied", options with
         {
-            if (!other.HasExited)
-            {
-                other.Kill();
-            }
+            AcceptableLag = 0,
+            Consumer = options.Consumer with { SessionTimeout = 10 * Session },
+            OnRestoring = progress => restored[progress.Partition] = progress,
+        });
+        // It takes half of the tasks over when it has copied their state, and goes on copying that of the others.
+        await app.WhenAsync(
+            () => restored.Count == Partitions / 2 && app is { State: StreamsState.Running, Copies.Count: Partitions / 2 }
+                && app.Copies.All(copy => copy.IsComplete && !restored.ContainsKey(copy.Partition)));
 
-            await other.WaitForExitAsync(CancellationToken.None);
-        }
+        // Copies answer where they are asked to.
+        await app.WhenAsync(() => IsWhole(app.KeyValueStore<string, long>("counts", withCopies: true)));
+        var counts = app.KeyValueStore<string, long>("counts");
+        Assert.InRange(counts.Count, 1, Keys - 1);
+        _isSilent = true;
+        broker.Clock.Advance(Session);
+        await app.WhenAsync(() => restored.Count == Partitions && app.State == StreamsState.Running);
+        Assert.Equal(Keys, counts.Count);
+        Assert.All(counts.All(), entry => Assert.Equal(2, entry.Value));
+        // Nothing was left to read, and it was not little.
+        Assert.All(restored.Values, progress => Assert.Equal((progress.End, true), (progress.Start, progress.End > Keys / Partitions / 2)));
+        _isSilent = false;
     }
 
     private static bool IsWhole(IReadOnlyKeyValueStore<string, long> counts) =>
         counts.Count == Keys && counts.TryGet("key-0", out _) && !counts.TryGet("another", out _);
 
-    private static async Task<IEnumerable<long>> OffsetsOfStateAsync(MilenaClient client)
+    private void ThrowIfSilent()
     {
-        const string Topic = "copied-counts-changelog";
-        if (!(await client.Admin.ListTopicsAsync()).Any(topic => topic.Name == Topic))
+        if (_isSilent)
         {
-            return [];
+            throw new IOException("The instance reaches no broker.");
         }
-
-        await using var consumer = client.CreateConsumer<byte[], byte[]>(null);
-        return (await consumer.EndOffsetsAsync(Enumerable.Range(0, Partitions).Select(partition => new Model.TopicPartition(Topic, partition)))).Values;
     }
 }

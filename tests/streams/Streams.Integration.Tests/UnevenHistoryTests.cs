@@ -79,7 +79,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
             // The windows before the slow partition close, and those up to the end of the fast one are open.
             await AssertResultsAsync(
                 [.. expected.Where(result => DateTimeOffset.Parse(result.Split(' ')[2], CultureInfo.InvariantCulture) < halfway)]);
-            await Stores.UntilAsync(() => first.WindowStore<string, long>("hours").FetchAll(lastHour, lastHour).Count() >= Colours.Length);
+            await first.WhenAsync(() => first.WindowStore<string, long>("hours").FetchAll(lastHour, lastHour).Count() >= Colours.Length);
         }
 
         standsStill = false;

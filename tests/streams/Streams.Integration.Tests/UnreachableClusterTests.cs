@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Support;
 using Milena.Testing;
@@ -14,55 +13,24 @@ public sealed class UnreachableClusterTests
         await using var milena = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["words", "names"] });
         await milena.Client.SendAsync("names", "t", "tea");
         await milena.Client.SendAsync("words", "key", "t");
-        await milena.StopAsync();
+        await milena.KillAsync();
 
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("words").Join(builder.GlobalTable<string, string>("names"), (_, word) => word, (_, name) => name)
             .GroupBy((_, name) => name).Count("counts");
-        await using var client = milena.CreateClient(new ClientOptions { Time = milena.Clock });
-        using var logs = new FirstWarning();
+        using var logs = new KeptLogs();
+        await using var client = MilenaClient.Connect(milena.BootstrapServers, new ClientOptions { Time = milena.Clock, Logs = logs });
         await using var app = builder.Start(client, "early", new StreamsOptions { Logs = logs });
-        await Wait.UntilAsync(() =>
-        {
-            // Its calls are over when the clock says so, and not soon by themselves: they are to have time later.
-            milena.Clock.Advance(TimeSpan.FromMinutes(1));
-            return logs.Text.IsCompleted;
-        });
-        Assert.Contains("cannot begin yet", await logs.Text, StringComparison.Ordinal);
+        // Its first call has begun, and is over when the clock says so. A short timeout would also end the calls after the restart.
+        await logs.WhenLoggedAsync("No broker answers");
+        milena.Clock.Advance(new ClientOptions().CallTimeout);
+        await logs.WhenLoggedAsync("cannot begin yet");
         Assert.Equal(StreamsState.Starting, app.State);
 
         await milena.RestartAsync();
         await app.WhenRunningAsync(Wait.Token());
         var count = 0L;
-        await Stores.UntilAsync(() => app.KeyValueStore<string, long>("counts").TryGet("tea", out count));
+        await app.WhenAsync(() => app.KeyValueStore<string, long>("counts").TryGet("tea", out count));
         Assert.Equal(1, count);
-    }
-
-    private sealed class FirstWarning : ILoggerFactory, ILogger
-    {
-        private readonly TaskCompletionSource<string> _text = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public Task<string> Text => _text.Task;
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
-
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
-        {
-            if (IsEnabled(logLevel))
-            {
-                _text.TrySetResult(formatter(state, exception));
-            }
-        }
-
-        public void Dispose()
-        {
-        }
     }
 }

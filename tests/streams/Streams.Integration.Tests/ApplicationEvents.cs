@@ -1,0 +1,30 @@
+using System.Runtime.CompilerServices;
+using Milena.Support;
+
+namespace Milena.Streams.Integration.Tests;
+
+internal static class ApplicationEvents
+{
+    /// <summary>
+    /// Waits for a condition on an application's state, stores or processed records. It does not hold while a rebalance or a restore keeps the
+    /// stores from answering.
+    /// </summary>
+    /// <param name="other">A second application that the condition reads.</param>
+    public static Task WhenAsync(
+        this StreamsApplication app, Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null,
+        StreamsApplication? other = null) =>
+        Wait.WhenAsync(
+            () => Task.WhenAny(app.NextChange(), (other ?? app).NextChange()), () => Holds(condition), () => $"{app.State} {app.Failure}", expected);
+
+    private static bool Holds(Func<bool> condition)
+    {
+        try
+        {
+            return condition();
+        }
+        catch (StateNotReadyException e) when (e.State is not StreamsState.Failed)
+        {
+            return false;
+        }
+    }
+}
