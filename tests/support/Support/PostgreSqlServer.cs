@@ -6,9 +6,12 @@ namespace Milena.Support;
 public sealed class PostgreSqlServer : IDisposable
 {
     private readonly string _data = Directory.CreateTempSubdirectory("milena-postgresql-").FullName;
+    private readonly string _programs;
 
-    public PostgreSqlServer()
+    /// <param name="programs">The folder with <c>initdb</c> and <c>pg_ctl</c>; null for that of Debian's newest version.</param>
+    public PostgreSqlServer(string? programs = null)
     {
+        _programs = programs ?? Programs!;
         if (Environment.UserName == "root")
         {
             // It refuses to run as root.
@@ -56,9 +59,9 @@ public sealed class PostgreSqlServer : IDisposable
         Directory.Delete(_data, recursive: true);
     }
 
-    private static void RunOwn(string program, params string[] arguments)
+    private void RunOwn(string program, params string[] arguments)
     {
-        var path = Path.Combine(Programs!, program);
+        var path = Path.Combine(_programs, program);
         if (Environment.UserName == "root")
         {
             Run("runuser", ["-u", "postgres", "--", path, .. arguments]);
