@@ -4,22 +4,28 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Elasticsearch;
 
 /// <summary>Derives the mapping of an index, which is its schema, from the schema of records.</summary>
-internal static class MappingWriter
+/// <param name="formatsTimes">Whether times of day get a format that reads every number as milliseconds.</param>
+internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
 {
     private const int LongestKeyword = 256;
 
-    public static byte[] Write(Schema schema, bool compactsMaps)
+    /// <summary>
+    /// The engines' default reads 1999, a time in the second second of a day, as a year. The first format is also the one that they print.
+    /// </summary>
+    private const string TimeFormat = "strict_date_time||epoch_millis||strict_date_optional_time";
+
+    public byte[] Write(Schema schema)
     {
         using var stream = new MemoryStream();
         using (var json = new Utf8JsonWriter(stream))
         {
-            Write(json, schema, compactsMaps);
+            Write(json, schema);
         }
 
         return stream.ToArray();
     }
 
-    private static void Write(Utf8JsonWriter json, Schema schema, bool compactsMaps)
+    private void Write(Utf8JsonWriter json, Schema schema)
     {
         // Arrays need no mapping of their own: any field in these engines may have several values.
         while (schema is { Type: SchemaType.Array, ValueSchema: { } element })
@@ -31,13 +37,13 @@ internal static class MappingWriter
         switch (schema.Type)
         {
             case SchemaType.Struct:
-                WriteFields(json, schema.Fields, compactsMaps);
+                WriteFields(json, schema.Fields);
                 break;
             case SchemaType.Map when compactsMaps && schema.KeySchema?.Type == SchemaType.String:
                 json.WriteString("type", "object");
                 break;
             case SchemaType.Map:
-                WriteFields(json, [new Field("key", schema.KeySchema!), new Field("value", schema.ValueSchema!)], compactsMaps);
+                WriteFields(json, [new Field("key", schema.KeySchema!), new Field("value", schema.ValueSchema!)]);
                 break;
             default:
                 WriteType(json, schema);
@@ -47,19 +53,19 @@ internal static class MappingWriter
         json.WriteEndObject();
     }
 
-    private static void WriteFields(Utf8JsonWriter json, IReadOnlyList<Field> fields, bool compactsMaps)
+    private void WriteFields(Utf8JsonWriter json, IReadOnlyList<Field> fields)
     {
         json.WriteStartObject("properties");
         foreach (var field in fields)
         {
             json.WritePropertyName(field.Name);
-            Write(json, field.Schema, compactsMaps);
+            Write(json, field.Schema);
         }
 
         json.WriteEndObject();
     }
 
-    private static void WriteType(Utf8JsonWriter json, Schema schema)
+    private void WriteType(Utf8JsonWriter json, Schema schema)
     {
         var type = (schema.Name, schema.Type) switch
         {
@@ -76,6 +82,11 @@ internal static class MappingWriter
             _ => "text",
         };
         json.WriteString("type", type);
+        if (schema.Name == LogicalTypes.Time && formatsTimes)
+        {
+            json.WriteString("format", TimeFormat);
+        }
+
         if (type == "text")
         {
             // Map a string both ways: as text to search by words, and as a keyword to sort and aggregate.

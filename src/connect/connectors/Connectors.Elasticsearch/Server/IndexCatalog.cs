@@ -72,7 +72,14 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
             return;
         }
 
-        var answer = await SendAsync(HttpMethod.Put, path, MappingWriter.Write(schema, config.GetBoolean(SinkKeys.CompactMaps)), cancellation);
+        var compactsMaps = config.GetBoolean(SinkKeys.CompactMaps);
+        var answer = await SendAsync(HttpMethod.Put, path, new MappingWriter(compactsMaps, formatsTimes: true).Write(schema), cancellation);
+        if (!answer.IsSuccess && targets.AreStreams)
+        {
+            // The stream may have a time of day with the default format, which cannot be changed.
+            answer = await SendAsync(HttpMethod.Put, path, new MappingWriter(compactsMaps, formatsTimes: false).Write(schema), cancellation);
+        }
+
         tell(
             $"mapping of {target}",
             answer.IsSuccess
