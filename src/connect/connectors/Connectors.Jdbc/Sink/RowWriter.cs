@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Text;
 using Milena.Connect.Api;
+using MySqlConnector;
 
 namespace Milena.Connectors.Jdbc;
 
@@ -62,8 +63,10 @@ internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
     /// <summary>Adds advice to the server's error about a value that does not fit. Also adds the value if the error names its column.</summary>
     public async Task<Exception> ExplainAsync(DbConnection connection, Row row, Exception error, CancellationToken cancellation)
     {
-        // SQLSTATE class 22 is "data exception". MySQL reports "Data truncated" with 01000, the state of a warning.
-        if (error is not DbException { SqlState: ['2', '2', ..] or "01000" })
+        // SQLSTATE class 22 is "data exception". MySQL reports "Data truncated" with 01000, the state of a warning, and
+        // "Incorrect integer value" with HY000, the state of any error.
+        if (error is not (DbException { SqlState: ['2', '2', ..] or "01000" }
+            or MySqlException { ErrorCode: MySqlErrorCode.TruncatedWrongValueForField }))
         {
             return error;
         }
