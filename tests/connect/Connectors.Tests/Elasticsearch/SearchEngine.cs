@@ -1,185 +1,43 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using System.Text.Json.Nodes;
 using Milena.Connectors.Tests.Http;
 
 namespace Milena.Connectors.Tests.Elasticsearch;
 
-/// <summary>
-/// Stands for Elasticsearch and OpenSearch: keeps documents with their versions, and answers each operation of a bulk request as they do.
-/// </summary>
-internal sealed class SearchEngine : IAsyncDisposable
+/// <summary>An engine behind an address of its own, which records requests and can make bulk requests fail.</summary>
+internal abstract class SearchEngine : IAsyncDisposable
 {
-    private readonly Lock _gate = new();
-    private readonly Dictionary<string, JsonObject> _mappings = [];
-    private readonly HashSet<string> _templates = [];
-
-    /// <summary>By index and id. A deleted one has no source, and its version stays.</summary>
-    private readonly Dictionary<(string Index, string Id), (long Version, JsonObject? Source)> _documents = [];
     private TestService _service = null!;
 
     public Uri Address => _service.Address;
 
     public ConcurrentQueue<TestRequest> Requests => _service.Requests;
 
-    public IEnumerable<TestRequest> Bulks => Requests.Where(request => request.Path.StartsWith("/_bulk", StringComparison.Ordinal));
+    public IEnumerable<TestRequest> Bulks => Requests.Where(IsBulk);
 
-    /// <summary>
-    /// What happens to the next bulk requests: it gets the usual answer after the operations were done, or null to keep them from being done.
-    /// </summary>
+    /// <summary>Each makes the response to one bulk request. Its argument does the operations, and gives the engine's response.</summary>
     public ConcurrentQueue<Func<Func<TestAnswer>, TestAnswer>> Faults { get; } = [];
 
-    /// <summary>The statuses of the next operations, which are then not done.</summary>
-    public ConcurrentQueue<(int Status, string Error)?> ItemFaults { get; } = [];
-
-    public static async Task<SearchEngine> StartAsync(X509Certificate2? certificate = null)
+    public async Task<SearchEngine> StartAsync(X509Certificate2? certificate = null)
     {
-        var engine = new SearchEngine();
-        engine._service = await TestService.StartAsync(engine.Answer, certificate);
-        return engine;
+        _service = await TestService.StartAsync(
+            request => IsBulk(request) && Faults.TryDequeue(out var fault) ? fault(() => Respond(request)) : Respond(request), certificate);
+        return this;
     }
 
-    public void Create(string index)
-    {
-        lock (_gate)
-        {
-            _mappings[index] = [];
-        }
-    }
+    public abstract void Create(string index, string mapping);
 
-    public string? SourceOf(string index, string id)
-    {
-        lock (_gate)
-        {
-            return _documents.GetValueOrDefault((index, id)).Source?.ToJsonString();
-        }
-    }
+    public abstract string? SourceOf(string index, string id);
 
-    public string[] IdsOf(string index)
-    {
-        lock (_gate)
-        {
-            return
-            [
-                .. _documents.Where(one => one.Key.Index == index && one.Value.Source is not null).Select(one => one.Key.Id)
-                    .Order(StringComparer.Ordinal)
-            ];
-        }
-    }
+    /// <summary>Sorted.</summary>
+    public abstract string[] IdsOf(string index);
 
-    public JsonObject MappingOf(string index)
-    {
-        lock (_gate)
-        {
-            return _mappings[index];
-        }
-    }
+    public abstract JsonObject MappingOf(string index);
 
     public ValueTask DisposeAsync() => _service.DisposeAsync();
 
-    private static TestAnswer Error(int status, string type, string reason) =>
-        new($$$"""{"error":{"type":"{{{type}}}","reason":"{{{reason}}}"},"status":{{{status}}}}""", status);
+    protected static bool IsBulk(TestRequest request) => request.Path.StartsWith("/_bulk", StringComparison.Ordinal);
 
-    private TestAnswer Answer(TestRequest request)
-    {
-        if (request.Path.StartsWith("/_bulk", StringComparison.Ordinal))
-        {
-            TestAnswer Do()
-            {
-                lock (_gate)
-                {
-                    return Bulk(request.Body);
-                }
-            }
-
-            return Faults.TryDequeue(out var fault) ? fault(Do) : Do();
-        }
-
-        lock (_gate)
-        {
-            var parts = request.Path.Trim('/').Split('/');
-            var index = parts[0] is "_data_stream" or "_index_template" ? parts[1] : parts[0];
-            return (request.Method, parts) switch
-            {
-                ("HEAD", _) => new TestAnswer("", _mappings.ContainsKey(index) ? 200 : 404),
-                ("GET", [_, "_mapping"]) =>
-                    new TestAnswer(new JsonObject { [index] = new JsonObject { ["mappings"] = _mappings[index].DeepClone() } }.ToJsonString()),
-                ("PUT", [_, "_mapping"]) => Put(() => _mappings[index] = JsonNode.Parse(request.Body)!.AsObject()),
-                ("PUT", ["_index_template", _]) => Put(() => _templates.Add((string)JsonNode.Parse(request.Body)!["index_patterns"]![0]!)),
-                ("PUT", ["_data_stream", _]) when !_templates.Contains(index) && !index.StartsWith("logs-", StringComparison.Ordinal) =>
-                    Error(400, "illegal_argument_exception", $"no matching index template found for data stream [{index}]"),
-                ("PUT", _) when _mappings.ContainsKey(index) => Error(400, "resource_already_exists_exception", $"index [{index}] already exists"),
-                ("PUT", _) => Put(() => _mappings[index] = []),
-                _ => Error(405, "unsupported", request.Path),
-            };
-        }
-
-        static TestAnswer Put(Action change)
-        {
-            change();
-            return new TestAnswer("""{"acknowledged":true}""");
-        }
-    }
-
-    private TestAnswer Bulk(string body)
-    {
-        var lines = new Queue<string>(body.Split('\n')[..^1]);
-        var items = new JsonArray();
-        while (lines.TryDequeue(out var line))
-        {
-            var (action, about) = JsonNode.Parse(line)!.AsObject().Single();
-            var source = action == "delete" ? null : JsonNode.Parse(lines.Dequeue())!.AsObject();
-            var (status, error) = ItemFaults.TryDequeue(out var fault) && fault is { } known ? known : Do(action, about!.AsObject(), source);
-            items.Add(
-                new JsonObject
-                {
-                    [action] = error is null
-                        ? new JsonObject { ["status"] = status }
-                        : new JsonObject { ["status"] = status, ["error"] = new JsonObject { ["type"] = error, ["reason"] = "as asked for" } }
-                });
-        }
-
-        return new TestAnswer(
-            new JsonObject
-            {
-                ["errors"] = items.Any(item => item!.AsObject().Single().Value!["error"] is not null),
-                ["items"] = items
-            }.ToJsonString());
-    }
-
-    private (int Status, string? Error) Do(string action, JsonObject about, JsonObject? source)
-    {
-        var key = ((string)about["_index"]!, (string?)about["_id"] ?? $"generated-{_documents.Count}");
-        var (version, present) = _documents.GetValueOrDefault(key, (-1, null));
-        if (action == "update")
-        {
-            var merged = present?.DeepClone().AsObject() ?? [];
-            foreach (var (name, value) in source!["doc"]!.AsObject())
-            {
-                merged[name] = value?.DeepClone();
-            }
-
-            source = merged;
-        }
-
-        if (source?["number"]?.GetValueKind() == System.Text.Json.JsonValueKind.String)
-        {
-            return (400, "document_parsing_exception");
-        }
-
-        var given = (long?)about["version"];
-        if (given is not null && (string?)about["version_type"] != "external")
-        {
-            return (400, "action_request_validation_exception");
-        }
-
-        if (given <= version || (action == "create" && present is not null))
-        {
-            return (409, "version_conflict_engine_exception");
-        }
-
-        _documents[key] = (given ?? version + 1, source);
-        return source is null && present is null ? (404, null) : (200, null);
-    }
+    protected abstract TestAnswer Respond(TestRequest request);
 }

@@ -7,15 +7,18 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Elasticsearch;
 
-public sealed class ElasticsearchSinkTests : IAsyncLifetime
+/// <summary>What holds both with the mock and with a real engine.</summary>
+public abstract class SearchSinkTests : IAsyncLifetime
 {
-    private SearchEngine _engine = null!;
+    private SearchEngine? _engine;
 
-    public async Task InitializeAsync() => _engine = await SearchEngine.StartAsync();
+    private protected SearchEngine Engine => _engine!;
 
-    public async Task DisposeAsync() => await _engine.DisposeAsync();
+    public async Task InitializeAsync() => _engine = await CreateEngine().StartAsync();
 
-    [Fact]
+    public Task DisposeAsync() => _engine?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+
+    [SkippableFact]
     public async Task Structs_become_documents_and_their_schema_the_mapping()
     {
         var place = Schema.OfStruct("Place", new Field("city", Schema.String));
@@ -41,15 +44,17 @@ public sealed class ElasticsearchSinkTests : IAsyncLifetime
         await sink.PutAsync(new SinkRecord(new RecordOrigin("Sales", 0, 0), Schema.Int32, 7, schema, value));
         await sink.FlushAsync();
 
-        AssertJson("""{"id":7,"price":12.50,"day":1714521600000,"at":1714564800000,"place":{"city":"Köln \"West\""},"tags":["a","b"],"stock":{"x":1},"sizes":[{"key":5,"value":true}],"note":null,"tries":3}""", _engine.SourceOf("sales", "7"));
+        AssertJson("""{"id":7,"price":12.50,"day":1714521600000,"at":1714564800000,"place":{"city":"Köln \"West\""},"tags":["a","b"],"stock":{"x":1},"sizes":[{"key":5,"value":true}],"note":null,"tries":3}""", Engine.SourceOf("sales", "7"));
+        var request = Assert.Single(Engine.Requests, request => request is { Method: "PUT", Path: "/sales/_mapping" });
         const string Text = """{"type":"text","fields":{"keyword":{"type":"keyword","ignore_above":256}}}""";
         AssertJson(
             ("""{"properties":{"id":{"type":"long"},"price":{"type":"double"},"day":{"type":"date"},"at":{"type":"date"},"place":{"properties":{"city":TEXT}},"tags":TEXT,"stock":{"type":"object"}"""
             + ""","sizes":{"properties":{"key":{"type":"integer"},"value":{"type":"boolean"}}},"note":TEXT,"tries":{"type":"short","null_value":3}}}""").Replace("TEXT", Text, StringComparison.Ordinal),
-            _engine.MappingOf("sales").ToJsonString());
+            request.Body);
+        AssertJson("""{"type":"short","null_value":3}""", Engine.MappingOf("sales")["properties"]!["tries"]!.ToJsonString());
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Records_that_come_again_or_late_change_nothing()
     {
         await using var sink = await StartAsync(("behavior.on.null.values", "delete"), ("topic.key.ignore", "log"));
@@ -64,74 +69,78 @@ public sealed class ElasticsearchSinkTests : IAsyncLifetime
         await next.PutAsync(first, Record("orders", 2, "b", ("n", 3L)), Record("log", 4, null, ("n", 4L)));
         await next.FlushAsync();
 
-        Assert.Equal(["a"], _engine.IdsOf("orders"));
-        Assert.Equal("""{"n":2}""", _engine.SourceOf("orders", "a"));
-        Assert.Equal(["log+0+4"], _engine.IdsOf("log"));
+        Assert.Equal(["a"], Engine.IdsOf("orders"));
+        Assert.Equal("""{"n":2}""", Engine.SourceOf("orders", "a"));
+        Assert.Equal(["log+0+4"], Engine.IdsOf("log"));
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Topics_that_a_transform_brings_together_keep_all_their_documents()
     {
         await using var sink = await StartAsync(("topic.key.ignore", "eu,us"));
         await sink.PutAsync(Record("eu", 0, "a", ("n", 1L)) with { Topic = "orders" }, Record("us", 0, "a", ("n", 2L)) with { Topic = "orders" });
         await sink.FlushAsync();
 
-        Assert.Equal(["eu+0+0", "us+0+0"], _engine.IdsOf("orders"));
+        Assert.Equal(["eu+0+0", "us+0+0"], Engine.IdsOf("orders"));
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Data_streams_keep_all_records_of_a_key()
     {
         await using var sink = await StartAsync(("data.stream.type", "logs"), ("data.stream.dataset", "shop"));
-        await sink.PutAsync(Record("orders", 0, "a", ("n", 1L)), Record("orders", 1, "a", ("n", 2L)));
+        var time = DateTimeOffset.UnixEpoch;
+        await sink.PutAsync(
+            Record("orders", 0, "a", ("n", 1L)) with { Timestamp = time }, Record("orders", 1, "a", ("n", 2L)) with { Timestamp = time });
         await sink.FlushAsync();
 
-        Assert.Equal(["orders+0+0", "orders+0+1"], _engine.IdsOf("logs-shop-orders"));
+        Assert.Equal(["orders+0+0", "orders+0+1"], Engine.IdsOf("logs-shop-orders"));
     }
 
-    [Fact]
-    public async Task What_fails_for_the_moment_is_repeated_in_the_order_of_each_document()
+    [SkippableFact]
+    public async Task A_request_that_fails_for_the_moment_is_repeated()
     {
-        _engine.Faults.Enqueue(_ => new TestAnswer("busy", 503));
+        Engine.Faults.Enqueue(_ => new TestAnswer("busy", 503));
         // The engine has the records, and the connector does not hear of it.
-        _engine.Faults.Enqueue(work =>
+        Engine.Faults.Enqueue(work =>
         {
             work();
             return TestAnswer.None;
         });
-        await using (var sink = await StartAsync())
-        {
-            await sink.PutAsync(Record("orders", 0, "a", ("n", 1L)), Record("orders", 1, "b", ("n", 2L)));
-            await sink.FlushAsync();
-        }
+        await using var sink = await StartAsync();
+        await sink.PutAsync(Record("orders", 0, "a", ("n", 1L)), Record("orders", 1, "b", ("n", 2L)));
+        await sink.FlushAsync();
 
-        Assert.Equal(3, _engine.Bulks.Count());
-        Assert.Equal(["a", "b"], _engine.IdsOf("orders"));
-
-        _engine.ItemFaults.Enqueue((429, "es_rejected_execution_exception"));
-        await using var changing = await StartAsync(("write.method", "upsert"));
-        await changing.PutAsync(
-            Record("orders", 2, "a", ("n", 5L), ("old", true)), Record("orders", 3, "b", ("m", 6L)), Record("orders", 4, "a", ("n", 7L)));
-        await changing.FlushAsync();
-
-        Assert.Equal("""{"n":7,"old":true}""", _engine.SourceOf("orders", "a"));
-        Assert.Equal("""{"n":2,"m":6}""", _engine.SourceOf("orders", "b"));
-        Assert.DoesNotContain("\"m\"", _engine.Bulks.Last().Body, StringComparison.Ordinal);
+        Assert.Equal(3, Engine.Bulks.Count());
+        Assert.Equal(["a", "b"], Engine.IdsOf("orders"));
     }
 
-    [Fact]
+    [SkippableFact]
+    public async Task An_upsert_changes_the_fields_that_its_record_has()
+    {
+        await using var sink = await StartAsync(("write.method", "upsert"), ("behavior.on.null.values", "delete"));
+        await sink.PutAsync(
+            Record("orders", 0, "a", ("n", 1L), ("old", true)), Record("orders", 1, "b", ("n", 2L)), Record("orders", 2, "a", ("n", 3L)),
+            Record("orders", 3, "b") with { Value = null }, Record("orders", 4, "unknown") with { Value = null });
+        await sink.FlushAsync();
+
+        Assert.Equal(["a"], Engine.IdsOf("orders"));
+        AssertJson("""{"n":3,"old":true}""", Engine.SourceOf("orders", "a"));
+    }
+
+    [SkippableFact]
     public async Task Numbers_with_a_point_keep_it()
     {
         await using var sink = await StartAsync();
         await sink.PutAsync(Record("orders", 0, "a", ("price", 12.0), ("weight", 3f), ("count", 4L)));
         await sink.FlushAsync();
 
-        Assert.Contains("""{"price":12.0,"weight":3.0,"count":4}""", Assert.Single(_engine.Bulks).Body, StringComparison.Ordinal);
+        Assert.Contains("""{"price":12.0,"weight":3.0,"count":4}""", Assert.Single(Engine.Bulks).Body, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Records_that_are_refused_go_to_the_dead_letters_where_the_user_wants()
     {
+        Engine.Create("orders", """{"properties": {"number": {"type": "long"}}}""");
         SinkRecord[] records =
         [
             Record("orders", 0, "a", ("number", "none")),
@@ -146,7 +155,7 @@ public sealed class ElasticsearchSinkTests : IAsyncLifetime
                 await strict.PutAsync(records[0]);
                 await strict.FlushAsync();
             });
-            Assert.Contains("refuses the document of the record at orders-0@0: document_parsing_exception", error.Message, StringComparison.Ordinal);
+            Assert.Matches("refuses the document of the record at orders-0@0: (document|mapper)_parsing_exception", error.Message);
             Assert.Contains(
                 "drop.invalid.message",
                 (await Assert.ThrowsAsync<ConnectException>(() => strict.PutAsync(records[2]))).Message,
@@ -161,14 +170,14 @@ public sealed class ElasticsearchSinkTests : IAsyncLifetime
         await sink.PutAsync(records);
         await sink.FlushAsync();
 
-        Assert.Equal(["b"], _engine.IdsOf("orders"));
+        Assert.Equal(["b"], Engine.IdsOf("orders"));
         Assert.Equal([0L, 2L, 3L], sink.Rejected.Select(one => one.Offset).Order());
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task No_record_is_passed_over_because_of_its_index()
     {
-        _engine.Faults.Enqueue(_ => new TestAnswer("""{"errors":true,"items":[{"index":{"status":400,"error":{"type":"illegal_argument_exception","reason":"no write index is defined for alias [orders]."}}}]}"""));
+        Engine.Faults.Enqueue(_ => new TestAnswer("""{"errors":true,"items":[{"index":{"status":400,"error":{"type":"illegal_argument_exception","reason":"no write index is defined for alias [orders]."}}}]}"""));
         await using var sink = await StartAsync(("behavior.on.malformed.documents", "ignore"));
         var error = await Assert.ThrowsAsync<ConnectException>(async () =>
         {
@@ -179,7 +188,7 @@ public sealed class ElasticsearchSinkTests : IAsyncLifetime
         Assert.Contains("cannot write to 'orders'", error.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Requests_keep_to_their_limits()
     {
         await using var sink = await StartAsync(
@@ -192,18 +201,18 @@ public sealed class ElasticsearchSinkTests : IAsyncLifetime
         await sink.PutAsync([.. Enumerable.Range(0, 10).Select(offset => Record("orders", offset, null, ("n", (long)offset)))]);
         await sink.FlushAsync();
 
-        Assert.Equal(10, _engine.IdsOf("orders").Length);
-        Assert.Equal([1, 3, 3, 3], _engine.Bulks.Select(request => request.Body.Split('\n').Length / 2).Order());
+        Assert.Equal(10, Engine.IdsOf("orders").Length);
+        Assert.Equal([1, 3, 3, 3], Engine.Bulks.Select(request => request.Body.Split('\n').Length / 2).Order());
 
         // Larger ones than the server takes are divided.
-        _engine.Faults.Enqueue(_ => new TestAnswer("", 413));
+        Engine.Faults.Enqueue(_ => new TestAnswer("", 413));
         await using var large = await StartAsync(("key.ignore", "true"));
         await large.PutAsync([.. Enumerable.Range(10, 4).Select(offset => Record("orders", offset, null, ("n", (long)offset)))]);
         await large.FlushAsync();
-        Assert.Equal(14, _engine.IdsOf("orders").Length);
+        Assert.Equal(14, Engine.IdsOf("orders").Length);
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Data_streams_get_a_time_and_take_each_record_once()
     {
         await using var sink = await StartAsync(
@@ -212,11 +221,11 @@ public sealed class ElasticsearchSinkTests : IAsyncLifetime
         await sink.PutAsync(record, record);
         await sink.FlushAsync();
 
-        Assert.Equal("""{"at":5,"@timestamp":5}""", _engine.SourceOf("logs-shop-orders", "Orders+0+0"));
-        Assert.Contains(_engine.Requests, request => request is { Method: "PUT", Path: "/_data_stream/logs-shop-orders" });
+        Assert.Equal("""{"at":5,"@timestamp":5}""", Engine.SourceOf("logs-shop-orders", "Orders+0+0"));
+        Assert.Contains(Engine.Requests, request => request is { Method: "PUT", Path: "/_data_stream/logs-shop-orders" });
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Texts_that_become_topics_reach_no_other_data_streams()
     {
         await using var sink = await StartAsync(
@@ -229,10 +238,10 @@ public sealed class ElasticsearchSinkTests : IAsyncLifetime
         await sink.FlushAsync();
 
         Assert.Equal(0, Assert.Single(sink.Rejected).Offset);
-        Assert.Empty(_engine.Requests);
+        Assert.Empty(Engine.Requests);
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Topics_go_to_existing_aliases_with_versions_of_their_own()
     {
         await using var sink = await StartAsync(
@@ -245,40 +254,40 @@ public sealed class ElasticsearchSinkTests : IAsyncLifetime
             Record("orders", offset, "a", ("n", offset)) with { Headers = [new Header("v", null, version)] };
         Assert.Contains(
             "has no 'shop'", (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Version(0, 9L)))).Message, StringComparison.Ordinal);
-        _engine.Create("shop");
+        Engine.Create("shop", "{}");
         await sink.PutAsync(Version(0, 9L), Version(1, "8"), Version(2, "new"), Record("orders", 3, "a", ("n", 3L)));
         await sink.FlushAsync();
 
-        Assert.Equal("""{"n":0}""", _engine.SourceOf("shop", "a"));
+        Assert.Equal("""{"n":0}""", Engine.SourceOf("shop", "a"));
         Assert.Equal([2L, 3L], sink.Rejected.Select(one => one.Offset));
-        Assert.DoesNotContain(_engine.Requests, request => request.Method == "PUT");
+        Assert.DoesNotContain(Engine.Requests, request => request.Method == "PUT");
         await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Record("other", 0, "a", ("n", 1L))));
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Configurations_of_Aivens_connector_work()
     {
         await using var sink = await RunningSink.StartAsync(
-            new OpenSearchSinkConnector(), ("connection.url", $"{_engine.Address}"), ("data.stream.enabled", "true"), ("data.stream.prefix", "shop"),
-            ("key.ignore", "true"), ("read.timeout.ms", "60000"),
+            new OpenSearchSinkConnector(), ("connection.url", $"{Engine.Address}"), ("data.stream.enabled", "true"), ("data.stream.prefix", "shop"),
+            ("key.ignore", "true"), ("read.timeout.ms", "60000"), ("connection.timeout.ms", "60000"),
             ("behavior.on.malformed.documents", "report"), ("errors.log.enable", "true"));
         await sink.PutAsync(
-            Record("Orders", 0, null, ("@timestamp", 5L)),
+            Record("Orders", 0, null, ("@timestamp", 5L), ("number", 1L)),
             Record("Orders", 1, null, ("number", "none")) with { Timestamp = DateTimeOffset.UnixEpoch },
             Record("Orders", 2, null, ("n", 1L)) with { Timestamp = DateTimeOffset.FromUnixTimeMilliseconds(7) });
         await sink.FlushAsync();
 
-        Assert.Equal("""{"@timestamp":5}""", _engine.SourceOf("shop-orders", "Orders+0+0"));
-        Assert.Equal("""{"n":1,"@timestamp":7}""", _engine.SourceOf("shop-orders", "Orders+0+2"));
+        AssertJson("""{"@timestamp":5,"number":1}""", Engine.SourceOf("shop-orders", "Orders+0+0"));
+        Assert.Equal("""{"n":1,"@timestamp":7}""", Engine.SourceOf("shop-orders", "Orders+0+2"));
         Assert.Equal(1, Assert.Single(sink.Rejected).Offset);
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Servers_with_TLS_and_a_login_are_used_when_others_are_away()
     {
         using var certificates = new TestCertificates();
         using var certificate = certificates.Issue("CN=search");
-        await using var engine = await SearchEngine.StartAsync(certificate);
+        await using var engine = await CreateEngine().StartAsync(certificate);
         await using var sink = await RunningSink.StartAsync(
             new ElasticsearchSinkConnector(), ("connection.url", $"https://127.0.0.1:{FreePorts.One()},{engine.Address}"),
             ("connection.username", "elastic"), ("connection.password", "sécret"), ("connection.compression", "true"),
@@ -292,60 +301,37 @@ public sealed class ElasticsearchSinkTests : IAsyncLifetime
         Assert.All(engine.Requests, request => Assert.Equal("Basic ZWxhc3RpYzpzw6ljcmV0", request.Headers["Authorization"]));
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task A_proxy_is_asked_in_place_of_the_server()
     {
         var away = $"http://127.0.0.1:{FreePorts.One()}";
         await using var sink = await StartAsync(
             ("connection.url", away),
             ("proxy.host", "127.0.0.1"),
-            ("proxy.port", $"{_engine.Address.Port}"),
+            ("proxy.port", $"{Engine.Address.Port}"),
             ("proxy.username", "me"),
             ("proxy.password", "secret"));
-        _engine.Faults.Enqueue(_ => new TestAnswer("", 407, null, ("Proxy-Authenticate", "Basic realm=\"proxy\"")));
+        Engine.Faults.Enqueue(_ => new TestAnswer("", 407, null, ("Proxy-Authenticate", "Basic realm=\"proxy\"")));
         await sink.PutAsync(Record("orders", 0, "a", ("n", 1L)));
         await sink.FlushAsync();
 
-        Assert.Equal(["a"], _engine.IdsOf("orders"));
-        Assert.Equal("Basic bWU6c2VjcmV0", _engine.Bulks.Last().Headers["Proxy-Authorization"]);
+        Assert.Equal(["a"], Engine.IdsOf("orders"));
+        Assert.Equal("Basic bWU6c2VjcmV0", Engine.Bulks.Last().Headers["Proxy-Authorization"]);
     }
 
-    [Fact]
-    public async Task Settings_that_do_not_go_together_are_named()
-    {
-        var connector = new ElasticsearchSinkConnector();
-        var config = connector.Config.Parse(new Dictionary<string, string?>
-        {
-            ["connection.url"] = "localhost:9200",
-            ["connection.username"] = "me",
-            ["data.stream.type"] = "logs",
-            ["write.method"] = "upsert",
-            ["batch.size"] = "10000",
-            ["elastic.https.ssl.keystore.location"] = "x",
-            ["topic.to.external.resource.mapping"] = "a:b,a:c",
-        });
-
-        var problems = await connector.FindProblemsAsync(config, default);
-
-        Assert.Equal(
-            [
-                "connection.password", "data.stream.dataset", "elastic.security.protocol", "max.buffered.records",
-                "topic.to.external.resource.mapping", "topic.to.external.resource.mapping", "write.method"
-            ],
-            problems.Select(problem => problem.Name).Order(StringComparer.Ordinal));
-    }
-
-    private static SinkRecord Record(string topic, long offset, string? key, params (string Name, object? Value)[] fields) =>
+    private protected static SinkRecord Record(string topic, long offset, string? key, params (string Name, object? Value)[] fields) =>
         new(new RecordOrigin(topic, 0, offset), null, key, null, fields.ToDictionary(field => (object)field.Name, field => field.Value));
 
-    private static void AssertJson(string expected, string? actual) =>
+    private protected static void AssertJson(string expected, string? actual) =>
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(expected), JsonNode.Parse(actual!)), $"Expected: {expected}\nActual:   {actual}");
 
-    private Task<RunningSink> StartAsync(params (string Name, string Value)[] settings)
+    private protected abstract SearchEngine CreateEngine();
+
+    private protected Task<RunningSink> StartAsync(params (string Name, string Value)[] settings)
     {
         (string Name, string Value)[] usual =
         [
-            ("connection.url", $"{_engine.Address}"), ("retry.backoff.ms", "1"), ("read.timeout.ms", "60000"), ("connection.timeout.ms", "60000")
+            ("connection.url", $"{Engine.Address}"), ("retry.backoff.ms", "1"), ("read.timeout.ms", "60000"), ("connection.timeout.ms", "60000")
         ];
         return RunningSink.StartAsync(
             new ElasticsearchSinkConnector(), [.. usual.ExceptBy(settings.Select(one => one.Name), one => one.Name), .. settings]);
