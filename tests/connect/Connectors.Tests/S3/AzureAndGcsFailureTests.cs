@@ -6,7 +6,8 @@ using Milena.ObjectStorage;
 
 namespace Milena.Connectors.Tests.S3;
 
-public sealed class AzureAndGcsFailureTests(TestStores stores) : IClassFixture<TestStores>
+[Collection(TestStores.Name)]
+public sealed class AzureAndGcsFailureTests(TestStores stores)
 {
     private const string Secret = "c2VjcmV0";
 

@@ -1,11 +1,13 @@
 using System.IO.Compression;
 using Milena.ObjectStorage;
+using Milena.Support;
 
 namespace Milena.Connectors.Tests.S3;
 
 /// <summary>The contract of <see cref="Bucket"/>, on which sinks, sources, backups and tiered storage rely.</summary>
+[Collection(TestStores.Name)]
 [Trait("Set", "Full")]
-public sealed class BucketContractTests(TestStores stores) : IClassFixture<TestStores>
+public sealed class BucketContractTests(TestStores stores)
 {
     public static TheoryData<string> Stores => TestStores.All;
 
@@ -78,12 +80,11 @@ public sealed class BucketContractTests(TestStores stores) : IClassFixture<TestS
         Assert.Equal([3], (await bucket.FindAsync("head", default))!.Bytes);
     }
 
-    /// <summary>Not on s3rver, which knows no conditions.</summary>
     [SkippableTheory]
-    [InlineData(TestStores.Microsoft)]
-    [InlineData(TestStores.Google)]
+    [MemberData(nameof(Stores))]
     public async Task Of_writers_at_the_same_moment_one_wins(string kind)
     {
+        Skip.If(kind == TestStores.Amazon && !ObjectServer.IsMinio, ServerProcess.Missing("MinIO"));
         using var bucket = (await stores.CreateAsync(kind)).Open("");
         for (byte round = 0; round < 2; round++)
         {
@@ -100,7 +101,7 @@ public sealed class BucketContractTests(TestStores stores) : IClassFixture<TestS
     {
         var store = await stores.CreateAsync(kind);
         var config = store.Configure(store.Sink, (store.Kind.BucketName, "missing"));
-        var problem = Assert.Single(await store.Sink.FindProblemsAsync(config, default));
+        var problem = Assert.Single(await store.Kind.FindProblemsAsync(config, [], default));
         Assert.Equal(store.Kind.BucketName, problem.Name);
 
         using var bucket = store.Kind.Open(config);

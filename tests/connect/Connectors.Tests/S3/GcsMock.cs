@@ -31,6 +31,9 @@ internal sealed class GcsMock
     /// <summary>The most bytes that are kept of a part. Google may keep less than it was sent.</summary>
     public int MostKept { get; set; } = int.MaxValue;
 
+    /// <summary>As some stores with the protocol of S3 do.</summary>
+    public bool IgnoresConditions { get; set; }
+
     /// <summary>Sees each request after it has been carried out, and may replace its answer.</summary>
     public Func<TestRequest, TestAnswer?> After { get; set; } = _ => null;
 
@@ -93,7 +96,7 @@ internal sealed class GcsMock
             return Error(400, "Provided MD5 hash doesn't match calculated MD5 hash.");
         }
 
-        if (condition is not null && condition != $"{_objects.GetValueOrDefault(name).Generation}")
+        if (!IgnoresConditions && condition is not null && condition != $"{_objects.GetValueOrDefault(name).Generation}")
         {
             return Error(412, "At least one of the pre-conditions you specified did not hold.");
         }

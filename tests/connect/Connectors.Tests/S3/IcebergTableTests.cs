@@ -6,8 +6,9 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.S3;
 
+[Collection(TestStores.Name)]
 [Trait("Set", "Full")]
-public sealed class IcebergTableTests(TestStores stores) : IClassFixture<TestStores>, IAsyncLifetime
+public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
 {
     private readonly GcsMock _mock = new();
     private TestStore _store = null!;
@@ -33,7 +34,7 @@ public sealed class IcebergTableTests(TestStores stores) : IClassFixture<TestSto
         {
             await first.PutAsync(Records.Range(0, 7));
             Assert.Equal(6, await first.CommitAsync(7));
-            Assert.Equal(store == TestStores.Amazon, first.Told.ContainsKey("iceberg"));
+            Assert.Equal(store == TestStores.Amazon && !ObjectServer.IsMinio, first.Told.ContainsKey("iceberg"));
         }
 
         await using var second = await StartAsync(4);
@@ -69,9 +70,13 @@ public sealed class IcebergTableTests(TestStores stores) : IClassFixture<TestSto
         }
     }
 
-    [Fact]
-    public async Task Tasks_that_commit_at_the_same_time_lose_nothing()
+    [SkippableTheory]
+    [InlineData(TestStores.Amazon)]
+    [InlineData(TestStores.Google)]
+    public async Task Tasks_that_commit_at_the_same_time_lose_nothing(string store)
     {
+        Skip.If(store == TestStores.Amazon && !ObjectServer.IsMinio, ServerProcess.Missing("MinIO"));
+        Use(await stores.CreateAsync(store));
         await Task.WhenAll(Enumerable.Range(0, 3).Select(partition => Task.Run(async () =>
         {
             await using var sink = await StartAsync(2, ("tasks.max", "3"));
@@ -187,11 +192,10 @@ public sealed class IcebergTableTests(TestStores stores) : IClassFixture<TestSto
         Assert.Single(await _store.Sink.FindProblemsAsync(_store.Configure(_store.Sink, ("milena.iceberg.enabled", "true")), default));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Several_tasks_are_refused_where_the_store_ignores_conditions()
     {
-        Skip.IfNot(TestProfile.IsNightly, "it starts a server; PROFILE=nightly has it");
-        Use(await stores.CreateAsync(TestStores.Amazon));
+        _mock.IgnoresConditions = true;
         await using var sink = await StartAsync(1, ("tasks.max", "2"));
 
         Assert.Contains("tasks.max=1", (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Plain(0)))).Message);
@@ -201,29 +205,7 @@ public sealed class IcebergTableTests(TestStores stores) : IClassFixture<TestSto
     public async Task Pyiceberg_and_DuckDB_read_every_type_through_changes_of_the_schema()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts Python; PROFILE=nightly has it");
-        var narrow = Schema.OfStruct("Item", new Field("n", Schema.Int16));
-        var wide = Schema.OfStruct("Item", new Field("n", Schema.Int64), new Field("s", Schema.String));
-        (string Name, Schema Schema, object Value)[] before =
-        [
-            ("id", Schema.Int32, 0), ("part", Schema.Float32, 0.5f), ("gone away", Schema.Boolean, true),
-            ("raw", Schema.Bytes, new byte[] { 65, 255 }),
-            ("day", LogicalTypes.DateSchema, new DateOnly(1969, 12, 31)), ("hour", LogicalTypes.TimeSchema, new TimeOnly(23, 59, 59, 999)),
-            ("moment", LogicalTypes.TimestampSchema, Records.Noon.UtcDateTime.AddMilliseconds(1)),
-            ("price", LogicalTypes.DecimalSchema(2), BigDecimal.Parse("-123456789012345678901234567890123456.78")),
-            ("items", Schema.OfArray(narrow), new object?[] { new Struct(narrow) { ["n"] = (short)1 } }),
-            ("tags", Schema.OfMap(Schema.String, Schema.Int32), new Dictionary<object, object?> { ["é"] = 2 }),
-        ];
-        (string Name, Schema Schema, object Value)[] after =
-        [
-            ("city", Schema.String, "Tromsø"), ("id", Schema.Int64, long.MaxValue), ("part", Schema.Float64, 0.1),
-            ("items", Schema.OfArray(wide), new object?[] { new Struct(wide) { ["n"] = long.MinValue, ["s"] = "new" } }),
-        ];
-        await using var sink = await StartAsync(1);
-
-        await sink.PutAsync(
-            RecordOf(0, before), RecordOf(1, after), RecordOf(2, [("id", Schema.Int32, 1)]), RecordOf(3, [("id", Schema.String, "")]));
-
-        Assert.Equal(3, Assert.Single(sink.Rejected).Offset);
+        await WriteEveryTypeAsync();
         string[] rows =
         [
             """{"id":0,"part":0.5,"gone away":true,"raw":"A\\xFF","day":"1969-12-31","hour":"23:59:59.999","moment":"2026-05-01 12:00:00.001+00","""
@@ -235,13 +217,42 @@ public sealed class IcebergTableTests(TestStores stores) : IClassFixture<TestSto
         Assert.Equal(
             [rows[0], rows[0], rows[1], rows[1]],
             await Table.QueryAsync($"{Query.Replace("{0}", "t")} UNION ALL BY NAME {Query.Replace("{0}", "files")} ORDER BY id"));
+    }
 
-        static SinkRecord RecordOf(long offset, (string Name, Schema Schema, object Value)[] fields)
-        {
-            var value = new Struct(Schema.OfStruct("Order", [.. fields.Select(one => new Field(one.Name, one.Schema))]));
-            Array.ForEach(fields, one => value[one.Name] = one.Value);
-            return Records.Of(offset, value.Schema, value);
-        }
+    [SkippableFact]
+    public async Task Trino_reads_every_type_through_changes_of_the_schema_and_at_an_earlier_snapshot()
+    {
+        Skip.IfNot(TrinoServer.IsInstalled && ObjectServer.IsMinio, ServerProcess.Missing("Trino with MinIO"));
+        Use(await stores.CreateAsync(TestStores.Amazon));
+        await WriteEveryTypeAsync();
+        using var trino = new TrinoServer();
+        trino.AddCatalog("iceberg", $"""
+            iceberg.catalog.type=TESTING_FILE_METASTORE
+            iceberg.register-table-procedure.enabled=true
+            hive.metastore.catalog.dir=file://{trino.Folder}/metastore
+            hive.s3.endpoint={_store.Settings["store.url"]}
+            hive.s3.path-style-access=true
+            hive.s3.aws-access-key={ObjectServer.Key}
+            hive.s3.aws-secret-key={ObjectServer.Key}
+            """);
+        trino.Start();
+        await trino.QueryAsync("CREATE SCHEMA iceberg.lake");
+
+        await trino.QueryAsync($"CALL iceberg.system.register_table('lake', 'orders', '{_bucket.Address}/iceberg/orders')");
+
+        Assert.Equal(
+            [
+                """[0,0.5,true,"Qf8=","1969-12-31","23:59:59.999","2026-05-01 12:00:00.001 UTC","-123456789012345678901234567890123456.78","""
+                    + """[[1,null]],{"\u00E9":2},null]""",
+                "[1,null,null,null,null,null,null,null,null,null,null]",
+                """[9223372036854775807,0.1,null,null,null,null,null,null,[[-9223372036854775808,"new"]],null,"Troms\u00F8"]""",
+            ],
+            await trino.QueryAsync("SELECT * FROM iceberg.lake.orders ORDER BY id"));
+        Assert.Equal(["[1]"], await trino.QueryAsync("SELECT count(*) FROM iceberg.lake.orders WHERE id > 1 AND city LIKE 'Tr%'"));
+        Assert.Equal(["[0]"], await trino.QueryAsync("SELECT id FROM iceberg.lake.orders WHERE moment > TIMESTAMP '2026-05-01 12:00:00 UTC'"));
+        var first = (await Table.MetadataAsync())["snapshots"]![0]!["snapshot-id"];
+        Assert.Equal(["[0]"], await trino.QueryAsync($"SELECT id FROM iceberg.lake.orders FOR VERSION AS OF {first}"));
+        Assert.Equal(["[3]"], await trino.QueryAsync("SELECT sum(record_count) FROM iceberg.lake.\"orders$files\""));
     }
 
     [SkippableFact]
@@ -285,6 +296,41 @@ public sealed class IcebergTableTests(TestStores stores) : IClassFixture<TestSto
         .. Records.Range(partition * count, count)
             .Select((one, offset) => new SinkRecord(new RecordOrigin("orders", partition, offset), null, null, null, one.Value, Records.Noon))
     ];
+
+    /// <summary>Three commits, whose schemas differ.</summary>
+    private async Task WriteEveryTypeAsync()
+    {
+        var narrow = Schema.OfStruct("Item", new Field("n", Schema.Int16));
+        var wide = Schema.OfStruct("Item", new Field("n", Schema.Int64), new Field("s", Schema.String));
+        (string Name, Schema Schema, object Value)[] before =
+        [
+            ("id", Schema.Int32, 0), ("part", Schema.Float32, 0.5f), ("gone away", Schema.Boolean, true),
+            ("raw", Schema.Bytes, new byte[] { 65, 255 }),
+            ("day", LogicalTypes.DateSchema, new DateOnly(1969, 12, 31)), ("hour", LogicalTypes.TimeSchema, new TimeOnly(23, 59, 59, 999)),
+            ("moment", LogicalTypes.TimestampSchema, Records.Noon.UtcDateTime.AddMilliseconds(1)),
+            ("price", LogicalTypes.DecimalSchema(2), BigDecimal.Parse("-123456789012345678901234567890123456.78")),
+            ("items", Schema.OfArray(narrow), new object?[] { new Struct(narrow) { ["n"] = (short)1 } }),
+            ("tags", Schema.OfMap(Schema.String, Schema.Int32), new Dictionary<object, object?> { ["é"] = 2 }),
+        ];
+        (string Name, Schema Schema, object Value)[] after =
+        [
+            ("city", Schema.String, "Tromsø"), ("id", Schema.Int64, long.MaxValue), ("part", Schema.Float64, 0.1),
+            ("items", Schema.OfArray(wide), new object?[] { new Struct(wide) { ["n"] = long.MinValue, ["s"] = "new" } }),
+        ];
+        await using var sink = await StartAsync(1);
+
+        await sink.PutAsync(
+            RecordOf(0, before), RecordOf(1, after), RecordOf(2, [("id", Schema.Int32, 1)]), RecordOf(3, [("id", Schema.String, "")]));
+
+        Assert.Equal(3, Assert.Single(sink.Rejected).Offset);
+
+        static SinkRecord RecordOf(long offset, (string Name, Schema Schema, object Value)[] fields)
+        {
+            var value = new Struct(Schema.OfStruct("Order", [.. fields.Select(one => new Field(one.Name, one.Schema))]));
+            Array.ForEach(fields, one => value[one.Name] = one.Value);
+            return Records.Of(offset, value.Schema, value);
+        }
+    }
 
     private void Use(TestStore store)
     {

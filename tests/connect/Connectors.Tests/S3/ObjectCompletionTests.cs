@@ -2,15 +2,16 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.S3;
 
+[Collection(TestStores.Name)]
 [Trait("Set", "Full")]
-public sealed class ObjectCompletionTests(ObjectServer server) : IClassFixture<ObjectServer>
+public sealed class ObjectCompletionTests(TestStores stores)
 {
     private const string ByTime = "io.confluent.connect.storage.partitioner.TimeBasedPartitioner";
 
     [SkippableFact]
     public async Task Objects_appear_by_the_clock_without_new_records()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("rotate.schedule.interval.ms", "600000"));
         sink.Clock.Advance(TimeSpan.FromMinutes(9));
         await sink.PutAsync(Records.Range(0, 3));
@@ -24,7 +25,7 @@ public sealed class ObjectCompletionTests(ObjectServer server) : IClassFixture<O
     [SkippableFact]
     public async Task Records_further_apart_than_the_interval_make_two_objects()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("rotate.interval.ms", "60000"), ("flush.size", "100"));
         await sink.PutAsync(At(0, 0), At(1, 59), At(2, 60), At(3, 61));
         Assert.Equal(2, await sink.CommitAsync(4));
@@ -34,7 +35,7 @@ public sealed class ObjectCompletionTests(ObjectServer server) : IClassFixture<O
     [SkippableFact]
     public async Task A_record_for_another_folder_completes_the_one_before()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(
             bucket, ("partitioner.class", ByTime), ("path.format", "'minute'=mm"), ("timestamp.extractor", "Record"),
             ("rotate.interval.ms", "3600000"), ("locale", "en-US"), ("partition.duration.ms", "60000"));
@@ -46,7 +47,7 @@ public sealed class ObjectCompletionTests(ObjectServer server) : IClassFixture<O
     [SkippableFact]
     public async Task A_change_of_the_schema_completes_an_object()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "100"));
         var wider = Schema.OfStruct("Order", [.. Records.Order.Fields, new Field("note", Schema.String.Optional())]);
         await sink.PutAsync(Records.WithSchema(0), Records.WithSchema(1), Records.Of(2, wider, new Struct(wider) { ["id"] = 2 }));
@@ -57,7 +58,7 @@ public sealed class ObjectCompletionTests(ObjectServer server) : IClassFixture<O
     [SkippableFact]
     public async Task An_older_schema_goes_into_the_object_of_a_newer_one()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "3"), ("schema.compatibility", "BACKWARD"));
         var (old, current) = (
             Schema.OfStruct("Order", new Field("id", Schema.Int32)) with { Version = 1 },
@@ -74,7 +75,7 @@ public sealed class ObjectCompletionTests(ObjectServer server) : IClassFixture<O
     [SkippableFact]
     public async Task Many_folders_are_completed_before_there_are_too_many()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(
             bucket,
             ("flush.size", "1000"),
@@ -89,7 +90,7 @@ public sealed class ObjectCompletionTests(ObjectServer server) : IClassFixture<O
     [SkippableFact]
     public async Task Records_without_a_value_are_rejected_or_left_out()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using (var strict = await TestSink.StartAsync(bucket, ("flush.size", "2")))
         {
             await strict.PutAsync(Records.Plain(0), Records.Of(1, null, null), Records.Plain(2));
@@ -105,7 +106,7 @@ public sealed class ObjectCompletionTests(ObjectServer server) : IClassFixture<O
     [SkippableFact]
     public async Task A_topic_that_a_transform_has_renamed_gives_the_folder_and_not_the_name()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "1"), ("topics.dir", ""));
         await sink.PutAsync(Records.Plain(0) with { Topic = "all" });
         Assert.Equal(["all/partition=0/orders+0+0000000000.json"], await bucket.KeysAsync());

@@ -11,8 +11,9 @@ using Snappier;
 namespace Milena.Connectors.Tests.S3;
 
 /// <summary>Objects are read back with other programs' eyes: Apache's Avro, Parquet.Net's own reader, and JSON.</summary>
+[Collection(TestStores.Name)]
 [Trait("Set", "Full")]
-public sealed class ObjectFormatTests(ObjectServer server) : IClassFixture<ObjectServer>
+public sealed class ObjectFormatTests(TestStores stores)
 {
     private const string Avro = "io.confluent.connect.s3.format.avro.AvroFormat";
     private const string Parquet = "io.confluent.connect.s3.format.parquet.ParquetFormat";
@@ -42,7 +43,7 @@ public sealed class ObjectFormatTests(ObjectServer server) : IClassFixture<Objec
     [InlineData("snappy")]
     public async Task Avro_objects_hold_every_type(string codec)
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "2"), ("format.class", Avro), ("avro.codec", codec));
         await sink.PutAsync(Records.Of(0, Customer, Full()), Records.Of(1, Customer, Sparse()));
         Assert.Empty(sink.Rejected);
@@ -69,7 +70,7 @@ public sealed class ObjectFormatTests(ObjectServer server) : IClassFixture<Objec
     [InlineData("none", ".parquet")]
     public async Task Parquet_objects_hold_every_type(string codec, string ending)
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "2"), ("format.class", Parquet), ("parquet.codec", codec));
         await sink.PutAsync(Records.Of(0, Customer, Full()), Records.Of(1, Customer, Sparse()));
         Assert.Empty(sink.Rejected);
@@ -96,7 +97,7 @@ public sealed class ObjectFormatTests(ObjectServer server) : IClassFixture<Objec
     [SkippableFact]
     public async Task Records_without_a_schema_get_one_that_fits_them_all()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "4"), ("format.class", Parquet), ("parquet.codec", "none"));
         await sink.PutAsync(
             Records.Plain(0, ("price", 3L), ("note", null)),
@@ -124,7 +125,7 @@ public sealed class ObjectFormatTests(ObjectServer server) : IClassFixture<Objec
             return Records.Of(offset, schema, new Struct(schema));
         }
 
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "1"), ("format.class", Parquet));
         await sink.PutAsync(Far(0, LogicalTypes.DateSchema, 6_585_322), Far(1, LogicalTypes.TimeSchema, 86_400_000));
         Assert.Matches("20000-01-01.*Avro", Assert.Single(sink.Rejected).Cause);
@@ -135,7 +136,7 @@ public sealed class ObjectFormatTests(ObjectServer server) : IClassFixture<Objec
     public async Task Parquet_keeps_all_digits_of_a_column_without_limits()
     {
         string[] numbers = ["12.5", "100", "0", "-0.33333333333333333333", "123456789012345678901234567890123456789012.000000000000000000000001"];
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", $"{numbers.Length}"), ("format.class", Parquet));
         var schema = Schema.OfStruct("Price", new Field("n", LogicalTypes.DecimalSchema(38)));
         await sink.PutAsync(
@@ -147,7 +148,7 @@ public sealed class ObjectFormatTests(ObjectServer server) : IClassFixture<Objec
     [SkippableFact]
     public async Task A_value_without_fields_is_no_row_of_Parquet_and_stops_no_other_record()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "2"), ("format.class", Parquet));
         await sink.PutAsync(Records.WithSchema(0), Records.Of(1, null, "text"), Records.WithSchema(2));
         Assert.Contains("HoistField", Assert.Single(sink.Rejected).Cause, StringComparison.Ordinal);
@@ -159,7 +160,7 @@ public sealed class ObjectFormatTests(ObjectServer server) : IClassFixture<Objec
     [SkippableFact]
     public async Task Json_lines_have_the_values_of_Kafkas_converter()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(
             bucket, ("flush.size", "1"), ("s3.compression.type", "gzip"), ("json.decimal.format", "NUMERIC"));
         await sink.PutAsync(Records.Of(0, Customer, Full()));
@@ -177,7 +178,7 @@ public sealed class ObjectFormatTests(ObjectServer server) : IClassFixture<Objec
     [SkippableFact]
     public async Task Bytes_stay_as_they_are()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(
             bucket,
             ("flush.size", "2"),
@@ -191,7 +192,7 @@ public sealed class ObjectFormatTests(ObjectServer server) : IClassFixture<Objec
     [SkippableFact]
     public async Task Keys_and_headers_have_objects_of_their_own()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(
             bucket, ("flush.size", "3"), ("store.kafka.keys", "true"), ("store.kafka.headers", "true"),
             ("headers.format.class", "io.confluent.connect.s3.format.json.JsonFormat"), ("behavior.on.null.values", "write"));

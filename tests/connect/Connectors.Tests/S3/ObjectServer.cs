@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net.Sockets;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
@@ -7,22 +6,28 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>An object store of this machine, s3rver of npm. Without npm its tests are skipped, and with <c>CI</c> set they fail.</summary>
+/// <summary>An object store of this machine: MinIO where <c>TEST_SERVERS</c> has it, and otherwise s3rver of npm.</summary>
+/// <remarks>With neither MinIO nor npm its tests are skipped, and with <c>CI</c> set they fail.</remarks>
 public sealed class ObjectServer : IDisposable
 {
-    public const string Key = "S3RVER";
+    private static readonly string? Minio = ServerProcess.FindInstalled("minio");
 
     /// <summary>Once for all classes, which run side by side: two installations into one folder disturb each other.</summary>
     private static readonly Lazy<string> Program = new(() => Path.Combine(Install("s3rver", "3.7.1"), "bin", "s3rver.js"));
 
-    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("milena-s3rver-data-");
-    private Process? _process;
+    private readonly ServerProcess _server = new();
 
     public ObjectServer()
     {
         // Amazon's client would otherwise ask the network for what tests give it.
         Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
     }
+
+    /// <summary>MinIO checks signatures and conditions, and lists unfinished uploads. s3rver does none of these.</summary>
+    public static bool IsMinio => Minio is not null;
+
+    /// <summary>Both the id and the secret of the access key.</summary>
+    public static string Key => IsMinio ? "MINIOKEY" : "S3RVER";
 
     public int Port { get; } = FreePorts.One();
 
@@ -31,7 +36,11 @@ public sealed class ObjectServer : IDisposable
     /// <summary>A new bucket.</summary>
     public async Task<TestBucket> CreateBucketAsync()
     {
-        _process ??= Start();
+        if (!_server.IsStarted)
+        {
+            StartAgain();
+        }
+
         var client = new AmazonS3Client(
             new BasicAWSCredentials(Key, Key),
             new AmazonS3Config
@@ -47,31 +56,32 @@ public sealed class ObjectServer : IDisposable
     }
 
     /// <summary>Ends the server. What it has stays for <see cref="StartAgain"/>.</summary>
-    public void Kill()
+    public void Kill() => _server.Kill();
+
+    public void StartAgain()
     {
-        _process?.Kill();
-        _process?.WaitForExit();
-        _process?.Dispose();
-        _process = null;
+        var data = Directory.CreateDirectory(Path.Combine(_server.Folder, "data")).FullName;
+        if (Minio is null)
+        {
+            // It makes the tokens for further pages of a list with a cipher that OpenSSL counts as legacy.
+            _server.Start(
+                ["node", "--openssl-legacy-provider", Program.Value, "-d", data, "-a", "127.0.0.1", "-p", $"{Port}", "-s"],
+                () => ServerProcess.Listens(Port));
+            return;
+        }
+
+        _server.Variables["MINIO_ROOT_USER"] = Key;
+        _server.Variables["MINIO_ROOT_PASSWORD"] = Key;
+        _server.Variables["MINIO_KMS_SECRET_KEY"] = $"my-key:{Convert.ToBase64String(new byte[32])}";
+        _server.Variables["MINIO_BROWSER"] = "off";
+        _server.Variables["MINIO_UPDATE"] = "off";
+        _server.Variables["HOME"] = _server.Folder;
+        _server.Start(
+            [Path.Combine(Minio, "bin", "minio"), "server", data, "--address", $"127.0.0.1:{Port}"],
+            () => ServerProcess.Responds($"{Url}/minio/health/cluster"));
     }
 
-    public void StartAgain() => _process = Start();
-
-    public void Dispose()
-    {
-        Kill();
-        _data.Delete(recursive: true);
-    }
-
-    private Process Start()
-    {
-        // It makes the tokens for further pages of a list with a cipher that OpenSSL counts as legacy.
-        var process = Process.Start(
-            new ProcessStartInfo(
-                "node", ["--openssl-legacy-provider", Program.Value, "-d", _data.FullName, "-a", "127.0.0.1", "-p", $"{Port}", "-s"]))!;
-        Wait.Until(() => Answers(Port), () => "s3rver answers");
-        return process;
-    }
+    public void Dispose() => _server.Dispose();
 
     /// <summary>Installs a package of npm into a temporary folder, where later runs find it.</summary>
     /// <returns>The package's folder.</returns>
@@ -109,19 +119,6 @@ public sealed class ObjectServer : IDisposable
         catch (IOException)
         {
             held = null;
-            return false;
-        }
-    }
-
-    internal static bool Answers(int port)
-    {
-        try
-        {
-            using var probe = new TcpClient("127.0.0.1", port);
-            return true;
-        }
-        catch (SocketException)
-        {
             return false;
         }
     }

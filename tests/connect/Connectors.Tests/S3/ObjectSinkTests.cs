@@ -1,15 +1,17 @@
+using System.Collections.Concurrent;
 using System.Xml.Linq;
 using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.S3;
 
+[Collection(TestStores.Name)]
 [Trait("Set", "Full")]
-public sealed class ObjectSinkTests(ObjectServer server) : IClassFixture<ObjectServer>
+public sealed class ObjectSinkTests(TestStores stores)
 {
     [SkippableFact]
     public async Task An_object_has_the_name_of_its_first_record_and_a_line_for_each()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "3"));
         await sink.PutAsync(Records.Range(7, 7));
         Assert.Equal(
@@ -22,7 +24,7 @@ public sealed class ObjectSinkTests(ObjectServer server) : IClassFixture<ObjectS
     [SkippableFact]
     public async Task A_task_that_starts_again_writes_the_same_objects()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         long committed;
         await using (var first = await TestSink.StartAsync(bucket, ("flush.size", "10")))
         {
@@ -41,7 +43,7 @@ public sealed class ObjectSinkTests(ObjectServer server) : IClassFixture<ObjectS
     [SkippableFact]
     public async Task Access_encryption_and_tags_are_asked_for()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
         await using var sink = await TestSink.StartAsync(
             bucket,
@@ -67,9 +69,11 @@ public sealed class ObjectSinkTests(ObjectServer server) : IClassFixture<ObjectS
     public async Task No_record_is_missing_or_there_twice_however_often_tasks_die(int seed)
     {
         const int Count = 600;
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
         var random = new Random(seed);
+        // The store's threads draw from a queue, because a Random is not thread-safe.
+        var faults = new ConcurrentQueue<bool>(Enumerable.Range(0, 10_000).Select(_ => random.Next(8) == 0));
         (string, string)[] settings =
         [
             ("store.url", store.Url),
@@ -82,7 +86,7 @@ public sealed class ObjectSinkTests(ObjectServer server) : IClassFixture<ObjectS
         {
             store.Fault = (_, _) => null;
             await using var sink = await TestSink.StartAsync(bucket, settings);
-            store.Fault = (method, _) => method == "PUT" && random.Next(8) == 0 ? (500, "InternalError") : null;
+            store.Fault = (method, _) => method == "PUT" && faults.TryDequeue(out var fails) && fails ? (500, "InternalError") : null;
             var (next, death, records) = (committed, random.Next(1, 12), Array.Empty<SinkRecord>());
             for (var i = 0; i < death && next < Count; i++)
             {

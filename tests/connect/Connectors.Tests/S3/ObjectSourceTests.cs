@@ -5,7 +5,8 @@ using Milena.Connectors.Tests.Http;
 
 namespace Milena.Connectors.Tests.S3;
 
-public sealed class ObjectSourceTests(TestStores stores) : IClassFixture<TestStores>
+[Collection(TestStores.Name)]
+public sealed class ObjectSourceTests(TestStores stores)
 {
     private const string Series = "topics/orders/partition=0/orders+0+";
 

@@ -1,18 +1,20 @@
 using System.Net;
 using System.Net.Sockets;
+using Amazon.S3.Model;
 using Milena.Connect.Api;
 using Milena.Connectors.S3;
 using Milena.Support;
 
 namespace Milena.Connectors.Tests.S3;
 
+[Collection(TestStores.Name)]
 [Trait("Set", "Full")]
-public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectServer>
+public sealed class S3FailureTests(TestStores stores)
 {
     [SkippableFact]
     public async Task An_overloaded_store_gets_the_same_records_again_and_the_status_tells()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
         await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "2"), ("s3.part.retries", "0"));
         store.Fault = (method, _) => method == "PUT" ? (503, "SlowDown") : null;
@@ -29,7 +31,7 @@ public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectSe
     [SkippableFact]
     public async Task A_store_that_hangs_up_is_waited_for()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         using var over = new CancellationTokenSource();
@@ -50,8 +52,9 @@ public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectSe
     [SkippableFact]
     public async Task A_proxy_gets_the_requests()
     {
-        using var bucket = await server.CreateBucketAsync();
-        using var proxy = new TcpListener(IPAddress.Loopback, 0);
+        using var bucket = await stores.CreateBucketAsync();
+        // Requests may follow when it has stopped, and must not reach a server of another test that has got the port.
+        using var proxy = new TcpListener(IPAddress.Loopback, FreePorts.One());
         proxy.Start();
         var first = ReadFirstLineAsync(proxy);
         await using var sink = await TestSink.StartUncheckedAsync(
@@ -63,30 +66,24 @@ public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectSe
     [SkippableFact]
     public async Task A_store_that_takes_long_is_told_of()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
         await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "1"));
         var open = new TaskCompletionSource();
         store.Gate = open.Task;
         var putting = sink.PutAsync(Records.Range(0, 1));
-        // Again and again, as the sink may not look at the clock yet.
-        Wait.Until(TellsAfterSeconds, () => "the status tells of a slow store");
+        sink.Clock.Advance(TimeSpan.FromSeconds(10));
+        await sink.Changes.WhenAsync(() => sink.Told.GetValueOrDefault("store") is not null);
         Assert.Contains("slow", sink.Told["store"], StringComparison.Ordinal);
         open.SetResult();
         await putting;
         Assert.Null(sink.Told["store"]);
-
-        bool TellsAfterSeconds()
-        {
-            sink.Clock.Advance(TimeSpan.FromSeconds(11));
-            return sink.Told.GetValueOrDefault("store") is not null;
-        }
     }
 
     [SkippableFact]
     public async Task Credentials_that_may_not_write_end_the_task_with_the_cause()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
         store.Fault = (method, _) => method == "PUT" ? (403, "AccessDenied") : null;
         await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "1"));
@@ -97,14 +94,14 @@ public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectSe
     [SkippableFact]
     public async Task A_bucket_that_does_not_exist_is_found_before_the_connector_starts()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         using var other = new TestBucket(
             new Amazon.S3.AmazonS3Client(
                 "none", "none", new Amazon.S3.AmazonS3Config { ServiceURL = bucket.Url, AuthenticationRegion = "us-west-2" }),
             "nowhere",
             bucket.Url);
         var config = TestSink.Configure(other, ("flush.size", "1"));
-        var problem = Assert.Single(await new S3SinkConnector().FindProblemsAsync(config, default));
+        var problem = Assert.Single(await new S3Kind { CheckTimeout = Wait.Timeout }.FindProblemsAsync(config, [], default));
         Assert.Equal("s3.bucket.name", problem.Name);
         await using var sink = await TestSink.StartUncheckedAsync(config);
         var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Range(0, 1)));
@@ -114,7 +111,7 @@ public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectSe
     [SkippableFact]
     public async Task Large_objects_go_in_parts_and_a_failure_leaves_none_behind()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
         await using var sink = await TestSink.StartAsync(
             bucket, ("store.url", store.Url), ("flush.size", "12"), ("s3.part.size", "5242880"), ("s3.part.retries", "0"));
@@ -135,13 +132,47 @@ public sealed class S3FailureTests(ObjectServer server) : IClassFixture<ObjectSe
     [SkippableFact]
     public async Task Parts_that_a_killed_task_has_sent_are_removed_by_the_next()
     {
-        using var bucket = await server.CreateBucketAsync();
+        using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
         store.Unfinished["left"] = "topics/orders/partition=0/orders+0+0000000000.json";
         store.Unfinished["of-another"] = "topics/orders/partition=0/orders+0+0000000000.json.old";
         await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "1"));
         await sink.PutAsync(Records.Range(0, 1));
         Assert.Equal(["of-another"], store.Unfinished.Keys);
+    }
+
+    [SkippableFact]
+    public async Task MinIO_has_the_tags_of_an_object_and_no_parts_that_a_killed_task_has_sent()
+    {
+        Skip.IfNot(ObjectServer.IsMinio, ServerProcess.Missing("MinIO"));
+        const string Key = "topics/orders/partition=0/orders+0+0000000000.json";
+        using var bucket = await stores.CreateBucketAsync();
+        await bucket.Client.InitiateMultipartUploadAsync(bucket.Name, Key);
+        var uploads = new ListMultipartUploadsRequest { BucketName = bucket.Name, Prefix = Key };
+        Assert.Single((await bucket.Client.ListMultipartUploadsAsync(uploads)).MultipartUploads);
+        await using var sink = await TestSink.StartAsync(
+            bucket, ("flush.size", "1"), ("s3.object.tagging", "true"), ("s3.object.behavior.on.tagging.error", "fail"));
+
+        await sink.PutAsync(Records.Range(0, 1));
+
+        Assert.Empty((await bucket.Client.ListMultipartUploadsAsync(uploads)).MultipartUploads ?? []);
+        var tags = await bucket.Client.GetObjectTaggingAsync(new GetObjectTaggingRequest { BucketName = bucket.Name, Key = Key });
+        Assert.Equal(
+            ["endOffset=0", "recordCount=1", "startOffset=0"], tags.Tagging.Select(tag => $"{tag.Key}={tag.Value}").Order(StringComparer.Ordinal));
+    }
+
+    [SkippableTheory]
+    [InlineData("aws.access.key.id")]
+    [InlineData("aws.secret.access.key")]
+    public async Task Wrong_credentials_end_the_task_with_the_name_of_their_setting(string setting)
+    {
+        Skip.IfNot(ObjectServer.IsMinio, ServerProcess.Missing("MinIO"));
+        var store = await stores.CreateAsync(TestStores.Amazon);
+        await using var sink = await store.StartSinkAsync(("flush.size", "1"), (setting, "wrong"));
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Range(0, 1)));
+
+        Assert.Contains(setting, error.Message, StringComparison.Ordinal);
     }
 
     private static async Task<string?> ReadFirstLineAsync(TcpListener listener)

@@ -13,6 +13,9 @@ public sealed class TestBucket(AmazonS3Client client, string name, string url) :
 
     public string Url => url;
 
+    /// <summary>For requests that a test makes itself.</summary>
+    public AmazonS3Client Client => client;
+
     /// <summary>In their order.</summary>
     public async Task<IReadOnlyList<string>> KeysAsync()
     {

@@ -1,8 +1,10 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Milena.Connect.Api;
 using Milena.Connectors.S3;
+using Milena.Support;
 
 namespace Milena.Connectors.Tests.S3;
 
@@ -21,7 +23,10 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
 
     public FakeTimeProvider Clock { get; }
 
-    public Dictionary<string, string?> Told { get; } = [];
+    public ConcurrentDictionary<string, string?> Told { get; } = [];
+
+    /// <summary>Changes of <see cref="Told"/>.</summary>
+    public TestSignal Changes { get; } = new();
 
     public List<(long Offset, string Cause)> Rejected { get; } = [];
 
@@ -54,7 +59,11 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
         return sink;
     }
 
-    public void Tell(string subject, string? sentence) => Told[subject] = sentence;
+    public void Tell(string subject, string? sentence)
+    {
+        Told[subject] = sentence;
+        Changes.Notify();
+    }
 
     public void Seek(SinkPartition partition, long offset) => Assert.Fail("The sink keeps no offsets.");
 

@@ -10,9 +10,11 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>Empty buckets of all three stores: on s3rver, on Microsoft's Azurite, and on <see cref="GcsMock"/>.</summary>
-public sealed class TestStores : IAsyncLifetime
+/// <summary>Empty buckets of all three stores: on <see cref="ObjectServer"/>, on Microsoft's Azurite, and on <see cref="GcsMock"/>.</summary>
+[CollectionDefinition(Name)]
+public sealed class TestStores : ICollectionFixture<TestStores>, IAsyncLifetime
 {
+    public const string Name = "object stores";
     public const string Amazon = "s3";
     public const string Microsoft = "azure";
     public const string Google = "gcs";
@@ -26,6 +28,8 @@ public sealed class TestStores : IAsyncLifetime
     private int _azuritePort;
 
     public static TheoryData<string> All => [Amazon, Microsoft, Google];
+
+    public Task<TestBucket> CreateBucketAsync() => _s3.Value.CreateBucketAsync();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -54,7 +58,7 @@ public sealed class TestStores : IAsyncLifetime
         _mocks.Add(service);
         var url = service.Address.ToString();
         return new TestStore(
-            new GcsKind(),
+            new GcsKind { CheckTimeout = Wait.Timeout },
             new GcsSinkConnector(),
             new() { ["gcs.bucket.name"] = GcsMock.Bucket, ["store.url"] = url, ["gcs.credentials.json"] = GcsMock.KeyJson },
             prefix => new GcsBucket(
@@ -64,14 +68,14 @@ public sealed class TestStores : IAsyncLifetime
 
     private async Task<TestStore> CreateAtAmazonAsync()
     {
-        const string Key = ObjectServer.Key;
-        using var bucket = await _s3.Value.CreateBucketAsync();
+        var key = ObjectServer.Key;
+        using var bucket = await CreateBucketAsync();
         return new TestStore(
-            new S3Kind(),
+            new S3Kind { CheckTimeout = Wait.Timeout },
             new S3SinkConnector(),
-            new() { ["s3.bucket.name"] = bucket.Name, ["store.url"] = bucket.Url, ["aws.access.key.id"] = Key, ["aws.secret.access.key"] = Key },
+            new() { ["s3.bucket.name"] = bucket.Name, ["store.url"] = bucket.Url, ["aws.access.key.id"] = key, ["aws.secret.access.key"] = key },
             prefix => new S3Bucket(
-                new S3Settings { Bucket = bucket.Name, Prefix = prefix, Url = bucket.Url, KeyId = Key, Secret = Key, PageSize = 2 },
+                new S3Settings { Bucket = bucket.Name, Prefix = prefix, Url = bucket.Url, KeyId = key, Secret = key, PageSize = 2 },
                 new S3SettingNames("", "", "", "")));
     }
 
@@ -87,7 +91,7 @@ public sealed class TestStores : IAsyncLifetime
             {
                 Environment = { ["AZURITE_ACCOUNTS"] = $"{Account}:{_accountKey}" }
             });
-            Wait.Until(() => ObjectServer.Answers(_azuritePort), () => "Azurite answers");
+            Wait.Until(() => ServerProcess.Listens(_azuritePort), () => "Azurite answers");
         }
 
         var (url, name) = ($"http://127.0.0.1:{_azuritePort}/{Account}", $"container-{Guid.NewGuid():N}");
@@ -96,7 +100,7 @@ public sealed class TestStores : IAsyncLifetime
             new StorageSharedKeyCredential(Account, _accountKey),
             new BlobClientOptions(BlobClientOptions.ServiceVersion.V2023_11_03)).CreateAsync();
         return new TestStore(
-            new AzureKind(),
+            new AzureKind { CheckTimeout = Wait.Timeout },
             new AzureBlobStorageSinkConnector(),
             new() { ["azblob.container.name"] = name, ["store.url"] = url, ["azblob.account.name"] = Account, ["azblob.account.key"] = _accountKey },
             prefix => new AzureBucket(

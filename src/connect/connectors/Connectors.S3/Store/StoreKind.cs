@@ -14,7 +14,7 @@ internal abstract class StoreKind(string prefix)
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     /// <summary>The timeout of the request to the store during validation.</summary>
-    private static readonly TimeSpan CheckPatience = TimeSpan.FromSeconds(10);
+    public TimeSpan CheckTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The Java package of Confluent's connector.</summary>
     public abstract string Package { get; }
@@ -87,7 +87,7 @@ internal abstract class StoreKind(string prefix)
         }
 
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(CheckPatience);
+        limit.CancelAfter(CheckTimeout);
         try
         {
             using var bucket = Open(config);
