@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
 using Milena.Connectors.Tests.Jdbc;
-using Milena.Support;
 
 namespace Milena.Connectors.Tests;
 
@@ -12,6 +10,7 @@ namespace Milena.Connectors.Tests;
 internal abstract class Capture(TestDatabase database) : ISourceTaskContext, IConnectorContext, IAsyncDisposable
 {
     private SourceTask? _task;
+    private string? _retryReason;
 
     public TestDatabase Database => database;
 
@@ -77,97 +76,55 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
     /// <param name="arrive">Whether they reach their topics.</param>
     public async Task<List<SourceRecord>> ReadAsync(int count, bool arrive = true)
     {
-        var records = new List<SourceRecord>();
-        var began = Stopwatch.StartNew();
-        Exception? last = null;
-        while (records.Count < count)
-        {
-            Assert.True(began.Elapsed < Wait.Timeout, $"{records.Count} of {count} records came. {last}");
-            try
-            {
-                records.AddRange(await PollAsync(arrive));
-            }
-            catch (RetriableException e)
-            {
-                // As the worker does, which waits a little as well.
-                last = e;
-                await Task.Delay(50);
-            }
-        }
-
+        var records = await PollLoop.RunAsync(() => PollAsync(arrive), records => records.Count >= count, () => Notes.Values);
         Assert.Equal(count, records.Count);
         return records;
     }
 
+    /// <summary>Polls until a condition holds. No record may come meanwhile.</summary>
+    public async Task ReadNothingUntilAsync(Func<bool> condition) =>
+        Assert.Empty(await PollLoop.RunAsync(() => PollAsync(arrive: true), records => records.Count > 0 || condition(), () => Notes.Values));
+
     /// <summary>Polls until the database answers a query like this.</summary>
-    public async Task WaitForAsync(string query, string answer)
-    {
-        var began = Stopwatch.StartNew();
-        while (Query(query) is var now && now != answer)
-        {
-            Assert.True(began.Elapsed < Wait.Timeout, $"{query} gives {now}, and not {answer}.");
-            Assert.Empty(await PollAsync(arrive: true));
-        }
-    }
+    public Task WaitForAsync(string query, string answer) => ReadNothingUntilAsync(() => Query(query) == answer);
 
-    /// <summary>Polls, as a worker goes on to do, until something else has ended.</summary>
-    public async Task PollDuringAsync(Task other)
-    {
-        while (!other.IsCompleted)
-        {
-            try
-            {
-                Assert.Empty(await PollAsync(arrive: true));
-            }
-            catch (RetriableException)
-            {
-                await Task.Delay(50);
-            }
-        }
+    /// <summary>Polls until the offset is as wanted.</summary>
+    public Task WaitForOffsetAsync(Func<IReadOnlyDictionary<string, object?>, bool> isWanted) =>
+        ReadNothingUntilAsync(() => Offset is not null && isWanted(Offset));
 
-        await other;
-    }
-
-    /// <summary>Polls until the offset is as wanted. No record may come meanwhile.</summary>
-    public Task WaitForOffsetAsync(Func<IReadOnlyDictionary<string, object?>, bool> isWanted) => Wait.UntilAsync(
-        async () =>
-        {
-            Assert.Empty(await PollAsync(arrive: true));
-            return Offset is not null && isWanted(Offset);
-        },
-        () => $"an offset other than {string.Join(", ", Offset ?? new Dictionary<string, object?>())}");
-
-    /// <summary>Polls until the task asks for another try. No record may come meanwhile.</summary>
+    /// <summary>Polls until the task asks for another try.</summary>
     /// <returns>The reason.</returns>
     public async Task<string> WaitForRetryAsync()
     {
-        var began = Stopwatch.StartNew();
-        while (true)
-        {
-            Assert.True(began.Elapsed < Wait.Timeout, "The task has not asked for another try.");
-            try
-            {
-                Assert.Empty(await PollAsync(arrive: true));
-            }
-            catch (RetriableException e)
-            {
-                return e.Message;
-            }
-        }
+        _retryReason = null;
+        await ReadNothingUntilAsync(() => _retryReason is not null);
+        return _retryReason!;
     }
 
     protected abstract SourceConnector CreateConnector();
 
-    private async Task<IEnumerable<SourceRecord>> PollAsync(bool arrive)
+    private async Task<IReadOnlyList<SourceRecord>> PollAsync(bool arrive)
     {
-        var records = await _task!.PollAsync(default);
+        IReadOnlyList<SourceRecord> records;
+        try
+        {
+            records = await _task!.PollAsync(default);
+        }
+        catch (RetriableException e)
+        {
+            // The worker, too, pauses while the server is away.
+            _retryReason = e.Message;
+            await Task.Delay(50);
+            return [];
+        }
+
         Offset = records.Count > 0 ? records[^1].SourceOffset : Offset;
         if (arrive && records.Count > 0)
         {
-            await _task!.ArrivedAsync(records, default);
+            await _task.ArrivedAsync(records, default);
         }
 
-        return records.Where(record => !record.IsOffsetAlone);
+        return [.. records.Where(record => !record.IsOffsetAlone)];
     }
 
     public async ValueTask DisposeAsync()

@@ -37,6 +37,8 @@ public sealed class ChangeSinkTests(DatabaseServers servers)
     [InlineData("postgresql", "TEXT", "2026-11-02,09:30:00.125,24:00:00,2026-03-29 02:30:00.125,1980-04-06 02:30:00.000001,-12.5")]
     [InlineData(
         "mariadb", "CHAR", "2026-11-02,09:30:00.125,24:00:00.000000,2026-03-29 02:30:00.125,1980-04-06 02:30:00.000001,-12.500000000000000000")]
+    [InlineData(
+        "mysql", "CHAR", "2026-11-02,09:30:00.125,24:00:00.000000,2026-03-29 02:30:00.125,1980-04-06 02:30:00.000001,-12.500000000000000000")]
     [InlineData("sqlite", "TEXT", "2026-11-02,09:30:00.125,24:00:00,2026-03-29 02:30:00.125,1980-04-06 02:30:00.000001,-12.5")]
     public async Task New_columns_hold_dates_times_and_decimals(string kind, string text, string expected)
     {

@@ -46,7 +46,7 @@ internal sealed class ColumnSamples(string kind, int seed)
             Of("INTERVAL", ("'-178000000 years'", "-178000000 years")),
             Of("TIMETZ", ("'24:00:00-15:59'", "24:00:00-15:59")),
         ],
-        "mariadb" =>
+        "mariadb" or "mysql" =>
         [
             Whole("TINYINT", sbyte.MinValue, sbyte.MaxValue, number => (sbyte)number),
             Whole("TINYINT UNSIGNED", 0, byte.MaxValue, number => (short)number),
@@ -66,7 +66,8 @@ internal sealed class ColumnSamples(string kind, int seed)
             Of("BIT(1)", ("0", (sbyte)0), ("1", (sbyte)1)),
             Of("BIT(64)", ("0xffffffffffffffff", Enumerable.Repeat(byte.MaxValue, 8).ToArray())),
             Of("ENUM('a', '1')", ("'a'", "a"), ("'1'", "1")),
-            Of("JSON", ("'{\"a\": [1e2, null]}'", "{\"a\": [1e2, null]}")),
+            // MariaDB keeps the text, and MySQL the values.
+            Of("JSON", ("'{\"a\": [1e2, null]}'", kind == "mysql" ? "{\"a\": [100.0, null]}" : "{\"a\": [1e2, null]}")),
         ],
         _ =>
         [

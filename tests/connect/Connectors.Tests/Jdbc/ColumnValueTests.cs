@@ -8,19 +8,23 @@ public class ColumnValueTests(DatabaseServers servers)
 {
     private const string Long = "1234567890123456789012345678.901234567891";
 
-    [SkippableFact]
-    public async Task A_date_of_zeros_is_null_where_the_column_may_be()
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("mysql")]
+    public async Task A_date_of_zeros_is_null_where_the_column_may_be(string kind)
     {
-        var row = await ReadAsync("mariadb", "zero DATE, never DATE NOT NULL", "'0000-00-00', '0000-00-00'");
+        var row = await ReadAsync(kind, "zero DATE, never DATE NOT NULL", "'0000-00-00', '0000-00-00'");
 
         Assert.Equal([null, new DateOnly(1970, 1, 1)], Fields(row, "zero", "never"));
     }
 
-    [SkippableFact]
-    public async Task MariaDb_values_come_whole()
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("mysql")]
+    public async Task Values_of_MariaDb_and_MySql_come_whole(string kind)
     {
         var row = await ReadAsync(
-            "mariadb",
+            kind,
             "tiny TINYINT(1) NOT NULL, small SMALLINT UNSIGNED, whole INT UNSIGNED, big BIGINT UNSIGNED, number DECIMAL(40,12), part FLOAT, bits BIT(10), name VARCHAR(20), kind ENUM('a','b'), doc JSON, data VARBINARY(4), day DATE, hour TIME, born DATETIME(6), zero DATETIME, never DATETIME NOT NULL, gone INT, founded YEAR",
             $"1, 65535, 4294967295, 9223372036854775807, {Long}, 1.5, b'1000000001', 'Ærøskøbing', 'b', '{{\"a\": 1}}', x'00ff', '2024-02-29', '23:59:58', '2024-02-29 12:00:00.123456', '0000-00-00 00:00:00', '0000-00-00 00:00:00', NULL, 1999");
 

@@ -64,9 +64,7 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         await source.ReadAsync(1);
 
         database.RunTogether("DROP TABLE sales");
-        await Support.Wait.UntilAsync(
-            async () => await source.PollAsync() is [] && source.Told.Values.Any(told => told.StartsWith("Waits for", StringComparison.Ordinal)),
-            () => "the source waits for its table");
+        await source.ReadNothingUntilAsync(() => source.Told.Values.Any(told => told.StartsWith("Waits for", StringComparison.Ordinal)));
         database.Run(Create, "INSERT INTO sales VALUES (1, 'saw')");
 
         Assert.Equal(["saw"], Items(await source.ReadAsync(1)));
@@ -145,8 +143,7 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         try
         {
             await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(Write(1, 2, "saw")));
-            await Support.Wait.UntilAsync(
-                async () => await source.PollAsync() is [] && source.Told.ContainsKey("database"), () => "the source waits");
+            await source.ReadNothingUntilAsync(() => source.Told.ContainsKey("database"));
         }
         finally
         {

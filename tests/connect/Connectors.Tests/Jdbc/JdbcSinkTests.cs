@@ -27,6 +27,7 @@ public class JdbcSinkTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
     public async Task A_key_may_be_deleted_before_there_is_a_table(string kind)
@@ -43,6 +44,7 @@ public class JdbcSinkTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
     public async Task Rows_are_replaced_and_deleted_by_their_keys_in_the_order_of_the_records(string kind)
@@ -61,6 +63,7 @@ public class JdbcSinkTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
     public async Task A_bad_record_is_rejected_and_the_others_are_written(string kind)
@@ -77,6 +80,7 @@ public class JdbcSinkTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
     public async Task Nothing_of_a_batch_is_written_when_a_bad_record_ends_the_task(string kind)
@@ -95,6 +99,7 @@ public class JdbcSinkTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
     public async Task Nothing_is_written_twice_when_offsets_are_kept_with_the_rows(string kind)
@@ -124,6 +129,7 @@ public class JdbcSinkTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
     public async Task Values_of_all_types_are_written_and_read_again(string kind)
@@ -170,6 +176,7 @@ public class JdbcSinkTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
     public async Task Missing_columns_are_added_where_the_user_wants_that(string kind)
@@ -189,6 +196,7 @@ public class JdbcSinkTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
     public async Task Keys_may_be_the_records_places_or_fields_of_their_values(string kind)
@@ -208,11 +216,13 @@ public class JdbcSinkTests(DatabaseServers servers)
         Assert.Equal(["1,new"], database.Query("SELECT id, name FROM sales"));
     }
 
-    [SkippableFact]
-    public async Task A_record_that_the_server_does_not_take_for_its_size_is_rejected()
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("mysql")]
+    public async Task A_record_that_the_server_does_not_take_for_its_size_is_rejected(string kind)
     {
-        // MariaDB takes 16 MiB at once by default.
-        var database = servers.Create("mariadb");
+        // The servers take 16 MiB at once.
+        var database = servers.Create(kind);
         await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
 
         await sink.PutAsync(

@@ -59,7 +59,7 @@ public class JdbcSourceTests(DatabaseServers servers)
             "INSERT INTO orders (updated_at) VALUES ('2024-05-01 12:00:00')",
             "CREATE TABLE customers (name VARCHAR(20))", "INSERT INTO customers VALUES ('Åse')",
             "CREATE TABLE secrets (name VARCHAR(20))");
-        await using var source = await new TestSource(database.Url.Replace("?user=root", ""), ("table.whitelist", "sales,orders,customers"))
+        await using var source = await new TestSource(database.Url.Replace("&user=root", ""), ("table.whitelist", "sales,orders,customers"))
             .StartAsync(tasks: 2);
 
         var records = await source.ReadAsync(3);
@@ -73,6 +73,7 @@ public class JdbcSourceTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb", "demo.sales")]
+    [InlineData("mysql", "demo.sales")]
     [InlineData("postgresql", "public.sales")]
     [InlineData("sqlite", "sales")]
     public async Task New_rows_come_once_also_after_a_restart(string kind, string name)
@@ -96,7 +97,9 @@ public class JdbcSourceTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb", true)]
+    [InlineData("mysql", true)]
     [InlineData("mariadb", false)]
+    [InlineData("mysql", false)]
     [InlineData("postgresql", true)]
     [InlineData("postgresql", false)]
     [InlineData("sqlite", true)]
@@ -128,6 +131,7 @@ public class JdbcSourceTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
     public async Task Queries_may_have_conditions_of_their_own(string kind)
@@ -148,6 +152,7 @@ public class JdbcSourceTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
     public async Task Queries_know_the_types_of_their_columns(string kind)
@@ -171,6 +176,7 @@ public class JdbcSourceTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb", "`Shop.Orders`", "`Größe`")]
+    [InlineData("mysql", "`Shop.Orders`", "`Größe`")]
     [InlineData("postgresql", "\"Shop.Orders\"", "\"Größe\"")]
     [InlineData("sqlite", "\"Shop.Orders\"", "\"Größe\"")]
     public async Task Names_may_have_dots_capitals_and_accents(string kind, string table, string column)
@@ -179,7 +185,7 @@ public class JdbcSourceTests(DatabaseServers servers)
         database.Run(
             $"CREATE TABLE {table} (id {database.Counter}, {column} INT)",
             $"INSERT INTO {table} ({column}) VALUES (7)",
-            "CREATE TABLE empty (id INT)");
+            "CREATE TABLE unused (id INT)");
         await using var source = await new TestSource(database.Url).StartAsync();
 
         var record = Assert.Single(await source.ReadAsync(1));
@@ -190,6 +196,7 @@ public class JdbcSourceTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     public async Task A_table_may_change_while_it_is_read(string kind)
     {
@@ -210,6 +217,7 @@ public class JdbcSourceTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb", "NOW()", "NOW() - INTERVAL 2 HOUR")]
+    [InlineData("mysql", "NOW()", "NOW() - INTERVAL 2 HOUR")]
     [InlineData("postgresql", "LOCALTIMESTAMP", "LOCALTIMESTAMP - INTERVAL '2 hours'")]
     [InlineData("sqlite", "datetime('now')", "datetime('now', '-2 hours')")]
     public async Task Young_changes_wait_for_the_delay(string kind, string now, string before)
@@ -232,12 +240,13 @@ public class JdbcSourceTests(DatabaseServers servers)
     /// <remarks>Most applications write UTC, also where their server stands in Tokyo.</remarks>
     [SkippableTheory]
     [InlineData("mariadb", "UTC_TIMESTAMP", "UTC_TIMESTAMP - INTERVAL 2 HOUR")]
+    [InlineData("mysql", "UTC_TIMESTAMP", "UTC_TIMESTAMP - INTERVAL 2 HOUR")]
     [InlineData("postgresql", "now() AT TIME ZONE 'UTC'", "now() AT TIME ZONE 'UTC' - INTERVAL '2 hours'")]
     public async Task Young_changes_wait_for_the_delay_where_the_servers_clock_is_ahead_of_the_column(string kind, string now, string before)
     {
         var database = servers.Create(kind);
         database.Run(
-            kind == "mariadb"
+            database.IsMySql
                 ? "SET GLOBAL time_zone = '+09:00'"
                 : $"ALTER DATABASE {new Uri(database.Url["jdbc:".Length..]).AbsolutePath[1..]} SET timezone = 'Asia/Tokyo'");
         try
@@ -254,7 +263,7 @@ public class JdbcSourceTests(DatabaseServers servers)
         }
         finally
         {
-            if (kind == "mariadb")
+            if (database.IsMySql)
             {
                 database.Run("SET GLOBAL time_zone = 'SYSTEM'");
             }
@@ -302,11 +311,7 @@ public class JdbcSourceTests(DatabaseServers servers)
         Assert.Equal([1], Amounts(await source.ReadAsync(1)));
 
         servers.StopPostgreSql();
-        await Wait.UntilAsync(async () =>
-        {
-            Assert.Empty(await source.PollAsync());
-            return source.Told.ContainsKey("database");
-        });
+        await source.ReadNothingUntilAsync(() => source.Told.ContainsKey("database"));
 
         Assert.StartsWith("Waits for PostgreSQL at 127.0.0.1", source.Told["database"], StringComparison.Ordinal);
         servers.ResumePostgreSql();

@@ -8,7 +8,7 @@ namespace Milena.Connectors.Tests.Jdbc;
 [Trait("Set", "Full")]
 public class RecreatedTableTests(DatabaseServers servers)
 {
-    public static TheoryData<string> Kinds() => ["mariadb", "postgresql", "sqlite"];
+    public static TheoryData<string> Kinds() => ["mariadb", "mysql", "postgresql", "sqlite"];
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
@@ -20,7 +20,7 @@ public class RecreatedTableTests(DatabaseServers servers)
 
         await DropAsync(database, source);
         database.Run(Definition(database));
-        await PollUntilAsync(source, () => source.Told.IsEmpty);
+        await source.ReadNothingUntilAsync(() => source.Told.IsEmpty);
         database.Run("INSERT INTO sales (amount) VALUES (10), (20), (30)");
 
         Assert.Equal([10, 20, 30], Amounts(await source.ReadAsync(3)));
@@ -44,6 +44,7 @@ public class RecreatedTableTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb", 3)]
+    [InlineData("mysql", 3)]
     [InlineData("postgresql", 3)]
     [InlineData("sqlite", 3)]
     [InlineData("sqlite", 1)]
@@ -52,12 +53,12 @@ public class RecreatedTableTests(DatabaseServers servers)
         var database = Create(kind);
         await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
         await source.ReadAsync(2);
-        if (kind == "mariadb")
+        if (database.IsMySql)
         {
             // It knows the time of a table's creation in seconds.
             const string IsOlder =
                 "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND CREATE_TIME < NOW() - INTERVAL 1 SECOND";
-            await PollUntilAsync(source, () => database.Query(IsOlder) is ["1"]);
+            await source.ReadNothingUntilAsync(() => database.Query(IsOlder) is ["1"]);
         }
 
         int[] amounts = [.. Enumerable.Range(10, rows)];
@@ -161,17 +162,7 @@ public class RecreatedTableTests(DatabaseServers servers)
     private static Task DropAsync(TestDatabase database, TestSource source)
     {
         database.Run("DROP TABLE sales");
-        return PollUntilAsync(source, () => source.Told.Values.Any(told => told.StartsWith("Waits for", StringComparison.Ordinal)));
-    }
-
-    private static async Task PollUntilAsync(TestSource source, Func<bool> condition)
-    {
-        var timeout = Wait.Token();
-        while (!condition())
-        {
-            Assert.False(timeout.IsCancellationRequested, $"Told: {string.Join(" ", source.Told.Values)}");
-            Assert.Empty(await source.PollAsync());
-        }
+        return source.ReadNothingUntilAsync(() => source.Told.Values.Any(told => told.StartsWith("Waits for", StringComparison.Ordinal)));
     }
 
     private TestDatabase Create(string kind)

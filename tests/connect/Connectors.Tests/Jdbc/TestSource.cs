@@ -1,11 +1,9 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
 using Milena.Connectors.Jdbc;
-using Milena.Support;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
@@ -87,18 +85,12 @@ internal sealed class TestSource : IConnectorContext, ISourceTaskContext, IAsync
     }
 
     /// <summary>Reads batches until there are so many records.</summary>
-    public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count)
-    {
-        var records = new List<SourceRecord>();
-        var began = Stopwatch.StartNew();
-        while (records.Count < count)
-        {
-            Assert.True(began.Elapsed < Wait.Timeout, $"{records.Count} of {count} records came. Told: {string.Join(" ", Told.Values)}");
-            records.AddRange(await PollAsync());
-        }
+    public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count) =>
+        await PollLoop.RunAsync(PollAsync, records => records.Count >= count, () => Told.Values);
 
-        return records;
-    }
+    /// <summary>Polls until a condition holds. No record may come meanwhile.</summary>
+    public async Task ReadNothingUntilAsync(Func<bool> condition) =>
+        Assert.Empty(await PollLoop.RunAsync(PollAsync, records => records.Count > 0 || condition(), () => Told.Values));
 
     /// <summary>One call to each task.</summary>
     public async Task<IReadOnlyList<SourceRecord>> PollAsync()

@@ -13,12 +13,14 @@ public class TimestampModeTests(DatabaseServers servers)
     private const long NoonMs = 1_719_835_200_000;
     private const long HourMs = 3_600_000;
 
-    [SkippableFact]
-    public async Task Rows_of_the_hour_that_comes_twice_all_arrive()
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("mysql")]
+    public async Task Rows_of_the_hour_that_comes_twice_all_arrive(string kind)
     {
-        var database = servers.Create("mariadb");
+        var database = servers.Create(kind);
         database.Run(Sales, "INSERT INTO sales VALUES (1, '2024-10-27 00:50:00')");
-        using var server = new MariaDbSettings(database, MariaDbSettings.Oslo);
+        using var server = new MySqlSettings(database, MySqlSettings.Oslo);
         await using var source = await new TestSource(database.Url).StartAsync();
         Assert.Equal(new DateTime(2024, 10, 27, 0, 50, 0), ((Struct)Assert.Single(await source.ReadAsync(1)).Value!)["updated_at"]);
 
@@ -33,14 +35,14 @@ public class TimestampModeTests(DatabaseServers servers)
     [InlineData("+09:00", "UTC", 9, new[] { 3 })]
     [InlineData("+09:00", "Asia/Tokyo", 0, new[] { 3 })]
     [InlineData("+00:00", "-05:00", 5, new[] { 3 })]
-    [InlineData(MariaDbSettings.Oslo, "UTC", 2, new[] { 3 })]
+    [InlineData(MySqlSettings.Oslo, "UTC", 2, new[] { 3 })]
     [InlineData("-05:00", "UTC", -5, new[] { 1, 2, 3 })]
     [InlineData("-05:00", "UTC", 0, new[] { 3 })]
     public async Task An_offset_that_was_taken_by_the_servers_clock_skips_no_row(string zone, string setting, int storedHours, int[] expected)
     {
         var database = servers.Create("mariadb");
         database.Run(Sales, "INSERT INTO sales VALUES (1, '2024-07-01 11:00:00'), (2, '2024-07-01 12:00:00'), (3, '2024-07-01 12:00:01')");
-        using var server = new MariaDbSettings(database, zone);
+        using var server = new MySqlSettings(database, zone);
         await using var source = new TestSource(database.Url, ("db.timezone", setting));
         source.Offsets[TestSource.KeyOf(new Dictionary<string, object?> { ["table"] = "sales" })] =
             new Dictionary<string, object?> { ["timestamp"] = NoonMs + (storedHours * HourMs), ["incrementing"] = 2L };
@@ -53,24 +55,28 @@ public class TimestampModeTests(DatabaseServers servers)
         Assert.Equal([4], Ids(await source.ReadAsync(1)));
     }
 
-    [SkippableFact]
-    public async Task A_worker_that_reads_offsets_by_the_servers_clock_skips_no_row()
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("mysql")]
+    public async Task A_worker_that_reads_offsets_by_the_servers_clock_skips_no_row(string kind)
     {
-        var database = servers.Create("mariadb");
+        var database = servers.Create(kind);
         database.Run(Sales, "INSERT INTO sales VALUES (1, '2024-07-01 12:00:00')");
-        using var server = new MariaDbSettings(database, "-05:00");
+        using var server = new MySqlSettings(database, "-05:00");
         await using var source = await new TestSource(database.Url).StartAsync();
 
         Assert.Equal(NoonMs - (5 * HourMs), Assert.Single(await source.ReadAsync(1)).SourceOffset["timestamp"]);
     }
 
     [SkippableTheory]
-    [InlineData("+09:00")]
-    [InlineData("-05:00")]
-    public async Task Times_of_the_servers_clock_and_moments_tell_changes_together(string zone)
+    [InlineData("mariadb", "+09:00")]
+    [InlineData("mariadb", "-05:00")]
+    [InlineData("mysql", "+09:00")]
+    [InlineData("mysql", "-05:00")]
+    public async Task Times_of_the_servers_clock_and_moments_tell_changes_together(string kind, string zone)
     {
-        var database = servers.Create("mariadb");
-        using var server = new MariaDbSettings(database, zone);
+        var database = servers.Create(kind);
+        using var server = new MySqlSettings(database, zone);
         database.Run(
             "CREATE TABLE sales (id INT PRIMARY KEY, updated_at TIMESTAMP NULL, created_at DATETIME NOT NULL)",
             "INSERT INTO sales VALUES (1, NOW() - INTERVAL 3 MINUTE, NOW() - INTERVAL 1 DAY)");

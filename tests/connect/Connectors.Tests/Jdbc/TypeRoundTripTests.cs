@@ -14,7 +14,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
     public static TheoryData<string, int> Runs()
     {
         var runs = new TheoryData<string, int>();
-        foreach (var kind in new[] { "mariadb", "postgresql", "sqlite" })
+        foreach (var kind in new[] { "mariadb", "mysql", "postgresql", "sqlite" })
         {
             foreach (var seed in TestProfile.Seeds(usual: 2, nightly: 100))
             {
@@ -36,7 +36,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
         database.Run([
             .. new[] { "things", "copies", "plain_copies" }.Select(table => $"CREATE TABLE {table} (id INT PRIMARY KEY, {columns})"), "BEGIN",
             .. cells.Select((cell, id) => $"INSERT INTO things (id, {cell.Column}) VALUES ({id}, {cell.Sql})"), "COMMIT"]);
-        using var server = new MariaDbSettings(database, MariaDbSettings.Oslo, seed % 2 == 0 ? "" : "NO_BACKSLASH_ESCAPES");
+        using var server = new MySqlSettings(database, MySqlSettings.Oslo, seed % 2 == 0 ? "" : "NO_BACKSLASH_ESCAPES");
 
         var rows = await ReadAsync(database, "things", cells.Count, InOslo);
         AssertSame(rows);
@@ -70,7 +70,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
         var samples = new ColumnSamples(kind, seed).OfRecords();
         var cells = samples.SelectMany((sample, at) => sample.Values.Select(value => (Column: $"c{at}", sample.Schema, Value: value))).ToList();
         var schema = Schema.OfStruct("thing", [new("id", Schema.Int32), .. samples.Select((one, at) => new Field($"c{at}", one.Schema.Optional()))]);
-        using var server = new MariaDbSettings(database, MariaDbSettings.Oslo, seed % 2 == 0 ? "" : "NO_BACKSLASH_ESCAPES");
+        using var server = new MySqlSettings(database, MySqlSettings.Oslo, seed % 2 == 0 ? "" : "NO_BACKSLASH_ESCAPES");
         await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
 
         await sink.PutAsync([.. cells.Select((cell, id) => Record(id, new Struct(schema) { ["id"] = id, [cell.Column] = cell.Value }))]);
@@ -97,10 +97,10 @@ public class TypeRoundTripTests(DatabaseServers servers)
         {
             ("postgresql", _, string text) => !text.Contains('\0'),
             ("sqlite", _, float.NaN or double.NaN) => false,
-            ("mariadb", _, float or double) => double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)),
-            ("mariadb", _, BigDecimal number) => number.Unscaled < System.Numerics.BigInteger.Pow(10, 65),
-            ("mariadb", LogicalTypes.Date, int day) => day is < 0 and >= ColumnSamples.FirstDay - 306,
-            ("mariadb", LogicalTypes.Timestamp, long ms) => ms is < 0 and >= (ColumnSamples.FirstDay - 306) * ColumnSamples.DayMs,
+            ("mariadb" or "mysql", _, float or double) => double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)),
+            ("mariadb" or "mysql", _, BigDecimal number) => number.Unscaled < System.Numerics.BigInteger.Pow(10, 65),
+            ("mariadb" or "mysql", LogicalTypes.Date, int day) => day is < 0 and >= ColumnSamples.FirstDay - 306,
+            ("mariadb" or "mysql", LogicalTypes.Timestamp, long ms) => ms is < 0 and >= (ColumnSamples.FirstDay - 306) * ColumnSamples.DayMs,
             _ => true,
         };
 
@@ -116,7 +116,9 @@ public class TypeRoundTripTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("postgresql", "NUMERIC", "'NaN'", "NaN", "CAST")]
     [InlineData("mariadb", "TIME", "'-838:59:59'", "-838:59:59", "milena.column.types")]
+    [InlineData("mysql", "TIME", "'-838:59:59'", "-838:59:59", "milena.column.types")]
     [InlineData("mariadb", "BIGINT UNSIGNED", "18446744073709551615", "18446744073709551615", "bigint.unsigned.mapping")]
+    [InlineData("mysql", "BIGINT UNSIGNED", "18446744073709551615", "18446744073709551615", "bigint.unsigned.mapping")]
     [InlineData("sqlite", "INTEGER", "2.5", "2.5", "CAST")]
     [InlineData("sqlite", "INTEGER", "'many'", "many", "CAST")]
     [InlineData("sqlite", "TEXT", "x'ff00'", "FF00", "CAST")]
@@ -132,6 +134,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
     public async Task A_table_that_was_made_by_its_first_values_loses_no_digits_of_later_ones(string kind)
@@ -149,7 +152,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
         Assert.All(sink.Rejected, one => Assert.Contains("ALTER TABLE", one.Cause, StringComparison.Ordinal));
         if (kind != "sqlite")
         {
-            database.Run($"ALTER TABLE sales {(kind == "mariadb" ? "MODIFY price" : "ALTER price TYPE")} DECIMAL(30,17)");
+            database.Run($"ALTER TABLE sales {(database.IsMySql ? "MODIFY price" : "ALTER price TYPE")} DECIMAL(30,17)");
             await sink.PutAsync(Json(9, ("price", 0.1 + 0.2), ("weight", 0.5)));
             Assert.Equal(["0.30000000000000004"], database.Query("SELECT price FROM sales WHERE id = 9"));
         }
@@ -157,6 +160,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     public async Task Values_that_their_columns_change_are_told(string kind)
     {
@@ -185,14 +189,16 @@ public class TypeRoundTripTests(DatabaseServers servers)
         Assert.Equal(["😀😀😀"], database.Query("SELECT name FROM sales"));
     }
 
-    [SkippableFact]
-    public async Task A_lenient_MariaDb_cuts_values_only_if_the_url_says_so()
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("mysql")]
+    public async Task A_lenient_server_cuts_values_only_if_the_url_says_so(string kind)
     {
-        var database = servers.Create("mariadb");
+        var database = servers.Create(kind);
         database.Run("CREATE TABLE sales (id INT, small TINYINT, name VARCHAR(3), day DATE)");
         SinkRecord[] records = [Json(0, ("small", 300L)), Json(1, ("name", "Alice")), Json(2, ("day", 20115L))];
         await using var sink = await TestSink.StartAsync(database);
-        await using var lenient = await TestSink.StartAsync(new TestDatabase("mariadb", $"{database.Url}&jdbcCompliantTruncation=false"));
+        await using var lenient = await TestSink.StartAsync(new TestDatabase(kind, $"{database.Url}&jdbcCompliantTruncation=false"));
 
         await sink.PutAsync(records);
         await lenient.PutAsync(records[..2]);

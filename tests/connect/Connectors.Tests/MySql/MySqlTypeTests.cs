@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.MySql;
 
 [Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
 public sealed class MySqlTypeTests(DatabaseServers servers)
 {
     private const string Json = """{"a": [1, -70000, 5000000000, 18446744073709551615, true, null, {}], "bb": "é\n\"\u0001😀"}""";

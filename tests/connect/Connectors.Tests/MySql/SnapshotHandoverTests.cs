@@ -4,6 +4,7 @@ using Milena.Connectors.Tests.Jdbc;
 namespace Milena.Connectors.Tests.MySql;
 
 [Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
 public sealed class SnapshotHandoverTests(DatabaseServers servers)
 {
     public static TheoryData<string> Kinds => ["mariadb", "mysql"];
@@ -70,7 +71,8 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
         await db.StartWithTableAsync();
         db.Run("INSERT INTO t VALUES (1, 'a')");
         await db.RestartAsync();
-        await db.WaitForOffsetAsync(_ => db.Notes.GetValueOrDefault("snapshot")?.Contains("no changes follow", StringComparison.Ordinal) == true);
+        await db.ReadNothingUntilAsync(
+            () => db.Notes.GetValueOrDefault("snapshot")?.Contains("no changes follow", StringComparison.Ordinal) == true);
 
         db.Set(("snapshot.mode", "initial"));
         await db.RestartAsync();

@@ -28,5 +28,9 @@ internal sealed class CapturedDatabase : Capture
 
     public string Slot { get; }
 
+    /// <summary>Polls until the server sends changes. A slot is active earlier, while it is created, and misses what is committed then.</summary>
+    public Task WaitForStreamingAsync() => WaitForAsync(
+        $"SELECT state FROM pg_stat_replication JOIN pg_replication_slots ON pid = active_pid WHERE slot_name = '{Slot}'", "streaming");
+
     protected override SourceConnector CreateConnector() => new PostgresConnector();
 }

@@ -89,7 +89,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         await using var database = new CapturedDatabase(servers, ("snapshot.mode", "no_data"), ("max.batch.size", "1"));
         database.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (0)");
         await database.StartAsync();
-        await database.WaitForAsync($"SELECT active FROM pg_replication_slots WHERE slot_name = '{database.Slot}'", "True");
+        await database.WaitForStreamingAsync();
         // One statement writes several rows at one place of the log.
         database.Run("INSERT INTO t SELECT generate_series(1, 5)", "INSERT INTO t VALUES (6)");
         var arrived = await database.ReadAsync(3);
@@ -141,15 +141,12 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         Assert.Null(database.Troubles["tables"]);
 
         database.Run("ALTER PUBLICATION dbz_publication DROP TABLE t");
-        await database.PollDuringAsync(WaitAsync(isTrouble: true));
+        await database.ReadNothingUntilAsync(() => database.Troubles["tables"] is not null);
         Assert.Contains(reason, database.Troubles["tables"], StringComparison.Ordinal);
         database.Run("ALTER PUBLICATION dbz_publication ADD TABLE t");
-        await database.PollDuringAsync(WaitAsync(isTrouble: false));
+        await database.ReadNothingUntilAsync(() => database.Troubles["tables"] is null);
         database.Run("INSERT INTO t VALUES (2)");
         Assert.Equal(2, IdOf((await database.ReadAsync(1))[0]));
-
-        Task WaitAsync(bool isTrouble) => Wait.UntilAsync(
-            () => Task.FromResult((database.Troubles["tables"] is not null) == isTrouble), () => "a look at the tables");
     }
 
     [SkippableFact]
@@ -213,7 +210,9 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         Assert.Equal("fine", after.Schema.FieldOf("mood")!.Schema.Default);
         Assert.Equal(1L, ((Struct)changes[2].Value!)["event_count"]);
 
-        await database.PollDuringAsync(Task.Run(() => servers.StopPostgreSql("fast")));
+        var stopping = Task.Run(() => servers.StopPostgreSql("fast"));
+        await database.ReadNothingUntilAsync(() => stopping.IsCompleted);
+        await stopping;
         servers.ResumePostgreSql();
         database.Run("ALTER TABLE t DROP COLUMN large", "INSERT INTO t VALUES (2, 'good')");
 

@@ -31,7 +31,7 @@ public sealed class UnusualTableTests(DatabaseServers servers)
         await using var database = new CapturedDatabase(servers, ("snapshot.mode", "no_data"));
         database.Run("CREATE TYPE mood AS ENUM ('good')", "CREATE TABLE t (id INT PRIMARY KEY, mood mood)");
         await database.StartAsync();
-        await database.WaitForAsync($"SELECT active FROM pg_replication_slots WHERE slot_name = '{database.Slot}'", "True");
+        await database.WaitForStreamingAsync();
         await database.DisposeAsync();
         database.Run("INSERT INTO t VALUES (1, 'good')", "ALTER TABLE t ALTER mood TYPE TEXT", "DROP TYPE mood", "INSERT INTO t VALUES (2, 'bad')");
 
@@ -46,7 +46,7 @@ public sealed class UnusualTableTests(DatabaseServers servers)
         await using var database = new CapturedDatabase(servers, ("snapshot.mode", "no_data"));
         database.Run("CREATE TABLE t (id INT PRIMARY KEY, tags TEXT[] NOT NULL)");
         await database.StartAsync();
-        await database.WaitForAsync($"SELECT active FROM pg_replication_slots WHERE slot_name = '{database.Slot}'", "True");
+        await database.WaitForStreamingAsync();
         await database.DisposeAsync();
         database.Run(
             "INSERT INTO t VALUES (1, '{a}')",
@@ -86,7 +86,7 @@ public sealed class UnusualTableTests(DatabaseServers servers)
             "CREATE TABLE a (tenant INT, nr INT, n INT, PRIMARY KEY (nr, tenant))", "CREATE TABLE b (id INT PRIMARY KEY, n INT NOT NULL)",
             "CREATE TABLE c (id INT PRIMARY KEY)", "ALTER TABLE c REPLICA IDENTITY FULL");
         await database.StartAsync();
-        await database.WaitForAsync($"SELECT active FROM pg_replication_slots WHERE slot_name = '{database.Slot}'", "True");
+        await database.WaitForStreamingAsync();
         await database.DisposeAsync();
         database.Run(
             "INSERT INTO a VALUES (1, 2, 3)", "DELETE FROM a", "INSERT INTO b VALUES (4, 5)", "INSERT INTO c VALUES (6)",
@@ -125,11 +125,10 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     {
         await using var database = new CapturedDatabase(
             servers, ("heartbeat.interval.ms", "1"), ("heartbeat.action.query", "INSERT INTO nowhere VALUES (1)"));
-        database.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)");
         await database.StartAsync();
-        await database.ReadAsync(1);
 
         Assert.Equal("__debezium-heartbeat.shop", Assert.Single(await database.ReadAsync(1)).Topic);
+        Assert.Contains("nowhere", database.Notes["heartbeat"], StringComparison.Ordinal);
     }
 
     [SkippableTheory]
@@ -173,7 +172,7 @@ public sealed class UnusualTableTests(DatabaseServers servers)
             "DO $$ BEGIN CREATE ROLE capture_only LOGIN REPLICATION; EXCEPTION WHEN duplicate_object THEN NULL; END $$",
             "CREATE SCHEMA inventory", "CREATE TABLE inventory.t (id INT PRIMARY KEY)", "CREATE PUBLICATION dbz_publication FOR TABLE inventory.t");
         await database.StartAsync();
-        await database.WaitForAsync($"SELECT active FROM pg_replication_slots WHERE slot_name = '{database.Slot}'", "True");
+        await database.WaitForStreamingAsync();
         database.Run("INSERT INTO inventory.t VALUES (1)");
 
         Assert.Equal("shop.inventory.t", Assert.Single(await database.ReadAsync(1)).Topic);

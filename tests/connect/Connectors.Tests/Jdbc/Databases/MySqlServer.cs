@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net.Sockets;
 using Milena.Support;
 
 namespace Milena.Connectors.Tests.Jdbc;
@@ -9,7 +8,8 @@ internal sealed class MySqlServer : IDisposable
 {
     private const string MariaDb = "/usr/sbin/mariadbd";
 
-    private static readonly string? MySql = Environment.GetEnvironmentVariable("MYSQLD");
+    private static readonly string? MySql = Environment.GetEnvironmentVariable("MYSQLD")
+        ?? (ServerProcess.FindInstalled("mysql") is { } installed ? Path.Combine(installed, "bin", "mysqld") : null);
 
     private readonly string _kind;
     private readonly string _data;
@@ -19,7 +19,7 @@ internal sealed class MySqlServer : IDisposable
     /// <param name="kind">mariadb or mysql.</param>
     public MySqlServer(string kind, params string[] options)
     {
-        Skip.IfNot(File.Exists(kind == "mysql" ? MySql : MariaDb), kind == "mysql" ? "MYSQLD names no program" : "mariadb-server is missing");
+        Skip.IfNot(File.Exists(kind == "mysql" ? MySql : MariaDb), kind == "mysql" ? ServerProcess.Missing("MySQL") : "mariadb-server is missing");
         (_kind, _data) = (kind, Directory.CreateTempSubdirectory("milena-mysql-").FullName);
         string[] common = ["--no-defaults", $"--datadir={_data}", $"--user={Environment.UserName}"];
         PostgreSqlServer.Run(
@@ -30,14 +30,15 @@ internal sealed class MySqlServer : IDisposable
         [
             .. common, $"--port={Port}", "--bind-address=127.0.0.1", $"--socket={_data}/socket", $"--log-error={_data}/log.err", "--sql-mode=",
             "--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--log-bin=binlog", "--binlog-format=ROW", $"--server-id={Port}",
-            .. own, .. options,
+            "--max-allowed-packet=16M", .. own, .. options,
         ];
         Start();
     }
 
     public int Port { get; } = FreePorts.One();
 
-    public TestDatabase Open(string database = "") => new(_kind, $"jdbc:mysql://127.0.0.1:{Port}/{database}?user=root");
+    public TestDatabase Open(string database = "") =>
+        new(_kind, $"jdbc:mysql://127.0.0.1:{Port}/{database}?connectTimeout={Wait.Timeout.TotalMilliseconds}&user=root");
 
     public TestDatabase Create(string database)
     {
@@ -49,7 +50,7 @@ internal sealed class MySqlServer : IDisposable
     {
         _process = Process.Start(new ProcessStartInfo(_kind == "mysql" ? MySql! : MariaDb, _options))!;
         Wait.Until(
-            () => Answers(Port),
+            () => ServerProcess.Listens(Port),
             () => $"{_kind} answers: {(File.Exists($"{_data}/log.err") ? File.ReadAllText($"{_data}/log.err") : "it has no log")}");
     }
 
@@ -65,18 +66,5 @@ internal sealed class MySqlServer : IDisposable
     {
         Kill();
         Directory.Delete(_data, recursive: true);
-    }
-
-    public static bool Answers(int port)
-    {
-        try
-        {
-            using var probe = new TcpClient("127.0.0.1", port);
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
     }
 }

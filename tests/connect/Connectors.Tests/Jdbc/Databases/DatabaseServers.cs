@@ -12,7 +12,8 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-databases-").FullName;
     private readonly Lazy<MySqlServer> _mariaDb = new(() => new MySqlServer("mariadb"));
     private readonly Lazy<MySqlServer> _mySql = new(() => new MySqlServer("mysql"));
-    private readonly Lazy<PostgreSqlServer> _postgreSql = new(() => new PostgreSqlServer());
+    private readonly Lazy<PostgreSqlServer> _postgreSql =
+        new(() => new PostgreSqlServer(ServerProcess.FindInstalled("postgresql") is { } installed ? Path.Combine(installed, "bin") : null));
     private readonly Lazy<FirebirdServer> _firebird = new(() => new FirebirdServer());
     private TestDatabase? _oracle;
     private int _count;
@@ -31,11 +32,9 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
             case "mysql":
                 return _mySql.Value.Create(name);
             case "postgresql":
-                Need(PostgreSqlServer.IsInstalled, "postgresql");
-                new TestDatabase(kind, $"jdbc:postgresql://127.0.0.1:{_postgreSql.Value.Port}/postgres?user=postgres").Run($"CREATE DATABASE {name}");
-                return new TestDatabase(kind, $"jdbc:postgresql://127.0.0.1:{_postgreSql.Value.Port}/{name}?user=postgres");
+                return new TestDatabase(kind, $"jdbc:postgresql://{CreateInPostgreSql(name)}&connectTimeout={Wait.Timeout.TotalSeconds}");
             case "bare":
-                return new TestDatabase(kind, Create("postgresql").Url.Replace("jdbc:postgresql:", "jdbc:bare:", StringComparison.Ordinal));
+                return new TestDatabase(kind, $"jdbc:bare://{CreateInPostgreSql(name)}&Timeout={Wait.Timeout.TotalSeconds}");
             case "duckdb":
                 var file = new TestDatabase(kind, $"jdbc:duckdb:{Path.Combine(_folder, name)}.duckdb");
                 file.Run("CREATE SEQUENCE numbers");
@@ -83,6 +82,16 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
 
     private static void DropTables(TestDatabase oracle) =>
         oracle.Run([.. oracle.Query(OracleTables).Select(table => $"DROP TABLE \"{table}\" PURGE")]);
+
+    /// <returns>The new database's URL without its scheme.</returns>
+    private string CreateInPostgreSql(string name)
+    {
+        Need(PostgreSqlServer.IsInstalled, "postgresql");
+        var server = $"127.0.0.1:{_postgreSql.Value.Port}";
+        new TestDatabase("postgresql", $"jdbc:postgresql://{server}/postgres?user=postgres&connectTimeout={Wait.Timeout.TotalSeconds}")
+            .Run($"CREATE DATABASE {name}");
+        return $"{server}/{name}?user=postgres";
+    }
 
     /// <summary>All tests share one schema. It must be empty at first, so that only their own tables are ever dropped.</summary>
     private TestDatabase EmptyOracle()

@@ -40,7 +40,7 @@ internal sealed class FirebirdServer : IDisposable
     public void Start()
     {
         _process = Run(Program);
-        Wait.Until(() => MySqlServer.Answers(_port), () => "Firebird answers");
+        Wait.Until(() => ServerProcess.Listens(_port), () => "Firebird answers");
     }
 
     public void Kill()

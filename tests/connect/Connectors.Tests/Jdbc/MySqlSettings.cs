@@ -1,14 +1,14 @@
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>Gives the MariaDB server another time zone and mode until it is disposed. Other databases stay as they are.</summary>
-internal sealed class MariaDbSettings : IDisposable
+/// <summary>Gives MariaDB or MySQL another time zone and mode until it is disposed. Other databases stay as they are.</summary>
+internal sealed class MySqlSettings : IDisposable
 {
     /// <summary>Oslo's time, with its changes of 2024 alone. A new server has no zones by name.</summary>
     public const string Oslo = "Oslo";
 
     private readonly TestDatabase _database;
 
-    public MariaDbSettings(TestDatabase database, string zone, string mode = "")
+    public MySqlSettings(TestDatabase database, string zone, string mode = "")
     {
         _database = database;
         Run(
@@ -22,7 +22,7 @@ internal sealed class MariaDbSettings : IDisposable
 
     private void Run(params string[] statements)
     {
-        if (_database.Kind == "mariadb")
+        if (_database.IsMySql)
         {
             _database.Run(statements);
         }

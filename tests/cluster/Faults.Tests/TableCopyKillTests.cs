@@ -1,7 +1,8 @@
 using System.Net.Http.Json;
+using Milena.Connectors.Tests.Jdbc;
 using Milena.Support;
 
-namespace Milena.Connectors.Tests.Jdbc;
+namespace Milena.Faults.Tests;
 
 /// <summary>A node copies a table through a topic into another table, while rows come, change and go, and is killed again and again.</summary>
 /// <remarks>Polls do not see deleted rows, so their keys are kept in a second table, whose records become tombstones.</remarks>
@@ -16,6 +17,7 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
 
     [SkippableTheory]
     [InlineData("mariadb")]
+    [InlineData("mysql")]
     [InlineData("postgresql")]
     [InlineData("sqlite")]
     [InlineData("duckdb")]
@@ -67,6 +69,7 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
         });
 
         var round = 0;
+        var random = new Random(1);
         for (var kill = 0; kill <= Kills; kill++)
         {
             Change();
@@ -75,7 +78,7 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
             if (kill < Kills)
             {
                 // The node dies somewhere on the way of the last changes, and misses the next.
-                await Task.Delay(Random.Shared.Next(600));
+                await Task.Delay(random.Next(600));
                 node.Kill();
                 Change();
                 node.Start(options);
