@@ -27,7 +27,9 @@ public sealed class ClickHouseProcess : IDisposable
         Write("users.xml", "<yandex><profiles><default><allow_experimental_low_cardinality_type>1</allow_experimental_low_cardinality_type></default></profiles><quotas><default/></quotas><users><default><password></password><networks><ip>127.0.0.1</ip></networks><profile>default</profile><quota>default</quota></default></users></yandex>");
         Write("config.xml", $"<yandex><logger><level>warning</level><log>{_folder}/log</log></logger><http_port>{Port}</http_port><listen_host>127.0.0.1</listen_host><path>{_folder}/data/</path><tmp_path>{_folder}/tmp/</tmp_path><users_config>{_folder}/users.xml</users_config><default_profile>default</default_profile><default_database>default</default_database><mark_cache_size>5368709</mark_cache_size><timezone>Asia/Tokyo</timezone></yandex>");
         _process = Process.Start(new ProcessStartInfo(Program!, [$"--config-file={_folder}/config.xml"]) { WorkingDirectory = _folder })!;
-        Wait.Until(Answers, () => $"ClickHouse answers: {(File.Exists($"{_folder}/log") ? File.ReadAllText($"{_folder}/log") : "it has no log")}");
+        Wait.Until(
+            () => ServerProcess.Responds($"http://127.0.0.1:{Port}/ping"),
+            () => $"ClickHouse answers: {(File.Exists($"{_folder}/log") ? File.ReadAllText($"{_folder}/log") : "it has no log")}");
     }
 
     public void Stop()
@@ -59,16 +61,4 @@ public sealed class ClickHouseProcess : IDisposable
     }
 
     private void Write(string file, string text) => File.WriteAllText(Path.Combine(_folder, file), text);
-
-    private bool Answers()
-    {
-        try
-        {
-            return _http.GetStringAsync($"http://127.0.0.1:{Port}/ping").GetAwaiter().GetResult().StartsWith("Ok", StringComparison.Ordinal);
-        }
-        catch (HttpRequestException)
-        {
-            return false;
-        }
-    }
 }

@@ -13,6 +13,7 @@ public class ClickHouseSinkTests(ClickHouseProcess server) : IClassFixture<Click
     private long _offset;
 
     [SkippableFact]
+    [Trait("Set", "Full")]
     public async Task Values_become_those_of_their_columns()
     {
         await using var sink = await StartAsync();
@@ -31,6 +32,7 @@ public class ClickHouseSinkTests(ClickHouseProcess server) : IClassFixture<Click
     }
 
     [SkippableFact]
+    [Trait("Set", "Full")]
     public async Task Records_that_do_not_fit_are_rejected_alone()
     {
         await using var sink = await StartAsync(("topic2TableMap", "orders=`odd` name\\"));
@@ -50,6 +52,7 @@ public class ClickHouseSinkTests(ClickHouseProcess server) : IClassFixture<Click
     }
 
     [SkippableFact]
+    [Trait("Set", "Full")]
     public async Task Times_that_their_columns_cannot_hold_are_refused_or_clamped()
     {
         await using var sink = await StartAsync();
@@ -75,6 +78,7 @@ public class ClickHouseSinkTests(ClickHouseProcess server) : IClassFixture<Click
     }
 
     [SkippableFact]
+    [Trait("Set", "Full")]
     public async Task A_timestamp_before_the_year_1_is_not_taken_for_another_unit()
     {
         var schema = Schema.OfStruct("Sale", new Field("at", Schema.OfArray(LogicalTypes.TimestampSchema)));
@@ -99,6 +103,7 @@ public class ClickHouseSinkTests(ClickHouseProcess server) : IClassFixture<Click
     }
 
     [SkippableFact]
+    [Trait("Set", "Full")]
     public async Task Missing_tables_are_named_or_made()
     {
         var schema = Schema.OfStruct(
@@ -132,6 +137,7 @@ public class ClickHouseSinkTests(ClickHouseProcess server) : IClassFixture<Click
     }
 
     [SkippableFact]
+    [Trait("Set", "Full")]
     public async Task Records_of_missing_tables_may_be_left_out()
     {
         await using var sink = await StartAsync(("suppressTableExistenceException", "true"));
@@ -146,6 +152,7 @@ public class ClickHouseSinkTests(ClickHouseProcess server) : IClassFixture<Click
     }
 
     [SkippableFact]
+    [Trait("Set", "Full")]
     public async Task The_server_is_waited_for_and_tables_may_change()
     {
         await using var sink = await StartAsync();

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Files;
@@ -58,20 +59,16 @@ public class BadFileTests
     [Fact]
     public async Task A_new_file_that_seems_bad_is_looked_at_again()
     {
-        await using var source = await FolderSource.OfCsv(("file.minimum.age.ms", "1")).StartAsync();
+        await using var source = FolderSource.OfCsv(("file.minimum.age.ms", "1"));
+        source.Time = new FakeTimeProvider();
+        await source.StartAsync();
         var path = source.Write("bad.csv", "id,name\n1,\"a");
-        File.SetLastWriteTimeUtc(path, DateTime.UtcNow.AddSeconds(-1));
+        File.SetLastWriteTimeUtc(path, source.Time.GetUtcNow().UtcDateTime.AddSeconds(-1));
         Assert.Empty(await source.ReadAsync(0));
         Assert.Equal(["bad.csv"], source.Files());
 
         source.Write("bad.csv", "id,name\n1,\"a\"\n");
-        var records = new List<SourceRecord>();
-        while (records.Count == 0)
-        {
-            records.AddRange(await source.PollAsync());
-        }
-
-        Assert.Equal(["id=1 name=a"], Rows.Of(records));
+        Assert.Equal(["id=1 name=a"], Rows.Of(await source.ReadAsync(1)));
     }
 
     [Theory]

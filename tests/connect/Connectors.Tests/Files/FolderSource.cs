@@ -1,12 +1,10 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
 using Milena.Connectors.Files;
-using Milena.Support;
 
 namespace Milena.Connectors.Tests.Files;
 
@@ -28,6 +26,9 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
     }
 
     public string Input { get; } = Directory.CreateTempSubdirectory("milena-files-").FullName;
+
+    /// <summary>It counts from the next start.</summary>
+    public TimeProvider Time { get; set; } = TimeProvider.System;
 
     public string ConnectorName => "shop";
 
@@ -51,7 +52,7 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
         var path = Path.Combine(Input, name);
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         File.WriteAllBytes(path, bytes);
-        File.SetLastWriteTimeUtc(path, DateTime.UtcNow.AddMinutes(-1));
+        File.SetLastWriteTimeUtc(path, Time.GetUtcNow().UtcDateTime.AddMinutes(-1));
         return path;
     }
 
@@ -69,6 +70,11 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
         foreach (var settings in await connector.DivideAsync(tasks, default))
         {
             var task = connector.CreateTask();
+            if (task is SpoolTask spool)
+            {
+                spool.Time = Time;
+            }
+
             _tasks.Add(task);
             await task.StartAsync(this, connector.Config.Parse(settings), default);
         }
@@ -94,20 +100,10 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
     /// <summary>Reads until there are so many records, and nothing more comes.</summary>
     public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count)
     {
-        var records = new List<SourceRecord>();
-        var began = Stopwatch.StartNew();
-        while (true)
-        {
-            var next = await PollAsync();
-            records.AddRange(next);
-            if (next.Count == 0 && records.Count >= count)
-            {
-                Assert.Equal(count, records.Count);
-                return records;
-            }
-
-            Assert.True(began.Elapsed < Wait.Timeout, $"{records.Count} of {count} records came. Told: {string.Join(" ", Told.Values)}");
-        }
+        var records = await PollLoop.RunAsync(PollAsync, records => records.Count >= count, () => Told.Values);
+        Assert.Empty(await PollAsync());
+        Assert.Equal(count, records.Count);
+        return records;
     }
 
     /// <summary>One call to each task, and the news that its records have arrived.</summary>

@@ -34,7 +34,7 @@ public class HttpFailureTests
         await using (var packer = new GZipStream(packed, CompressionLevel.Fastest))
         {
             var zeros = new byte[1 << 20];
-            for (var i = 0; i < 200; i++)
+            for (var i = 0; i < 65; i++)
             {
                 await packer.WriteAsync(zeros);
             }
@@ -78,19 +78,21 @@ public class HttpFailureTests
     }
 
     [Fact]
-    public async Task A_service_that_is_away_or_silent_is_waited_for()
+    public async Task A_service_that_is_silent_is_waited_for()
     {
-        // Not a port that the system gives out: another test would get it when the listener is gone.
-        var port = FreePorts.One();
-        var listener = new TcpListener(IPAddress.Loopback, port);
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        var address = new Uri($"http://127.0.0.1:{port}");
-        await using var source = await SourceOf(address, ("http.client.read.timeout.millis", "100")).StartAsync();
+        await using var source = await SourceOf(new Uri($"http://{listener.LocalEndpoint}"), ("http.client.read.timeout.millis", "100")).StartAsync();
         Assert.EndsWith(
             "does not answer within 0.1 s (http.client.read.timeout.millis).",
             (await Assert.ThrowsAsync<RetriableException>(source.PollAsync)).Message,
             StringComparison.Ordinal);
-        listener.Stop();
+    }
+
+    [Fact]
+    public async Task A_service_that_is_away_is_waited_for()
+    {
+        await using var source = await SourceOf(new Uri($"http://127.0.0.1:{FreePorts.One()}")).StartAsync();
         Assert.EndsWith(
             "cannot be reached: Connection refused",
             (await Assert.ThrowsAsync<RetriableException>(source.PollAsync)).Message,

@@ -218,6 +218,7 @@ public class HttpSourceTests
             ["kafka.topic"] = "items",
             ["http.timer.interval.millis"] = "0",
             ["http.timer.catchup.interval.millis"] = "0",
+            ["http.client.connection.timeout.millis"] = "120000",
             ["http.client.read.timeout.millis"] = "120000",
         };
         foreach (var (name, value) in settings)

@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
-using Milena.Support;
 
 namespace Milena.Connectors.Tests.Http;
 
@@ -67,18 +65,12 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
     }
 
     /// <summary>Reads until there are so many records, all of which arrive.</summary>
-    public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count)
-    {
-        var records = new List<SourceRecord>();
-        var began = Stopwatch.StartNew();
-        while (records.Count < count)
-        {
-            Assert.True(began.Elapsed < Wait.Timeout, $"{records.Count} of {count} records came. Told: {string.Join(" ", Told.Values)}");
-            records.AddRange(await PollAsync());
-        }
+    public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count) =>
+        await PollLoop.RunAsync(PollAsync, records => records.Count >= count, () => Told.Values);
 
-        return records;
-    }
+    /// <summary>Reads the next records, which do not arrive.</summary>
+    public Task<List<SourceRecord>> TakeAsync() =>
+        PollLoop.RunAsync(() => _task!.PollAsync(default).AsTask(), records => records.Count > 0, () => Told.Values);
 
     public async Task<IReadOnlyList<SourceRecord>> PollAsync()
     {

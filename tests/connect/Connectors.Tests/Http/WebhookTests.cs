@@ -46,7 +46,7 @@ public class WebhookTests
     {
         await using var source = await StartAsync();
         var sending = SendAsync(source, "/orders", "1");
-        var records = await Wait.UntilAsync(() => source.Task.PollAsync(default).AsTask(), polled => polled.Count > 0);
+        var records = await source.TakeAsync();
 
         Assert.Empty(await source.Task.PollAsync(default));
         Assert.False(sending.IsCompleted);
@@ -61,10 +61,20 @@ public class WebhookTests
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await SendAsync(source, "/orders", "1")).Status);
         // Its sender repeats it.
         Assert.Empty(await source.Task.PollAsync(default));
+    }
+
+    [Fact]
+    public async Task A_task_that_ends_confirms_no_record_that_is_on_its_way()
+    {
+        await using var source = await StartAsync();
         var sending = SendAsync(source, "/orders", "1");
-        await source.Task.PollAsync(default);
+        await source.TakeAsync();
+
         await source.RestartAsync();
-        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await sending).Status);
+
+        // The server closes the connections that it has not answered two seconds after its stop.
+        var failure = await Record.ExceptionAsync(async () => Assert.Equal(HttpStatusCode.ServiceUnavailable, (await sending).Status));
+        Assert.True(failure is null or HttpRequestException, $"{failure}");
     }
 
     [Theory]
@@ -86,7 +96,7 @@ public class WebhookTests
     {
         await using var source = await StartAsync(("webhook.max.requests", "1"));
         var first = SendAsync(source, "/orders", "1");
-        var records = await Wait.UntilAsync(() => source.Task.PollAsync(default).AsTask(), polled => polled.Count > 0);
+        var records = await source.TakeAsync();
 
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await SendAsync(source, "/orders", "2")).Status);
         await source.Task.ArrivedAsync(records, default);
@@ -156,7 +166,12 @@ public class WebhookTests
 
     private static Task<TestSource> StartAsync(params (string Name, string Value)[] settings)
     {
-        var all = new Dictionary<string, string?> { ["webhook.listen"] = "127.0.0.1:0", ["webhook.topics"] = "/orders=orders, /github/*=events" };
+        var all = new Dictionary<string, string?>
+        {
+            ["webhook.listen"] = "127.0.0.1:0",
+            ["webhook.topics"] = "/orders=orders, /github/*=events",
+            ["webhook.timeout.ms"] = $"{Wait.Timeout.TotalMilliseconds}",
+        };
         foreach (var (name, value) in settings)
         {
             all[name] = value;

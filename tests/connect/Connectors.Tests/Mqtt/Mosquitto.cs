@@ -1,7 +1,6 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Net.Sockets;
 using System.Text;
+using System.Text.RegularExpressions;
 using Milena.Support;
 using MQTTnet;
 using MQTTnet.Protocol;
@@ -32,7 +31,7 @@ internal sealed class Mosquitto : IDisposable
     public string Address => $"tcp://127.0.0.1:{Port}";
 
     /// <summary>What the broker has noted: which clients came, and with which subscriptions.</summary>
-    public string Log
+    private string Log
     {
         get
         {
@@ -41,10 +40,13 @@ internal sealed class Mosquitto : IDisposable
         }
     }
 
+    /// <summary>Polls the log until a pattern is in it so many times.</summary>
+    public Task UntilLoggedAsync(string pattern, int times = 1) => Wait.UntilAsync(() => Regex.Count(Log, pattern) >= times, () => Log, pattern);
+
     public void Start()
     {
         _process = Process.Start(new ProcessStartInfo(Program, ["-c", Path.Combine(_folder, "conf")]) { RedirectStandardError = true })!;
-        Wait.Until(Answers, () => $"mosquitto answers: {Log}");
+        Wait.Until(() => ServerProcess.Listens(Port), () => $"mosquitto answers: {Log}");
     }
 
     /// <summary>Ends it as its service does: it keeps its sessions.</summary>
@@ -108,22 +110,9 @@ internal sealed class Mosquitto : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    private bool Answers()
-    {
-        try
-        {
-            using var probe = new TcpClient("127.0.0.1", Port);
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
-    }
-
     internal sealed class Listener(IMqttClient client) : IDisposable
     {
-        private readonly ConcurrentQueue<MqttApplicationMessage> _messages = [];
+        private readonly Recorded<MqttApplicationMessage> _messages = [];
 
         public IReadOnlyList<MqttApplicationMessage> Messages => [.. _messages];
 
@@ -131,17 +120,14 @@ internal sealed class Mosquitto : IDisposable
         {
             client.ApplicationMessageReceivedAsync += received =>
             {
-                _messages.Enqueue(received.ApplicationMessage);
+                _messages.Add(received.ApplicationMessage);
                 return Task.CompletedTask;
             };
             await client.SubscribeAsync(filter, MqttQualityOfServiceLevel.ExactlyOnce);
         }
 
-        public IReadOnlyList<string> Await(int count)
-        {
-            Wait.Until(() => _messages.Count >= count, () => $"{count} messages come, and {_messages.Count} have.");
-            return [.. _messages.Select(message => $"{message.Topic}={message.ConvertPayloadToString()}")];
-        }
+        public async Task<IReadOnlyList<string>> WhenCountAsync(int count) =>
+            [.. (await _messages.WhenCountAsync(count)).Select(message => $"{message.Topic}={message.ConvertPayloadToString()}")];
 
         public void Dispose() => client.Dispose();
     }

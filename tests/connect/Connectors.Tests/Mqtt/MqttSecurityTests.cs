@@ -27,6 +27,7 @@ public sealed class MqttSecurityTests : IDisposable
     private string Listener => $"allow_anonymous true\ncafile {PathOf("root.pem")}\ncertfile {PathOf("server.pem")}\nkeyfile {PathOf("server.key")}\nrequire_certificate true\nuse_identity_as_username true";
 
     [SkippableFact]
+    [Trait("Set", "Full")]
     public async Task Certificates_come_from_files()
     {
         using var broker = new Mosquitto(Listener);
@@ -42,11 +43,12 @@ public sealed class MqttSecurityTests : IDisposable
             ("connect.mqtt.ssl.key", PathOf("reader.key")),
             ("mqtt.client.id", "other")).StartAsync();
 
-        await java.ReadUntilAsync(() => broker.Log.Contains("SUBSCRIBE from milena-home", StringComparison.Ordinal), "the first connects");
-        await pem.ReadUntilAsync(() => broker.Log.Contains("SUBSCRIBE from other", StringComparison.Ordinal), "the second connects");
+        await broker.UntilLoggedAsync("SUBSCRIBE from milena-home");
+        await broker.UntilLoggedAsync("SUBSCRIBE from other");
     }
 
     [SkippableFact]
+    [Trait("Set", "Full")]
     public async Task A_broker_that_is_not_trusted_ends_the_task()
     {
         using var broker = new Mosquitto(Listener);
@@ -58,6 +60,7 @@ public sealed class MqttSecurityTests : IDisposable
     }
 
     [SkippableTheory]
+    [Trait("Set", "Full")]
     [InlineData("wrong", true)]
     [InlineData("secret", false)]
     public async Task Passwords_are_checked(string password, bool isRefused)
@@ -85,7 +88,7 @@ public sealed class MqttSecurityTests : IDisposable
         }
         else
         {
-            await source.ReadUntilAsync(() => broker.Log.Contains("SUBSCRIBE from", StringComparison.Ordinal), "the task subscribes");
+            await broker.UntilLoggedAsync("SUBSCRIBE from");
         }
     }
 

@@ -5,6 +5,7 @@ using MQTTnet;
 
 namespace Milena.Connectors.Tests.Mqtt;
 
+[Trait("Set", "Full")]
 public class MqttSinkTests
 {
     [SkippableTheory]
@@ -21,7 +22,7 @@ public class MqttSinkTests
         await sink.PutAsync(
             [.. Enumerable.Range(0, 100).Select(offset => Record(offset, $"{offset}") with { Headers = [new Header("unit", Schema.String, "C")] })]);
 
-        Assert.Equal(Enumerable.Range(0, 100).Select(offset => $"orders={offset}"), listener.Await(100));
+        Assert.Equal(Enumerable.Range(0, 100).Select(offset => $"orders={offset}"), await listener.WhenCountAsync(100));
         Assert.Equal(
             version == "5" ? ["C"] : [],
             (listener.Messages[0].UserProperties ?? []).Select(property => Encoding.UTF8.GetString(property.ValueBuffer.Span)));
@@ -49,7 +50,7 @@ public class MqttSinkTests
                 "shop/orders/d={\"id\":7,\"tags\":[\"ä\",\"\\\"\"]}",
                 "shop/orders/f=last"
             ],
-            listener.Await(5));
+            await listener.WhenCountAsync(5));
         Assert.Equal([4L, 5L], sink.Rejected.Select(one => one.Offset));
     }
 
@@ -67,7 +68,7 @@ public class MqttSinkTests
         await sink.PutAsync(Record(0, "1", "a"), Record(1, "2", "b"), Record(2, null, "a"));
 
         using var listener = await broker.ListenAsync("#");
-        Assert.Equal(["b=2"], listener.Await(1));
+        Assert.Equal(["b=2"], await listener.WhenCountAsync(1));
     }
 
     [SkippableFact]
@@ -87,7 +88,7 @@ public class MqttSinkTests
         using var listener = await broker.ListenAsync("#");
         await sink.PutAsync(Record(1, "1"));
 
-        Assert.Equal(["orders=1"], listener.Await(1));
+        Assert.Equal(["orders=1"], await listener.WhenCountAsync(1));
         Assert.Null(sink.Told["broker"]);
     }
 

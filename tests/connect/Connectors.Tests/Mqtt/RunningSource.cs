@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
-using Milena.Support;
 
 namespace Milena.Connectors.Tests.Mqtt;
 
@@ -74,36 +72,10 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
     }
 
     /// <summary>Reads until there are so many records.</summary>
-    public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count)
-    {
-        var records = new List<SourceRecord>();
-        var began = Stopwatch.StartNew();
-        while (records.Count < count)
-        {
-            Assert.True(began.Elapsed < Wait.Timeout, $"{records.Count} of {count} records came. Told: {string.Join(" ", Told.Values)}");
-            records.AddRange(await PollAsync());
-        }
+    public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count) => await ReadUntilAsync(records => records.Count >= count);
 
-        return records;
-    }
-
-    /// <summary>Polls until something has come about.</summary>
-    public Task<IReadOnlyList<SourceRecord>> ReadUntilAsync(Func<bool> condition, string what) => ReadUntilAsync(_ => condition(), what);
-
-    /// <param name="condition">Is given the records that were polled.</param>
-    /// <param name="what">What is awaited, for the message.</param>
-    public async Task<IReadOnlyList<SourceRecord>> ReadUntilAsync(Func<IReadOnlyList<SourceRecord>, bool> condition, string what)
-    {
-        var records = new List<SourceRecord>();
-        var began = Stopwatch.StartNew();
-        while (!condition(records))
-        {
-            Assert.True(began.Elapsed < Wait.Timeout, $"Not within {Wait.Timeout}: {what}. Told: {string.Join(" ", Told.Values)}");
-            records.AddRange(await PollAsync());
-        }
-
-        return records;
-    }
+    /// <param name="isDone">Gets all records that were polled.</param>
+    public Task<List<SourceRecord>> ReadUntilAsync(Func<List<SourceRecord>, bool> isDone) => PollLoop.RunAsync(PollAsync, isDone, () => Told.Values);
 
     /// <summary>The next records of the source have arrived.</summary>
     public async Task ArriveAsync(int count)

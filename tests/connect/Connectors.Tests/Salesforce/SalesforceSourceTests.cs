@@ -70,7 +70,7 @@ public class SalesforceSourceTests
         {
             await File.WriteAllTextAsync(
                 file,
-                salesforce.Key.ExportEncryptedPkcs8PrivateKeyPem(
+                StandIn.Key.ExportEncryptedPkcs8PrivateKeyPem(
                     "open", new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000)));
             await using var source = await new TestSource(
                 new SalesforceQuerySourceConnector(),

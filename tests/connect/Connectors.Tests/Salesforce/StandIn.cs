@@ -41,14 +41,14 @@ internal sealed class StandIn : IAsyncDisposable
     public IReadOnlyList<Dictionary<string, string>> Logins =>
         [.. Requests.Where(request => request.Path == "/services/oauth2/token").Select(request => Form(request.Body))];
 
-    public RSA Key { get; } = RSA.Create(2048);
+    public static RSA Key { get; } = RSA.Create(2048);
 
     public string Address => _service.Address.GetLeftPart(UriPartial.Authority);
 
     public static async Task<StandIn> StartAsync()
     {
         var standIn = new StandIn();
-        standIn._service = await TestService.StartAsync(standIn.AnswerAsync);
+        standIn._service = await TestService.StartAsync(standIn.Respond);
         return standIn;
     }
 
@@ -110,11 +110,7 @@ internal sealed class StandIn : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _service.DisposeAsync();
-        Key.Dispose();
-    }
+    public ValueTask DisposeAsync() => _service.DisposeAsync();
 
     private static TestAnswer Json(object? value, int status = 200) => new(JsonSerializer.Serialize(value), status);
 
@@ -126,7 +122,7 @@ internal sealed class StandIn : IAsyncDisposable
     private static object? Write(object? value) =>
         value is DateTimeOffset time ? time.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'+0000'", CultureInfo.InvariantCulture) : value;
 
-    private async Task<TestAnswer> AnswerAsync(TestRequest request)
+    private TestAnswer Respond(TestRequest request)
     {
         if (request.Path == "/services/oauth2/token")
         {
@@ -143,15 +139,11 @@ internal sealed class StandIn : IAsyncDisposable
             return Error(error.Status, error.Code, "As the test wants it");
         }
 
-        if (request.Path.StartsWith("/cometd/65.0", StringComparison.Ordinal))
-        {
-            return await ExchangeAsync(JsonDocument.Parse(request.Body).RootElement[0]);
-        }
-
         lock (_lock)
         {
             return (request.Method, request.Path) switch
             {
+                _ when request.Path.StartsWith("/cometd/65.0", StringComparison.Ordinal) => Exchange(JsonDocument.Parse(request.Body).RootElement[0]),
                 ("GET", "/services/data/") => Json(new[] { new { version = "9.0" }, new { version = "65.0" } }),
                 ("GET", $"{Root}sobjects/Lead/describe") => Json(
                     new
@@ -271,7 +263,7 @@ internal sealed class StandIn : IAsyncDisposable
     private static object Failure(string code, string message, params string[] fields) =>
         new { success = false, errors = new[] { new { statusCode = code, message, fields } } };
 
-    private async Task<TestAnswer> ExchangeAsync(JsonElement message)
+    private TestAnswer Exchange(JsonElement message)
     {
         var channel = message.GetProperty("channel").GetString()!;
         if (channel == "/meta/handshake")
@@ -302,18 +294,9 @@ internal sealed class StandIn : IAsyncDisposable
             return Json(new[] { new { channel, clientId = client, subscription, successful = true } });
         }
 
-        List<(string Channel, string Data)> events = [];
-        for (var tries = 0; tries < 20 && events.Count == 0; tries++)
-        {
-            await Task.Delay(5);
-            lock (_lock)
-            {
-                events = [.. _events.Skip(state.Next).Where(one => one.Channel == state.Channel)];
-                // Not one that was forgotten meanwhile.
-                _clients.TryUpdate(client, (state.Channel, _events.Count), state);
-            }
-        }
-
+        // Tests publish before they read, so no request has to wait for an event.
+        var events = _events.Skip(state.Next).Where(one => one.Channel == state.Channel).ToList();
+        _clients[client] = (state.Channel, _events.Count);
         var parts = events.Select(one => $$"""{"channel": "{{one.Channel}}", "data": {{one.Data}} }""")
             .Append($$"""{"channel": "/meta/connect", "clientId": "{{client}}", "successful": true}""");
         return new TestAnswer($"[{string.Join(',', parts)}]");

@@ -17,6 +17,7 @@ public class SyslogSourceTests
     private readonly int _port = FreePorts.One();
 
     [SkippableTheory]
+    [Trait("Set", "Full")]
     [InlineData("UDP", "RFC5424", "-d", "--rfc5424")]
     [InlineData("UDP", "RFC3164", "-d", "--rfc3164")]
     [InlineData("TCP", "RFC5424", "-T", "--rfc5424", "--octet-count")]
@@ -25,6 +26,7 @@ public class SyslogSourceTests
     {
         Need("/usr/bin/logger", "bsdutils");
         await using var source = await Source(protocol).StartAsync();
+        var before = DateTime.UtcNow;
 
         Run("/usr/bin/logger", ["-n", "127.0.0.1", "-P", $"{_port}", .. options, "-t", "shop", "-p", "local0.warning", "Größe: 5"]);
         var record = Assert.Single(await source.ReadAsync(1));
@@ -35,10 +37,11 @@ public class SyslogSourceTests
             (record.Topic, value["type"], value["facility"], value["level"], value["tag"] ?? value["appName"], value["message"],
                 value["remoteAddress"]));
         Assert.Equal(record.Key, value["host"]);
-        Assert.InRange((DateTime)value["date"]!, DateTime.UtcNow.AddMinutes(-1), DateTime.UtcNow.AddMinutes(1));
+        Assert.InRange((DateTime)value["date"]!, before.AddSeconds(-2), DateTime.UtcNow);
     }
 
     [SkippableFact]
+    [Trait("Set", "Full")]
     public async Task Messages_of_rsyslog_become_records()
     {
         Need("/usr/sbin/rsyslogd", "rsyslog");
@@ -53,8 +56,7 @@ public class SyslogSourceTests
         {
             Wait.Until(() => File.Exists(Path.Combine(folder, "log")), () => "rsyslogd listens");
             Run("/usr/bin/logger", "-u", Path.Combine(folder, "log"), "-t", "shop", "one");
-            var records = await source.ReadUntilAsync(
-                read => read.Any(record => (string?)((Struct)record.Value!)["message"] == "one"), "a message comes");
+            var records = await source.ReadUntilAsync(read => read.Any(record => (string?)((Struct)record.Value!)["message"] == "one"));
 
             Assert.Contains(records, record => (string?)((Struct)record.Value!)["appName"] == "shop");
         }
@@ -96,13 +98,11 @@ public class SyslogSourceTests
             ("syslog.ssl.cert.chain.path", Path.Combine(folder, "logs.pem")),
             ("syslog.ssl.key.path", Path.Combine(folder, "logs.key"))).StartAsync();
 
-        using (var sender = new TcpClient("127.0.0.1", _port))
-        {
-            await using var stream = new SslStream(sender.GetStream(), false, (_, server, _, _) => server!.Subject == "CN=logs");
-            await stream.AuthenticateAsClientAsync("logs");
-            await stream.WriteAsync("8 <13>safe"u8.ToArray());
-            await stream.ShutdownAsync();
-        }
+        // It stays open: closed with the server's session tickets unread, it would be reset, and the message could be lost.
+        using var sender = new TcpClient("127.0.0.1", _port);
+        await using var stream = new SslStream(sender.GetStream(), false, (_, server, _, _) => server!.Subject == "CN=logs");
+        await stream.AuthenticateAsClientAsync("logs");
+        await stream.WriteAsync("8 <13>safe"u8.ToArray());
 
         Assert.Equal("safe", ((Struct)Assert.Single(await source.ReadAsync(1)).Value!)["message"]);
         Directory.Delete(folder, recursive: true);

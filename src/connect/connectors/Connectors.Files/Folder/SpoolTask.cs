@@ -34,6 +34,11 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     private long _sent;
     private long _arrived;
 
+    /// <summary>The clock by which the age of files is judged.</summary>
+    public TimeProvider Time { get; set; } = TimeProvider.System;
+
+    private DateTime Now => Time.GetUtcNow().UtcDateTime;
+
     public override Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         _context = context;
@@ -112,7 +117,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             TellOfRefused();
             var files = _folder.List();
             _states.Keep(files);
-            var now = DateTime.UtcNow;
+            var now = Now;
             foreach (var file in files.Where(file => IsOld(file, now) && _states.MayRead(file, now)))
             {
                 _found.Enqueue(file);
@@ -203,7 +208,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         {
             file?.Dispose();
             _notes.Tell(found.Name, $"The file cannot be read, and is tried again: {e.Message}");
-            _states.Postpone(found, place, DateTime.UtcNow + Suspicion);
+            _states.Postpone(found, place, Now + Suspicion);
         }
         catch
         {
@@ -252,7 +257,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         {
             Close();
             _notes.Tell(reading.File.Name, $"The file cannot be read on, and is tried again: {e.Message}");
-            _states.Postpone(reading.File.Found, reading.Place, DateTime.UtcNow + Suspicion);
+            _states.Postpone(reading.File.Found, reading.Place, Now + Suspicion);
         }
 
         return records;
@@ -264,7 +269,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         if (reading.File.HasChanged())
         {
             // The file has changed, so its last record may be incomplete. That record is held back until the file is opened again.
-            _states.Postpone(file, reading.Place, DateTime.UtcNow);
+            _states.Postpone(file, reading.Place, Now);
         }
         else
         {
@@ -310,7 +315,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
 
     private void Reject(FoundFile file, FilePlace? place, Exception cause)
     {
-        var now = DateTime.UtcNow;
+        var now = Now;
         if (_settings.MinimumAge != TimeSpan.Zero && (now - file.Modified).Duration() < Suspicion)
         {
             _notes.Tell(file.Name, $"{cause.Message} The file is new, and is tried again.");

@@ -17,13 +17,12 @@ internal sealed class MqttSourceTask : SourceTask
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(500);
 
     private readonly Queue<(SourceRecord Record, Incoming Message)> _onTheirWay = [];
+    private readonly Inbox _inbox = new();
     private Dictionary<string, object?> _partition = [];
     private Dictionary<string, object?> _offset = [];
     private IReadOnlyList<Subscription> _subscriptions = [];
     private Subscriber? _subscriber;
     private TimeSpan _wait = ShortestWait;
-
-    internal Inbox Inbox { get; } = new();
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -39,7 +38,7 @@ internal sealed class MqttSourceTask : SourceTask
         var prefix = $"{qos}\n";
         _offset = new Dictionary<string, object?> { [Subscribed] = prefix + string.Join('\n', wanted) };
         _subscriber = new Subscriber(
-            broker, wanted, before?.StartsWith(prefix, StringComparison.Ordinal) == true ? before[prefix.Length..].Split('\n') : [], qos, Inbox,
+            broker, wanted, before?.StartsWith(prefix, StringComparison.Ordinal) == true ? before[prefix.Length..].Split('\n') : [], qos, _inbox,
             told => context.TellTrouble("broker", told));
         _subscriber.Start();
 
@@ -49,7 +48,7 @@ internal sealed class MqttSourceTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        var messages = await Inbox.TakeAsync(MostRecords, _onTheirWay.Count > 0 ? _wait : LongestWait, cancellation);
+        var messages = await _inbox.TakeAsync(MostRecords, _onTheirWay.Count > 0 ? _wait : LongestWait, cancellation);
         if (messages.Count == 0)
         {
             _wait = _wait * 2 < LongestWait ? _wait * 2 : LongestWait;
@@ -79,7 +78,7 @@ internal sealed class MqttSourceTask : SourceTask
             if (_onTheirWay.TryPeek(out var next) && ReferenceEquals(next.Record, record))
             {
                 _onTheirWay.Dequeue();
-                await Inbox.ConfirmAsync(next.Message, cancellation);
+                await _inbox.ConfirmAsync(next.Message, cancellation);
             }
         }
     }
