@@ -22,7 +22,9 @@ internal static class QueryOptions
     private const string Heartbeat = "heartbeat.interval.ms";
     private const string ConsumerHeartbeat = $"consumer.{Heartbeat}";
     private const string Purge = "repartition.purge.interval.ms";
+    private const int MinIntervalMs = 100;
 
+    private static readonly TimeSpan MaxPurgeInterval = TimeSpan.FromHours(1);
     private static readonly StreamsOptions Usual = new();
 
     /// <summary>
@@ -53,7 +55,7 @@ internal static class QueryOptions
             ? TimeSpan.Zero
             : TimeSpan.FromMilliseconds(Number(settings, "max.task.idle.ms", 0)),
         ReplicationFactor = settings["replication.factor"] is null ? null : Number(settings, "replication.factor", 1),
-        PurgeInterval = FindInterval(settings, Purge) ?? Usual.PurgeInterval,
+        PurgeInterval = FindInterval(settings, Purge, MaxPurgeInterval) ?? Usual.PurgeInterval,
         // Read only committed records. Otherwise another query's uncommitted results would count twice if that query restarts.
         Consumer = Reading with { HeartbeatInterval = HeartbeatOf(settings) },
         OnUnreadable = failed => Trouble.SparesRecord(failed.Error) || FailsOnUnreadable(settings) ? ErrorResponse.Fail : ErrorResponse.Continue,
@@ -63,17 +65,14 @@ internal static class QueryOptions
     };
 
     /// <summary>At most a third of the session timeout, so that a member stays in its group.</summary>
-    private static TimeSpan HeartbeatOf(SqlSettings settings)
-    {
-        var given = FindInterval(settings, ConsumerHeartbeat) ?? FindInterval(settings, Heartbeat) ?? Reading.HeartbeatInterval;
-        var max = Reading.SessionTimeout / 3;
-        return given < max ? given : max;
-    }
+    private static TimeSpan HeartbeatOf(SqlSettings settings) => FindInterval(settings, ConsumerHeartbeat, Reading.SessionTimeout / 3)
+        ?? FindInterval(settings, Heartbeat, Reading.SessionTimeout / 3) ?? Reading.HeartbeatInterval;
 
-    /// <summary>Null also for an invalid value: <see cref="Check"/> refuses it, but stored statements may have one, and must run.</summary>
-    private static TimeSpan? FindInterval(SqlSettings settings, string name) =>
-        long.TryParse(settings[name], CultureInfo.InvariantCulture, out var ms) && ms > 0
-            ? TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue))
+    /// <summary>Released versions accept any value, and queries have stored them. So a value is brought within bounds, and never refused.</summary>
+    /// <returns>Null if there is no whole number.</returns>
+    private static TimeSpan? FindInterval(SqlSettings settings, string name, TimeSpan max) =>
+        long.TryParse(settings[name], CultureInfo.InvariantCulture, out var ms)
+            ? TimeSpan.FromMilliseconds(Math.Clamp(ms, MinIntervalMs, max.TotalMilliseconds))
             : null;
 
     private static bool FailsOnUnreadable(SqlSettings settings) =>
@@ -83,12 +82,6 @@ internal static class QueryOptions
     /// <exception cref="SqlException">A query cannot run with these settings.</exception>
     public static void Check(SqlSettings settings)
     {
-        string[] intervals = [Heartbeat, ConsumerHeartbeat, Purge];
-        if (Array.Find(intervals, name => settings[name] is not null && FindInterval(settings, name) is null) is { } wrong)
-        {
-            throw NotPositive(wrong, settings[wrong]);
-        }
-
         var options = Of(settings, NullLoggerFactory.Instance);
         try
         {
@@ -149,7 +142,5 @@ internal static class QueryOptions
     /// <exception cref="SqlException">The value is not a positive integer.</exception>
     private static int Number(SqlSettings settings, string name, int usual) => settings[name] is not { } text ? usual
         : int.TryParse(text, CultureInfo.InvariantCulture, out var number) && number > 0 ? number
-        : throw NotPositive(name, text);
-
-    private static SqlException NotPositive(string name, string? text) => new($"{name} takes a whole number above 0, and not '{text}'.");
+        : throw new SqlException($"{name} takes a whole number above 0, and not '{text}'.");
 }

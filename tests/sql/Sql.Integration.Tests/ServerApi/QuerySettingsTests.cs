@@ -20,20 +20,17 @@ public sealed class QuerySettingsTests
         Assert.Equal(expectedMs, QueryOptions.Of(settings, NullLoggerFactory.Instance).Consumer.HeartbeatInterval.TotalMilliseconds);
     }
 
-    [Fact]
-    public void The_purge_interval_takes_effect() => Assert.Equal(
-        TimeSpan.FromSeconds(7),
-        QueryOptions.Of(new SqlSettings(KeyValuePair.Create("repartition.purge.interval.ms", "7000")), NullLoggerFactory.Instance).PurgeInterval);
-
     [Theory]
-    [InlineData("heartbeat.interval.ms", "soon")]
-    [InlineData("repartition.purge.interval.ms", "0")]
-    public void An_invalid_interval_is_refused_in_a_new_statement_and_ignored_in_a_stored_one(string name, string value)
+    [InlineData("7000", 7000)]
+    [InlineData("0", 100)]
+    [InlineData("9223372036854775807", 3_600_000)]
+    [InlineData("soon", 30_000)]
+    public void The_purge_interval_takes_effect_within_bounds_and_no_value_is_refused(string value, int expectedMs)
     {
-        var settings = new SqlSettings(KeyValuePair.Create(name, value));
+        var settings = new SqlSettings(KeyValuePair.Create("repartition.purge.interval.ms", value));
 
-        Assert.Contains(name, Assert.Throws<SqlException>(() => QueryOptions.Check(settings)).Message, StringComparison.Ordinal);
-        var options = QueryOptions.Of(settings, NullLoggerFactory.Instance);
-        Assert.Equal((3, 30), (options.Consumer.HeartbeatInterval.TotalSeconds, options.PurgeInterval.TotalSeconds));
+        QueryOptions.Check(settings);
+
+        Assert.Equal(expectedMs, QueryOptions.Of(settings, NullLoggerFactory.Instance).PurgeInterval.TotalMilliseconds);
     }
 }
