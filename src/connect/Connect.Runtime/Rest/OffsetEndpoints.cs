@@ -25,13 +25,16 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
 
     private static readonly TimeSpan EndOfTasks = TimeSpan.FromSeconds(30);
 
+    /// <summary>Shorter than the timeouts of callers, which get the offsets so far if a task does not end.</summary>
+    private static readonly TimeSpan LastCommitTimeout = TimeSpan.FromSeconds(20);
+
     public async Task GetAsync(HttpContext context)
     {
         var (worker, connector) = await requests.ConnectorAsync(context);
         if (connector.Target == TargetState.Stopped)
         {
             // The status shows no tasks as soon as the connector is stopped, but they commit once more as they end.
-            await TryWaitForTasksAsync(worker, connector, context.RequestAborted);
+            await TryWaitForTasksAsync(worker, connector, LastCommitTimeout, context.RequestAborted);
         }
 
         var offsets = IsSink(worker, connector)
@@ -124,21 +127,21 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     /// <summary>Waits until the tasks have stopped. A task that is still stopping stores its own offsets, which would overwrite the user's.</summary>
     private static async Task WaitForTasksAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
     {
-        if (!await TryWaitForTasksAsync(worker, connector, cancellation))
+        if (!await TryWaitForTasksAsync(worker, connector, EndOfTasks, cancellation))
         {
             throw new RefusedException(StatusCodes.Status409Conflict, $"The tasks of {connector.Name} have not ended yet. Try again later.");
         }
     }
 
-    /// <returns>False if the connector still has tasks after <see cref="EndOfTasks"/>.</returns>
-    private static async Task<bool> TryWaitForTasksAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
+    /// <returns>False if the connector still has tasks after the limit, or has been resumed with them.</returns>
+    private static async Task<bool> TryWaitForTasksAsync(Worker worker, ConnectorConfig connector, TimeSpan limit, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        timeout.CancelAfter(EndOfTasks);
+        timeout.CancelAfter(limit);
         var store = worker.Store;
         for (var change = store.NextStatusChange(); store.Statuses.TasksOf(connector.Name).Any(); change = store.NextStatusChange())
         {
-            if (timeout.IsCancellationRequested)
+            if (timeout.IsCancellationRequested || store.Connectors.GetValueOrDefault(connector.Name)?.Target != TargetState.Stopped)
             {
                 return false;
             }

@@ -95,8 +95,9 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
             await EndAsync("close its connections", () => client.DisposeAsync().AsTask());
         }
 
-        await Connector.DisposeAsync();
+        // First, because the plug-in may throw, and the worker's token would keep this runner alive.
         await _clientClosing.DisposeAsync();
+        await Connector.DisposeAsync();
         _abandoning.Dispose();
     }
 
