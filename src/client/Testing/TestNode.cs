@@ -130,10 +130,23 @@ internal sealed class TestNode(
                 await node.DisposeAsync().ConfigureAwait(false);
                 if (end.StartAgain)
                 {
-                    await StartAnewAsync(CancellationToken.None).ConfigureAwait(false);
+                    await RestartAsync().ConfigureAwait(false);
                 }
             }
         }).ConfigureAwait(false);
+    }
+
+    /// <summary>Nobody awaits this start, so those who wait for the node get its error.</summary>
+    private async Task RestartAsync()
+    {
+        try
+        {
+            await StartAnewAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            _endReason = e.Message;
+        }
     }
 
     private async Task ChangeAsync(Func<Task> change)
