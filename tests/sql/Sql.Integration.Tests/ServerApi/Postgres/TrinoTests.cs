@@ -1,16 +1,14 @@
 using Milena.Support;
-using Milena.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
 
 [Trait("Set", "Full")]
-public sealed class TrinoTests
+public sealed class TrinoTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [SkippableFact]
     public async Task Trino_reads_a_stream_with_its_PostgreSQL_connector_and_the_topic_with_its_Kafka_connector()
     {
         Skip.IfNot(TrinoServer.IsInstalled, ServerProcess.Missing("Trino"));
-        await using var broker = await MilenaTestBroker.StartAsync();
         await using var sql = await SqlInTest.StartAsync(broker, "trino");
         await sql.RunAsync(
             "CREATE STREAM orders (id INT KEY, city STRING, amount DECIMAL(9, 2), ordered_at TIMESTAMP) "
