@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 
 namespace Milena.Connect.Runtime;
@@ -7,10 +8,12 @@ namespace Milena.Connect.Runtime;
 internal sealed partial class StatusBoard(ConnectStore store, string worker, TimeProvider time, ILogger logger) : IAsyncDisposable
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan FlushPatience = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<JobId, PluginStatus> _statuses = [];
-    private readonly ConcurrentDictionary<string, KeyValuePair<string, byte[]?>> _waiting = [];
+
+    /// <summary>Boxed, so that a tombstone which is posted during the write of an equal one is not taken for written.</summary>
+    private readonly ConcurrentDictionary<string, StrongBox<KeyValuePair<string, byte[]?>>> _waiting = [];
+
     private readonly ConcurrentDictionary<(string, string), bool> _topics = [];
     private readonly Lock _changing = new();
     private readonly SemaphoreSlim _writing = new(1);
@@ -76,10 +79,10 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
     /// <summary>
     /// Completes when all earlier statuses are written, or after a timeout: other workers are waiting to take over this worker's jobs.
     /// </summary>
-    public async Task FlushAsync()
+    public async Task FlushAsync(TimeSpan timeout)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        patience.CancelAfter(FlushPatience);
+        patience.CancelAfter(timeout);
         while (!_waiting.IsEmpty && !patience.IsCancellationRequested)
         {
             await WriteAsync().WaitAsync(patience.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -108,7 +111,7 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
 
     private void Post(KeyValuePair<string, byte[]?> record)
     {
-        _waiting[record.Key] = record;
+        _waiting[record.Key] = new(record);
         _ = WriteAsync();
     }
 
@@ -128,8 +131,8 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
             var records = _waiting.Values.ToList();
             if (records.Count > 0)
             {
-                await store.WriteStatusesAsync(records, _stopping.Token);
-                records.ForEach(record => _waiting.TryRemove(KeyValuePair.Create(record.Key, record)));
+                await store.WriteStatusesAsync([.. records.Select(record => record.Value)], _stopping.Token);
+                records.ForEach(record => _waiting.TryRemove(KeyValuePair.Create(record.Value.Key, record)));
             }
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)

@@ -141,7 +141,7 @@ internal sealed partial class Worker : IAsyncDisposable
             await AskAsync(_actor, new WorkerActor.Release(OnlySlot));
         }
 
-        await _board.FlushAsync();
+        await _board.FlushAsync(TimeSpan.FromSeconds(5));
     }
 
     private async Task OpenAsync()
@@ -195,7 +195,7 @@ internal sealed partial class Worker : IAsyncDisposable
             async release =>
             {
                 await AskAsync(actor, new WorkerActor.Release(release));
-                await _board.FlushAsync();
+                await _board.FlushAsync(_options.SessionTimeout / 2);
             },
             _logger);
         _member.Start();
