@@ -51,7 +51,11 @@ internal static class StableCluster
         ["replica.lag.time.max.ms"] = "120000",
     };
 
-    public static IEnumerable<string> Arguments => Settings.SelectMany(setting => new[] { "--set", $"{setting.Key}={setting.Value}" });
+    public static IEnumerable<string> Arguments =>
+    [
+        .. Settings.SelectMany(setting => new[] { "--set", $"{setting.Key}={setting.Value}" }),
+        "--set", "controller.quorum.fetch.timeout.ms=25000",
+    ];
 }
 
 /// <summary>Apache Kafka for the tests that a node passes too; none without the jars.</summary>

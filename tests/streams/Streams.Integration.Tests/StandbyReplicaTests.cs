@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Milena.Client;
+using Milena.Protocol;
 using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
@@ -14,6 +15,7 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
     /// <summary>The session of the instance that falls silent. The test skips it on the broker's clock.</summary>
     private static readonly TimeSpan Session = TimeSpan.FromMinutes(1);
 
+    private readonly Recorded<ApiKey> _refused = [];
     private volatile bool _isSilent;
 
     [Fact]
@@ -35,7 +37,7 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
             CommitInterval = TimeSpan.FromMilliseconds(200),
             Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(200), SessionTimeout = Session },
         };
-        await using var client = MilenaClient.Connect(new WatchedCarrier { Asking = (_, _) => ThrowIfSilent() }, broker.BootstrapServers);
+        await using var client = MilenaClient.Connect(new WatchedCarrier { Asking = (key, _) => ThrowIfSilent(key) }, broker.BootstrapServers);
         await using var other = builder.Start(client, "copied", options);
         await broker.WhenCommittedAsync("copied", atLeast: 2 * Keys);
 
@@ -56,6 +58,8 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
         var counts = app.KeyValueStore<string, long>("counts");
         Assert.InRange(counts.Count, 1, Keys - 1);
         _isSilent = true;
+        // A heartbeat that is still on its way would renew the session after the clock has moved.
+        await _refused.FirstAsync(key => key is ApiKey.Heartbeat or ApiKey.FindCoordinator);
         broker.Clock.Advance(Session);
         await app.WhenAsync(() => restored.Count == Partitions && app.State == StreamsState.Running);
         Assert.Equal(Keys, counts.Count);
@@ -68,10 +72,11 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
     private static bool IsWhole(IReadOnlyKeyValueStore<string, long> counts) =>
         counts.Count == Keys && counts.TryGet("key-0", out _) && !counts.TryGet("another", out _);
 
-    private void ThrowIfSilent()
+    private void ThrowIfSilent(ApiKey key)
     {
         if (_isSilent)
         {
+            _refused.Add(key);
             throw new IOException("The instance reaches no broker.");
         }
     }

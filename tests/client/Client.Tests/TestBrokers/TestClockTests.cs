@@ -22,6 +22,8 @@ public sealed class TestClockTests
             broker.Clock.Advance(TimeSpan.FromMinutes(5));
             return await FirstOffsetAsync(broker) == 1;
         });
+        // Not by the broker's default of seven days.
+        Assert.InRange(broker.Clock.Advanced, TimeSpan.Zero, TimeSpan.FromDays(6));
         var position = await broker.Client.SendAsync("orders", "bob", "3 pears");
         Assert.Equal(1, position.Offset);
     }

@@ -1,4 +1,5 @@
 using Milena.Model;
+using Milena.Support;
 using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
@@ -26,7 +27,7 @@ public sealed class CordonTests
         Assert.Equal([1, 2], cluster.Describe(1, "two").ReplicaNodes.Order());
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, cluster.Reassign(2, "two", 1, 3));
         // Offsets are kept on the nodes that there are for them.
-        await cluster.WhenAsync(() => cluster.FindCoordinator(3, "group").NodeId is 1 or 2, () => "a group has a coordinator");
+        await Wait.UntilAsync(() => cluster.FindCoordinator(3, "group").NodeId is 1 or 2, () => "a group has a coordinator");
         Assert.Equal([1, 2], cluster.Describe(1, TopicNames.ConsumerOffsets).ReplicaNodes.Order());
         Assert.Equal(ErrorCode.InvalidRequest, cluster.ConfigureBroker(1, 3, Setting, "*"));
         Assert.Equal(ErrorCode.None, cluster.ConfigureBroker(1, 3, Setting, ""));

@@ -56,7 +56,7 @@ public sealed class ReassignmentTests
     {
         string[] settings = ["--set", "offsets.topic.num.partitions=5"];
         await using var cluster = await InProcessCluster.StartedAsync(1, settings);
-        await cluster.WhenAsync(() => cluster.FindCoordinator(1, "group").ErrorCode == ErrorCode.None, () => "the group has a coordinator");
+        await Wait.UntilAsync(() => cluster.FindCoordinator(1, "group").ErrorCode == ErrorCode.None, () => "the group has a coordinator");
         Assert.Single(cluster.Describe(1, TopicNames.ConsumerOffsets).ReplicaNodes);
         await Task.WhenAll(cluster.StartAsync(2, more: settings), cluster.StartAsync(3, more: settings));
         await cluster.WhenAsync(

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 using Milena.Client;
 using Milena.Faults.Nodes;
-using Milena.Protocol;
 using Milena.SchemaRegistry;
 using Milena.Schemas;
 using Milena.Support;
@@ -17,9 +16,6 @@ public sealed class RegistryFullDiskTests
 
     private readonly FakeTimeProvider _time = new();
 
-    /// <summary>Produce requests for the present schema; negative while the disk has space.</summary>
-    private int _attempts = int.MinValue;
-
     [SkippableFact]
     public async Task A_schema_that_finds_no_room_is_refused_and_all_others_stay()
     {
@@ -30,9 +26,12 @@ public sealed class RegistryFullDiskTests
         string[] settings =
             ["--data", $"{cluster.FolderOf(1)},{Path.Combine(disk.Folder, "data")}", "--listen", address, "--set", "milena.disk.reserve.bytes=0"];
         await cluster.StartAsync(1, more: settings);
+
+        // The producer would wait for a leader until the write times out.
+        cluster[1].Replicas.LogDirectories.Failed += (_, _) => _ = Task.Run(() => _time.Advance(Wait.Timeout));
         var registered = new List<RegisteredSchema>();
         string topic;
-        await using (var client = MilenaClient.Connect(new WatchedCarrier { Asking = (key, _) => TimeOutAtRetry(key) }, address))
+        await using (var client = MilenaClient.Connect(address))
         {
             await using var registry = await OpenOnDiskAsync(client, disk);
             topic = registry.Topic;
@@ -40,7 +39,6 @@ public sealed class RegistryFullDiskTests
             RegistryException? refusal = null;
             while (refusal is null && registered.Count < MaxTries)
             {
-                Volatile.Write(ref _attempts, 0);
                 try
                 {
                     registered.Add(await registry.Schemas.RegisterAsync($"subject-{registered.Count}", Large(registered.Count)));
@@ -71,15 +69,6 @@ public sealed class RegistryFullDiskTests
 
         // The schema that was refused may have been written all the same.
         Assert.InRange((await again.RegisterAsync("after", Large(MaxTries))).Id, registered[^1].Id + 1, registered[^1].Id + 2);
-    }
-
-    /// <summary>The producer would send the record again until the write times out.</summary>
-    private void TimeOutAtRetry(ApiKey key)
-    {
-        if (key == ApiKey.Produce && Interlocked.Increment(ref _attempts) == 2)
-        {
-            _time.Advance(Wait.Timeout);
-        }
     }
 
     /// <summary>The node chooses the directory of each topic.</summary>

@@ -26,7 +26,7 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
 
     [Fact]
     [Trait("Set", "Full")]
-    public async Task It_is_held_replayed_snapshotted_and_changed_at_little_cost()
+    public async Task It_is_replayed_and_snapshotted_and_is_held_and_changed_at_little_cost()
     {
         var before = GC.GetTotalMemory(forceFullCollection: true);
         await FillAsync();
