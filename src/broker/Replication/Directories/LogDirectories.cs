@@ -122,6 +122,13 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     /// </summary>
     public Task RunAsideAsync(Action action) => _asideThreads.RunAsync(action);
 
+    /// <summary>Finishes the queued disk work and takes no more: a directory that is closed may belong to the next process.</summary>
+    internal void StopThreads()
+    {
+        _threads.Stop();
+        _asideThreads.Stop();
+    }
+
     /// <summary>
     /// Resolves partitions that are in more than one directory. That happens after a crash at the end of a move, or when a failed directory returns
     /// with a partition that had moved out while the directory could not be written. The log with the latest leader epoch stays; if the epochs are

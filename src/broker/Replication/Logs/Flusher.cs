@@ -32,23 +32,15 @@ internal sealed class Flusher : IDisposable
     /// <summary>A log that is already queued is flushed once, up to the end that it has by then.</summary>
     private sealed class FlushQueue(DiskThreads threads, Action<Log> flush) : IDisposable
     {
-        private readonly object _gate = new();
+        private readonly Lock _gate = new();
         private readonly Dictionary<Log, Task> _queued = [];
-        private int _unfinished;
-        private bool _disposed;
 
         public Task Enqueue(Log log)
         {
             lock (_gate)
             {
-                if (_disposed)
-                {
-                    return new TaskCompletionSource().Task;
-                }
-
                 if (!_queued.TryGetValue(log, out var flushed))
                 {
-                    _unfinished++;
                     flushed = threads.RunAsync(() => Flush(log));
                     _queued.Add(log, flushed);
                 }
@@ -57,17 +49,7 @@ internal sealed class Flusher : IDisposable
             }
         }
 
-        public void Dispose()
-        {
-            lock (_gate)
-            {
-                _disposed = true;
-                while (_unfinished > 0)
-                {
-                    Monitor.Wait(_gate);
-                }
-            }
-        }
+        public void Dispose() => threads.Stop();
 
         private void Flush(Log log)
         {
@@ -84,14 +66,6 @@ internal sealed class Flusher : IDisposable
             {
                 // A failed log has reported to the error sink, which takes the directory offline, and is never flushed again. A log that was closed
                 // meanwhile was flushed by the close.
-            }
-            finally
-            {
-                lock (_gate)
-                {
-                    _unfinished--;
-                    Monitor.PulseAll(_gate);
-                }
             }
         }
     }

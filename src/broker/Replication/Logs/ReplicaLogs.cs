@@ -175,9 +175,10 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
         }
     }
 
-    /// <summary>Finishes the queued truncations and flushes, and stops their threads. The logs stay open.</summary>
+    /// <summary>Finishes all queued disk work, and stops its threads. The logs stay open.</summary>
     public void Dispose()
     {
+        directories.StopThreads();
         _truncating.Dispose();
         foreach (var flusher in _flushers.Values)
         {

@@ -9,19 +9,27 @@ namespace Milena.Storage;
 /// <param name="most">The maximum number of threads.</param>
 public sealed class DiskThreads(string name, int most)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
 
     private readonly object _gate = new();
     private readonly Queue<Task> _due = new();
     private int _threads;
     private int _idle;
+    private bool _isStopping;
 
-    /// <returns>A task that completes with <paramref name="action"/>. Its continuations run on the thread pool.</returns>
+    /// <returns>
+    /// A task that completes with <paramref name="action"/>, and never after <see cref="Stop"/>. Its continuations run on the thread pool.
+    /// </returns>
     public Task RunAsync(Action action)
     {
         var task = new Task(action, TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
+            if (_isStopping)
+            {
+                return task;
+            }
+
             _due.Enqueue(task);
             if (_due.Count > _idle && _threads < most)
             {
@@ -37,6 +45,20 @@ public sealed class DiskThreads(string name, int most)
         return task;
     }
 
+    /// <summary>Waits until the queued actions have run. No later one runs, so that the caller may close the files that they use.</summary>
+    public void Stop()
+    {
+        lock (_gate)
+        {
+            _isStopping = true;
+            Monitor.PulseAll(_gate);
+            while (_threads > 0)
+            {
+                Monitor.Wait(_gate);
+            }
+        }
+    }
+
     private void Run()
     {
         while (Next() is { } task)
@@ -45,7 +67,7 @@ public sealed class DiskThreads(string name, int most)
         }
     }
 
-    /// <returns>Null when there was nothing to do for a while: the thread ends.</returns>
+    /// <returns>Null when there was nothing to do for a while, or nothing is left to do before the stop: the thread ends.</returns>
     private Task? Next()
     {
         lock (_gate)
@@ -53,11 +75,12 @@ public sealed class DiskThreads(string name, int most)
             while (_due.Count == 0)
             {
                 _idle++;
-                var pulsed = Monitor.Wait(_gate, Patience);
+                var pulsed = !_isStopping && Monitor.Wait(_gate, IdleTimeout);
                 _idle--;
                 if (!pulsed && _due.Count == 0)
                 {
                     _threads--;
+                    Monitor.PulseAll(_gate);
                     return null;
                 }
             }

@@ -29,6 +29,22 @@ public sealed class DiskThreadsTests
     }
 
     [Fact]
+    public void A_stop_finishes_what_is_queued_and_takes_nothing_more()
+    {
+        var done = 0;
+        for (var i = 0; i < 1000; i++)
+        {
+            _ = _threads.RunAsync(() => Interlocked.Increment(ref done));
+        }
+
+        _threads.Stop();
+        Assert.Equal(1000, done);
+        var late = _threads.RunAsync(() => done++);
+        _threads.Stop();
+        Assert.False(late.IsCompleted);
+    }
+
+    [Fact]
     public async Task What_fails_fails_for_who_waits_for_it_and_the_thread_goes_on()
     {
         await Assert.ThrowsAsync<IOException>(() => _threads.RunAsync(() => throw new IOException("broken")).InTime());

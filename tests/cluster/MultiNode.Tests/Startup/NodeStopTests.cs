@@ -1,0 +1,47 @@
+using Milena.Protocol;
+using Milena.Replication;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Startup;
+
+/// <summary>A node that has stopped leaves its data alone: the next process may already own it.</summary>
+[Trait("Set", "Full")]
+public sealed class NodeStopTests
+{
+    private const int Partitions = 100;
+
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_node_that_ends_while_it_creates_logs_has_no_file_open_afterwards(bool killed)
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "it reads /proc");
+        await using var cluster = await InProcessCluster.StartedAsync();
+        var node = cluster[1];
+        // Both disk threads are busy until the actors have ended, so that the logs are still to be created then.
+        for (var thread = 0; thread < 2; thread++)
+        {
+            _ = node.Replicas.LogDirectories.RunAsync(() => node.System.WhenTerminated.Wait(Wait.Timeout));
+        }
+
+        var request = new CreateTopicsRequest
+        {
+            TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
+            Topics = [new() { Name = "wide", NumPartitions = Partitions, ReplicationFactor = 1 }],
+        };
+        cluster.Ask<CreateTopicsResponse>(1, ApiKey.CreateTopics, 7, request);
+        await cluster.WhenAsync(() => node.Metadata.Current.FindTopic("wide") is not null);
+        var topicId = node.Metadata.Current.FindTopic("wide")!.Id;
+        var created = Enumerable.Range(0, Partitions).Select(index => node.Replicas.Logs.PrepareAsync(new ReplicaId(topicId, index, 1))).ToList();
+
+        await (killed ? node.KillAsync() : cluster.StopAsync(1));
+
+        Assert.All(created, task => Assert.True(task.IsCompletedSuccessfully));
+        Assert.DoesNotContain(OpenFiles(), path => path.StartsWith(cluster.FolderOf(1), StringComparison.Ordinal));
+    }
+
+    /// <summary>A descriptor that another test closes meanwhile has no target.</summary>
+    private static IEnumerable<string> OpenFiles() =>
+        Directory.GetFileSystemEntries("/proc/self/fd").Select(descriptor => new FileInfo(descriptor).LinkTarget).OfType<string>();
+}
