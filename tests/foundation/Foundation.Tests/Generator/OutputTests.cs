@@ -63,10 +63,10 @@ public sealed class OutputTests
     public void An_array_that_its_bytes_cannot_hold_is_refused_before_it_is_allocated() => Assert.Equal("False True", Generating.Run(Spec, """
         var bytes = new byte[8 + 40_000];
         System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(4), 20_001);
-        var before = GC.GetAllocatedBytesForCurrentThread();
-        var read = Thing.TryRead(bytes, 0, out _);
-        // The array would take 40,000 bytes or more. A collection that another test causes adds up to 8 KiB to the count.
-        return $"{read} {GC.GetAllocatedBytesForCurrentThread() - before < 10_000}";
+        var read = true;
+        // The array would take 40,000 bytes or more.
+        var allocated = Milena.Support.Allocation.Of(() => read = Thing.TryRead(bytes, 0, out _));
+        return $"{read} {allocated < 10_000}";
         """));
 
     [Fact]
