@@ -103,8 +103,10 @@ public static class ClusterRequests
 
     /// <summary>Produces one batch at the leader that a node names. Repeats it after an error, as a producer does.</summary>
     public static Task UntilProducedAsync(this InProcessCluster cluster, int askedAt, string topic) => Wait.UntilAsync(
-        () => cluster.Describe(askedAt, topic) is { LeaderId: > 0 } partition && cluster.Produce(partition.LeaderId, topic) == ErrorCode.None,
-        expected: $"a record of {topic} is acknowledged");
+        () => Task.FromResult(cluster.Describe(askedAt, topic)),
+        partition => partition.LeaderId > 0 && cluster.Produce(partition.LeaderId, topic) == ErrorCode.None,
+        partition => $"leader {partition.LeaderId}, ISR [{string.Join(", ", partition.IsrNodes)}]",
+        $"a record of {topic} is acknowledged");
 
     /// <summary>Fetches from the start of a partition, and lets the broker wait until it has records to serve.</summary>
     public static async Task WhenReadableAsync(this InProcessCluster cluster, int askedAt, string topic)

@@ -99,7 +99,11 @@ public sealed class ClusterFormationTests
     public async Task Two_of_three_nodes_that_were_all_stopped_go_on_without_the_third()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
-        Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "kept", replicationFactor: 3).ErrorCode);
+        // With a minimum of 1, the third may be the last in sync when they stop, and then rightly nobody else leads.
+        var created = cluster.CreateTopic(
+            askedAt: 1,
+            new() { Name = "kept", NumPartitions = 1, ReplicationFactor = 3, Configs = [new() { Name = "min.insync.replicas", Value = "2" }] });
+        Assert.Equal(ErrorCode.None, created.ErrorCode);
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
         // Nobody answers at the address of the third, however often it is asked who it is.
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
