@@ -82,7 +82,11 @@ public class HttpFailureTests
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        await using var source = await SourceOf(new Uri($"http://{listener.LocalEndpoint}"), ("http.client.read.timeout.millis", "100")).StartAsync();
+        // The wait for the first byte is the sum of the two.
+        await using var source = await SourceOf(
+            new Uri($"http://{listener.LocalEndpoint}"),
+            ("http.client.connection.timeout.millis", "100"),
+            ("http.client.read.timeout.millis", "100")).StartAsync();
         Assert.EndsWith(
             "does not answer within 0.1 s (http.client.read.timeout.millis).",
             (await Assert.ThrowsAsync<RetriableException>(source.PollAsync)).Message,
