@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Milena.Patterns;
+using Milena.Support;
 
 namespace Milena.Foundation.Tests.Patterns;
 
@@ -25,11 +26,11 @@ public sealed class DialectTests
         {
             if (expected is null)
             {
-                Assert.Throws<FormatException>(() => new RegularExpression(pattern, dialect));
+                Assert.Throws<FormatException>(() => Parse(pattern, dialect));
             }
             else
             {
-                Assert.Equal((dialect, expected), (dialect, new RegularExpression(pattern, dialect).Replace(text, match => $"<{match.Value}>")));
+                Assert.Equal((dialect, expected), (dialect, Parse(pattern, dialect).Replace(text, match => $"<{match.Value}>")));
             }
         }
     }
@@ -38,7 +39,7 @@ public sealed class DialectTests
     [InlineData(RegexDialect.Java)]
     [InlineData(RegexDialect.Re2)]
     public void Half_of_a_surrogate_pair_is_a_character(RegexDialect dialect) =>
-        Assert.True(new RegularExpression("a.b", dialect).IsMatch("a\uD83Db"));
+        Assert.True(Parse("a.b", dialect).IsMatch("a\uD83Db"));
 
     /// <summary>Patterns come from users and records, so callers must be able to rely on the type of the exception.</summary>
     [Fact]
@@ -52,7 +53,7 @@ public sealed class DialectTests
             var pattern = string.Concat(random.GetItems(pieces, random.Next(1, 7)));
             var dialect = i % 20 < 3 ? (RegexDialect)(i % 20) : RegexDialect.Java;
             RegularExpression? regex = null;
-            var problem = Record.Exception(() => (regex = new RegularExpression(pattern, dialect)).IsMatch("😀\r\n"));
+            var problem = Record.Exception(() => (regex = Parse(pattern, dialect)).IsMatch("😀\r\n"));
             Assert.True(problem is null || (problem is FormatException && regex is null), $"{dialect} {pattern}: {problem}");
         }
     }
@@ -60,7 +61,7 @@ public sealed class DialectTests
     [Fact]
     public void Named_groups_are_numbered_like_others()
     {
-        var regex = new RegularExpression("(?<first>a)(b)", RegexDialect.Java);
+        var regex = Parse("(?<first>a)(b)", RegexDialect.Java);
         Assert.Equal("ba$a2", regex.Replace("ab", match => regex.Expand(@"$2${first}\$$12", match)));
         Assert.All(["$3", "${second}", "$", @"\"], replacement => Assert.Throws<FormatException>(() => regex.Expand(replacement, Match.Empty)));
     }
@@ -89,4 +90,7 @@ public sealed class DialectTests
             }
         }
     }
+
+    /// <summary>A stall of the machine would exceed the default limit for a match.</summary>
+    private static RegularExpression Parse(string pattern, RegexDialect dialect) => new(pattern, dialect, timeout: Wait.Timeout);
 }

@@ -42,7 +42,7 @@ public sealed class JavaComparisonTests
         {
             // The first atom is never optional: after an empty match, Java goes on in the middle of a surrogate pair.
             var pattern = Pick(places) + Pick(atoms) + Pick("", "+", "{2}") + Pick("", Pick(atoms) + Pick("", "*", "?", "+?")) + Pick(places);
-            var regex = Try(() => new RegularExpression(pattern, dialect));
+            var regex = Try(() => new RegularExpression(pattern, dialect, timeout: Wait.Timeout));
             for (var j = 0; j < 20; j++)
             {
                 var text = string.Concat(random.GetItems(Letters, random.Next(6)));
