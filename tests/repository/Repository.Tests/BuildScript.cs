@@ -9,7 +9,9 @@ namespace Milena.Repository.Tests;
 /// <summary>Runs build.ps1 in the PowerShell of <c>.config/dotnet-tools.json</c>, which it restores.</summary>
 internal static class BuildScript
 {
-    /// <summary>The tests that restore tools, or run MSBuild in the working copy. They write the same files, so they run one at a time.</summary>
+    /// <summary>
+    /// The tests that restore tools, start PowerShell, or run MSBuild in the working copy. They write the same files, so they run one at a time.
+    /// </summary>
     public const string Collection = "MSBuild";
 
     private const string EndOfCall = "-- end of call, exit code ";

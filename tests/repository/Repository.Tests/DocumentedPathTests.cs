@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>The paths in <c>deploy</c> that the pages of releases name. Users have them in their own scripts.</summary>
+[Collection(BuildScript.Collection)]
 public sealed class DocumentedPathTests : IDisposable
 {
     private readonly DirectoryInfo _links = Directory.CreateTempSubdirectory("milena-links-");
