@@ -65,7 +65,12 @@ public sealed class BuildScriptTests
         copy.AddFile("tests/benchmarks/Benchmarks/Benchmarks.csproj");
         copy.AddFile("bin/dotnet", "#!/bin/sh\nprintf '[%s]\\n' \"$@\"\nexit 3\n");
         copy.AddFile("bin/pwsh", $"#!/bin/sh\nexec \"$REAL_DOTNET\" '{BuildScript.PowerShell}' \"$@\"\n");
-        const string Setup = """cd "${0%/*}"; chmod +x build.ps1 bin/*; export REAL_DOTNET=$(command -v dotnet) PATH=$PWD/bin:$PATH;""";
+        // Copies are run: a child that another test starts meanwhile may hold open what this process has written, and it could not be run.
+        const string Setup = """
+            cd "${0%/*}"
+            for file in build.ps1 bin/*; do cp "$file" copy; chmod +x copy; mv -f copy "$file"; done
+            export REAL_DOTNET=$(command -v dotnet) PATH=$PWD/bin:$PATH;
+            """;
 
         var result = await BuildScript.StartAsync(
             "bash", ["-c", $"{Setup} {command}", copy.Script, .. command.StartsWith("pwsh", StringComparison.Ordinal) ? typed : expected]);
