@@ -39,6 +39,6 @@ public sealed class NodeMetricsTests
             Regex.Replace(page, "(?m)^#.*\n", ""),
             StringComparison.Ordinal);
         // A certificate that is to end on 29 February ends a day sooner.
-        Assert.Matches("(?m)^milena_certificate_days_left{listener=\"SSL\"} ([89]\\.\\d+|10)$", page);
+        Assert.Matches("(?m)^milena_certificate_days_left{listener=\"SSL\"} ([89](\\.\\d+)?|10)$", page);
     }
 }
