@@ -80,7 +80,8 @@ public sealed partial class LogTests
             ];
             Skip.If(!CanRun("unshare", [.. ownMounts, "true"]), "Mounts in a namespace are not permitted here.");
             using var node = new NodeProcess(data.FullName) { Launcher = ["unshare", .. ownMounts] };
-            node.Start();
+            // A checkpoint that falls due just as the disk fills up fails too, and has a line of its own.
+            node.Start("--set", "replica.high.watermark.checkpoint.interval.ms=600000");
             using (var client = new WireClient("127.0.0.1", node.Port))
             {
                 client.CreateTopic(Topic);
