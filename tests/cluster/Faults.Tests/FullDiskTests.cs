@@ -99,7 +99,8 @@ public sealed class FullDiskTests
         {
             // Only the disk is to cost the leader its place, and no pause of the machine.
             using var cluster = new RealCluster(disks: disks, settings: ["broker.session.timeout.ms=120000"]).Start();
-            cluster.CreateTopic(Topic, Partitions * 2);
+            // Chance decides which half of a node's replicas lies on its small disk, and a leader has to be among them.
+            cluster.CreateTopic(Topic, Partitions * 4);
             cluster.WaitUntilAllInSync(Topic);
             // The nodes create the folders after they know of the topic.
             var led = cluster.Describe(Topic).Select(state => (Partition: state.PartitionIndex, Leader: state.LeaderId)).ToList();
