@@ -30,7 +30,8 @@ internal static class Clients
     public static string Kcat(byte[]? input, params string[] arguments)
     {
         Need("kcat", "apt-get install kcat");
-        return Run("kcat", input, ["-m", KcatTimeout, .. arguments]);
+        // kcat ends when its only connection fails, by default after 10 s without a response to ApiVersions.
+        return Run("kcat", input, ["-m", KcatTimeout, "-X", "api.version.request.timeout.ms=170000", .. arguments]);
     }
 
     public static string Python(string script, params string[] arguments)

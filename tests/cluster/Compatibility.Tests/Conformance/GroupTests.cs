@@ -68,7 +68,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
         const string script = """
             import sys, time
             from kafka.admin import KafkaAdminClient
-            admin = KafkaAdminClient(bootstrap_servers=sys.argv[1])
+            admin = KafkaAdminClient(bootstrap_servers=sys.argv[1], api_version_auto_timeout_ms=170000)
             print(admin.list_consumer_groups())
             # kcat does not always wait until the group knows that it has left.
             while (described := admin.describe_consumer_groups(["readers"])[0]).state != "Empty": time.sleep(0.1)

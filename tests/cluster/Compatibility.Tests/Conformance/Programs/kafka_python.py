@@ -8,14 +8,19 @@ from kafka.errors import CommitFailedError
 
 # What Debian's package can do without further modules.
 CODECS = ["none", "gzip"]
+# By default a client gives up when the broker takes 2 s to tell its versions.
+TIMEOUTS = {"api_version_auto_timeout_ms": 170000}
 
 
 def produce(address, prefix, count):
-    admin = KafkaAdminClient(bootstrap_servers=address)
+    admin = KafkaAdminClient(bootstrap_servers=address, **TIMEOUTS)
     for codec in CODECS:
         topic = f"{prefix}-{codec}"
         admin.create_topics([NewTopic(topic, num_partitions=3, replication_factor=1)])
-        producer = KafkaProducer(bootstrap_servers=address, compression_type=None if codec == "none" else codec, linger_ms=20, acks="all")
+        # A new partition may still be starting, and by default this producer fails at the first NOT_LEADER_OR_FOLLOWER.
+        producer = KafkaProducer(
+            bootstrap_servers=address, compression_type=None if codec == "none" else codec, linger_ms=20, acks="all",
+            retries=1000, request_timeout_ms=170000, **TIMEOUTS)
         sent = [
             producer.send(
                 topic,
@@ -47,7 +52,7 @@ def records(consumer):
 
 def read(address, count, *topics):
     for topic in topics:
-        consumer = KafkaConsumer(bootstrap_servers=address, enable_auto_commit=False, auto_offset_reset="earliest")
+        consumer = KafkaConsumer(bootstrap_servers=address, enable_auto_commit=False, auto_offset_reset="earliest", **TIMEOUTS)
         consumer.assign([TopicPartition(topic, partition) for partition in range(3)])
         consumer.seek_to_beginning()
         left = int(count)
@@ -60,7 +65,7 @@ def read(address, count, *topics):
 
 
 def seek(address, topic, kind, place):
-    consumer = KafkaConsumer(bootstrap_servers=address, enable_auto_commit=False)
+    consumer = KafkaConsumer(bootstrap_servers=address, enable_auto_commit=False, **TIMEOUTS)
     partition = TopicPartition(topic, 0)
     consumer.assign([partition])
     consumer.seek(partition, consumer.offsets_for_times({partition: int(place)})[partition].offset if kind == "timestamp" else int(place))
@@ -71,7 +76,7 @@ def seek(address, topic, kind, place):
 def group(address, topic, name):
     consumer = KafkaConsumer(
         topic, bootstrap_servers=address, group_id=name, enable_auto_commit=False, auto_offset_reset="earliest", session_timeout_ms=10000,
-        heartbeat_interval_ms=300)
+        heartbeat_interval_ms=300, **TIMEOUTS)
     while not select.select([sys.stdin], [], [], 0)[0]:
         found = [record for batch in consumer.poll(timeout_ms=200).values() for record in batch]
         if found:

@@ -72,6 +72,8 @@ func produce(address, prefix string, count int) {
 
 func consumer(address string, more kafka.ConfigMap) *kafka.Consumer {
 	config := kafka.ConfigMap{"bootstrap.servers": address, "group.id": "unused", "enable.auto.commit": false, "auto.offset.reset": "earliest"}
+	// When this time is over, 10 s by default, ReadMessage returns an error.
+	config["api.version.request.timeout.ms"] = 170000
 	for key, value := range more {
 		config[key] = value
 	}

@@ -6,7 +6,9 @@ const codecs = { none: CompressionTypes.None, gzip: CompressionTypes.GZIP };
 const [command, address, ...rest] = process.argv.slice(2);
 // A file has the options of a client that logs in.
 const connection = address.endsWith('.json') ? JSON.parse(readFileSync(address, 'utf8')) : { brokers: [address] };
-const kafka = new Kafka({ ...connection, logLevel: logLevel.ERROR });
+// By default a connection has 1 s to be made and to tell its versions, and a client gives up after about 10 s of retries.
+const timeouts = { connectionTimeout: 170000, requestTimeout: 170000, retry: { retries: 10 } };
+const kafka = new Kafka({ ...connection, ...timeouts, logLevel: logLevel.ERROR });
 // Members hear of the others with a heartbeat, and end when their last fetch does.
 const quick = { heartbeatInterval: 300, maxWaitTimeInMs: 300 };
 const text = data => data === null ? '-' : data.toString();
@@ -31,6 +33,18 @@ const range = ({ cluster }) => ({
   },
 });
 
+// If one partition is still starting, the producer sends the whole request again, and the others get their records twice.
+const awaitLeaders = async (admin, topic) => {
+  while (true) {
+    try {
+      return await admin.fetchTopicOffsets(topic);
+    } catch (error) {
+      if (error.type !== 'NOT_LEADER_FOR_PARTITION') throw error;
+      await new Promise(done => setTimeout(done, 100));
+    }
+  }
+};
+
 const commands = {
   async produce(prefix, count) {
     const admin = kafka.admin();
@@ -39,7 +53,8 @@ const commands = {
     await producer.connect();
     for (const [codec, compression] of Object.entries(codecs)) {
       const topic = `${prefix}-${codec}`;
-      await admin.createTopics({ topics: [{ topic, numPartitions: 3 }] });
+      await admin.createTopics({ topics: [{ topic, numPartitions: 3 }], timeout: 170000 });
+      await awaitLeaders(admin, topic);
       const messages = [...Array(Number(count)).keys()].map(i => ({
         key: i % 5 === 4 ? null : `key-${i % 20}`,
         value: i % 7 === 6 && i % 5 !== 4 ? null : `value ${i} é`,

@@ -44,6 +44,11 @@ func text(data []byte) string {
 func settings() *sarama.Config {
 	config := sarama.NewConfig()
 	config.Version = sarama.V2_1_0_0
+	// The defaults allow 3 s for a new topic, and less than a second for its partitions to start.
+	config.Admin.Timeout = 170 * time.Second
+	config.Net.ReadTimeout = 170 * time.Second
+	config.Metadata.Retry.Max = 100
+	config.Producer.Retry.Max = 100
 	config.Producer.Return.Successes = true
 	config.Producer.RequiredAcks = sarama.WaitForAll
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest

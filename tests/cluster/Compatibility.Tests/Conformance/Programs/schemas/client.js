@@ -3,6 +3,8 @@ const { readFileSync } = require('fs');
 const { join } = require('path');
 const { Kafka, Partitioners, logLevel } = require('kafkajs');
 
+// By default a connection has 1 s to be made and to tell its versions, and a client gives up after about 10 s of retries.
+const timeouts = { connectionTimeout: 170000, requestTimeout: 170000, retry: { retries: 10 } };
 const extensions = { avro: 'avsc', json: 'json', protobuf: 'proto' };
 exports.file = (format, version) => join(__dirname, `order-${version}.${extensions[format]}`);
 exports.text = (format, version) => readFileSync(exports.file(format, version), 'utf8');
@@ -14,7 +16,7 @@ exports.text = (format, version) => readFileSync(exports.file(format, version), 
  */
 exports.run = async connect => {
   const [command, address, registry, ...rest] = process.argv.slice(2);
-  const kafka = new Kafka({ brokers: [address], logLevel: logLevel.ERROR });
+  const kafka = new Kafka({ brokers: [address], ...timeouts, logLevel: logLevel.ERROR });
   const client = connect(registry);
   const commands = {
     async 'write-orders'(prefix) {
