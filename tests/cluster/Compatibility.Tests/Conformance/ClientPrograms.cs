@@ -56,7 +56,8 @@ public static class ClientPrograms
         var build = new ProcessStartInfo("go", ["build", "-ldflags=-s -w", "-o", program, source]);
         build.Environment["GO111MODULE"] = "off";
         build.Environment["GOPATH"] = "/usr/share/gocode";
-        ExternalProgram.Run(build).EnsureSuccess();
+        // With an empty cache it compiles the client library too, beside other tests.
+        ExternalProgram.Run(build, timeout: 3 * Wait.Timeout).EnsureSuccess();
         return program;
     }
 
