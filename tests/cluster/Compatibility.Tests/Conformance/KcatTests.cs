@@ -22,6 +22,12 @@ public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
             text.Append("line ").Append(line).Append(" of a file that goes through ").Append(codec).Append('\n');
         }
 
+        // kcat is not idempotent by default: batches that a starting partition rejects would be stored after later ones.
+        using (var client = new WireClient("127.0.0.1", _node.Port))
+        {
+            client.CreateTopic(codec);
+        }
+
         var file = Encoding.ASCII.GetBytes(text.ToString());
         Clients.Kcat(file, "-b", _node.Address, "-t", codec, "-P", "-z", codec);
         Assert.Equal(text.ToString(), Clients.Kcat(null, "-b", _node.Address, "-t", codec, "-C", "-e", "-q", "-o", "beginning"));
