@@ -83,17 +83,21 @@ public static partial class Scenarios
 
     /// <summary>
     /// Waits until the group's coordinator has heard of the topic: in Kafka, its brokers serve one earlier. The group that asks has the same
-    /// coordinator, since a character written twice adds a multiple of four to the hash of a name, and there are four partitions of offsets.
+    /// coordinator.
     /// </summary>
     private static void KnownToCoordinator(Session session, string group, string topic)
     {
-        var asking = $"{group}--";
+        var asking = Enumerable.Range(0, 10).Select(digit => $"{group}-asking-{digit}")
+            .First(name => OffsetsPartitionOf(name) == OffsetsPartitionOf(group));
         Session.Await($"topic {topic} at the coordinator of {group}", () => session.Prepare<ConsumerGroupHeartbeatResponse>(
             ApiKey.ConsumerGroupHeartbeat, 1, Joining(asking, "asking", topic)).Assignment is { TopicPartitions.Count: > 0 });
         session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, Beat(asking, "asking", -1));
         var deleted = session.Prepare<DeleteGroupsResponse>(ApiKey.DeleteGroups, 2, new DeleteGroupsRequest { GroupsNames = [asking] });
         Assert.Equal(ErrorCode.None, deleted.Results[0].ErrorCode);
     }
+
+    /// <summary>Which of the four partitions of offsets has the group, by Java's hash of its name.</summary>
+    private static int OffsetsPartitionOf(string group) => Math.Abs(group.Aggregate(0, (hash, unit) => unchecked((31 * hash) + unit)) % 4);
 
     private static int Epoch(Session session) => ((ConsumerGroupHeartbeatResponse)session.Last!).MemberEpoch;
 
