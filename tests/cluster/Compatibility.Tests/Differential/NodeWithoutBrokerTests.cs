@@ -34,7 +34,10 @@ public sealed class NodeWithoutBrokerTests : IDisposable
     {
         Skip.If(KafkaProcess.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
         using var kafka = new KafkaProcess(
-            [.. Settings, "transaction.state.log.num.partitions=4", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"]);
+        [
+            KafkaProcess.LongSession, .. Settings,
+            "transaction.state.log.num.partitions=4", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
+        ]);
         await RunPipelineAsync($"127.0.0.1:{kafka.Port}");
     }
 

@@ -14,6 +14,8 @@ public class Peers : IDisposable
         "log.retention.ms=-1", "transaction.state.log.num.partitions=4", "transaction.state.log.replication.factor=1",
         "transaction.state.log.min.isr=1",
         "group.consumer.assignment.interval.ms=0", "group.streams.assignment.interval.ms=0", "group.streams.initial.rebalance.delay.ms=0",
+        // With each check Milena also forgets the producers of such old records, while Kafka still knows their sequence numbers.
+        "log.retention.check.interval.ms=86400000",
     ];
 
     /// <summary>
@@ -40,7 +42,8 @@ public class Peers : IDisposable
     {
         if (KafkaProcess.Libraries is not null)
         {
-            _kafka = new KafkaProcess([KafkaProcess.LongSession, .. Settings, .. settings]);
+            // By default Kafka reports a group's write as failed after 5 s, and may still apply it.
+            _kafka = new KafkaProcess([KafkaProcess.LongSession, "offsets.commit.timeout.ms=120000", .. Settings, .. settings]);
             _milena = new NodeProcess().Start([.. Settings.Concat(settings).SelectMany(setting => new[] { "--set", setting })]);
         }
     }
