@@ -221,6 +221,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
             ["key.converter"] = "org.apache.kafka.connect.storage.StringConverter",
             ["value.converter"] = "org.apache.kafka.connect.storage.StringConverter",
             ["consumer.override.isolation.level"] = "read_committed",
+            // A task whose session expires, by default after 10 s, writes its uncommitted records again.
+            ["consumer.override.session.timeout.ms"] = "120000",
         });
         Assert.True(created.IsSuccessStatusCode, await created.Content.ReadAsStringAsync());
         var expected = topics.SelectMany(topic => topic.Records(committed: true)).ToList();
