@@ -145,11 +145,18 @@ internal sealed class JsonPattern
     }
 
     /// <exception cref="FormatException">The pattern is not understood, or takes too long.</exception>
-    public bool IsMatch(string text)
+    public bool IsMatch(string text) => IsMatch(text, mayRepeat: true);
+
+    private bool IsMatch(string text, bool mayRepeat)
     {
         try
         {
             return _regex?.IsMatch(text) ?? throw new FormatException($"The pattern '{_text}' of the schema is not understood.");
+        }
+        catch (RegexMatchTimeoutException) when (mayRepeat)
+        {
+            // The timeout goes by the clock, so a pause of the process may have caused it.
+            return IsMatch(text, mayRepeat: false);
         }
         catch (RegexMatchTimeoutException exception)
         {
