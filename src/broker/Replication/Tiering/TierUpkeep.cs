@@ -27,7 +27,7 @@ public sealed class TierUpkeep : IDisposable
     /// <summary>The timeout of one request to the store.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan PatienceAtEnd = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ReplicaDirectory _replicas;
     private readonly ControllerContact _contact;
@@ -132,7 +132,7 @@ public sealed class TierUpkeep : IDisposable
         _context.Cache.Dispose();
         // Wait for running copies, because they read logs that are about to be closed. A copy that hangs in the store for longer then fails. Errors
         // are ignored, because the logs must be closed in any case.
-        Task.WhenAny(_running).Wait(PatienceAtEnd);
+        Task.WhenAny(_running).Wait(StopTimeout);
         _store.Dispose();
     }
 
