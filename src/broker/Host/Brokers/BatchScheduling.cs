@@ -25,11 +25,18 @@ internal static partial class BatchScheduling
             return;
         }
 
-        foreach (var thread in Directory.EnumerateDirectories(OwnThreads))
+        // A thread may start another one before its own turn, so look again until none is left.
+        bool hasChanged;
+        do
         {
-            var priority = 0;
-            _ = SetPolicy(int.Parse(Path.GetFileName(thread), CultureInfo.InvariantCulture), Batch, in priority);
+            hasChanged = false;
+            foreach (var path in Directory.EnumerateDirectories(OwnThreads))
+            {
+                var (thread, priority) = (int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture), 0);
+                hasChanged |= GetPolicy(thread) == Usual && SetPolicy(thread, Batch, in priority) == 0;
+            }
         }
+        while (hasChanged);
     }
 
     [LibraryImport("libc", EntryPoint = "sched_getscheduler")]
