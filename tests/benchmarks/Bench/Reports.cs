@@ -7,7 +7,7 @@ namespace Milena.Bench;
 /// <summary>One line for each run, as it ends.</summary>
 public sealed class TableReport(TextWriter output)
 {
-    private const string Layout = "{0,-8}{1,9}{2,7}{3,8}{4,10}{5,11}{6,12}{7,9}{8,10}{9,10}{10,10}{11,10}{12,10}{13,9}";
+    private const string Layout = "{0,-8}{1,9}{2,7}{3,8}{4,10}{5,11}{6,12}{7,9}{8,10}{9,10}{10,10}{11,10}{12,10}{13,11}";
 
     public void Begin(BenchOptions options)
     {
