@@ -18,6 +18,9 @@ public sealed class SystemPackageTests : IDisposable
     /// <summary>The node that the script for upgrades has started last.</summary>
     private Process? _upgraded;
 
+    /// <summary>For a node that is upgraded. Its successor outlives the <see cref="NodeProcess"/>, which so must not delete the data.</summary>
+    private string DataFolder => Directory.CreateDirectory(Path.Combine(_folder, "data")).FullName;
+
     public void Dispose()
     {
         _upgraded?.Kill();
@@ -41,7 +44,7 @@ public sealed class SystemPackageTests : IDisposable
         var (program, installed) = (Path.Combine(root, "usr/bin/milena"), Path.Combine(root, "opt/milena"));
         await AssertHelpsAsync(program, Path.Combine(root, "usr/share"));
 
-        using var node = new NodeProcess { Executable = program };
+        using var node = new NodeProcess(DataFolder) { Executable = program };
         var configuration = Path.Combine(root, "etc/milena/node.conf");
         var changed = $"milena.metrics-listen = \"127.0.0.1:{FreePorts.One()}\"\n";
         await File.AppendAllTextAsync(configuration, changed);
@@ -77,7 +80,7 @@ public sealed class SystemPackageTests : IDisposable
         var archive = await PackAsync("tar");
         var first = Directory.CreateDirectory(Path.Combine(_folder, "milena-1")).FullName;
         await RunAsync("tar", "-xzf", archive, "-C", first, "--strip-components", "1");
-        using var node = new NodeProcess { Executable = Path.Combine(first, "milena") };
+        using var node = new NodeProcess(DataFolder) { Executable = Path.Combine(first, "milena") };
         node.Start("--metrics-listen", $"127.0.0.1:{FreePorts.One()}");
         var block = Page.Guide("upgrade").TheBlock("bash", "tar -xzf").With("/opt/", $"{_folder}/").With("milena-*.tar.gz", archive);
         await UpgradeAsync(block.Text, runsFrom: Path.Combine(_folder, "milena-2"));
