@@ -310,10 +310,11 @@ public sealed partial class Log : IDisposable
                 segment.Release();
             }
             // Skip the deletion delay, which exists only for readers in this process. The last reader deletes a segment that is still held.
+            // Not in the background: at a stop, those threads have ended by now.
             foreach (var (segment, _) in _condemned)
             {
                 segment.StayClosed();
-                Release(segment);
+                if (segment.LetGo()) End(segment);
             }
             _condemned.Clear();
         }

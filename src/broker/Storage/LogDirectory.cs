@@ -140,6 +140,7 @@ public sealed partial class LogDirectory : IDisposable
         lock (_opening)
         {
             if (_logs.TryGetValue(topicPartition, out var open)) return open;
+            ObjectDisposedException.ThrowIf(_checkpoints.IsClosed, this);
             var folder = Path.Combine(FullPath, topicPartition.ToString());
             var isNew = !_environment.Disk.FolderExists(folder);
             if (isNew) _checkpoints.Free(topicPartition);

@@ -33,8 +33,8 @@ public sealed class DiskThreads(string name, int most)
             _due.Enqueue(task);
             if (_due.Count > _idle && _threads < most)
             {
-                _threads++;
                 new Thread(Run) { IsBackground = true, Name = name }.Start();
+                _threads++;
             }
             else
             {

@@ -68,6 +68,22 @@ public sealed class CompactionTests
     }
 
     [Fact]
+    public void Closing_a_log_deletes_its_old_segments_though_no_background_work_runs_any_more()
+    {
+        var log = new CompactedLog(new LogSettings { FileDeleteDelayMs = long.MaxValue });
+        var fixture = log.Fixture;
+        fixture.Log.Close();
+        var stopped = new LogEnvironment(fixture.Disk, fixture.Time, fixture.Random, fixture) { Aside = _ => { } };
+        fixture.Replace(Log.Open(LogFixture.Folder, fixture.Settings, stopped, new LogRecovery(CleanShutdown: true)));
+        log.Put("a", "1");
+        log.Log.Roll();
+        log.Clean();
+        Assert.Contains(fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal));
+        log.Log.Close();
+        Assert.DoesNotContain(fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void Timestamps_are_found_as_before_in_a_batch_that_has_a_delete_horizon()
     {
         var log = new CompactedLog();
