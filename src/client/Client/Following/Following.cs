@@ -15,6 +15,12 @@ internal sealed record Following<TKey>(string Topic, Action<ConsumedRecord<TKey,
     /// <summary>Logs an error, and the pause before the next try. If it is null, the first error ends the follower.</summary>
     public Action<Exception, TimeSpan>? Failed { get; init; }
 
+    /// <summary>
+    /// Called when the cluster has lost records that were applied; the follower then continues with those that took their offsets. If it is null,
+    /// the follower ends as for a replaced topic.
+    /// </summary>
+    public Action? Truncated { get; init; }
+
     /// <summary>The pauses between tries double up to this one.</summary>
     public TimeSpan LongestPause { get; init; } = TimeSpan.FromSeconds(10);
 
@@ -25,5 +31,6 @@ internal sealed record Following<TKey>(string Topic, Action<ConsumedRecord<TKey,
     public SupervisedLoop Retrying => SupervisedLoop.GoesOn(Failed!).Pausing(TimeSpan.FromMilliseconds(100), LongestPause);
 }
 
-/// <summary>A followed topic was deleted, and its name may belong to another topic now.</summary>
-internal sealed class TopicReplacedException(string topic) : ClientException(ErrorCode.UnknownTopicId, $"The topic {topic} was deleted.");
+/// <summary>A followed topic was deleted, and its name may belong to another topic now; or it has lost records that were applied.</summary>
+internal sealed class TopicReplacedException(string topic, bool isTruncated = false)
+    : ClientException(ErrorCode.UnknownTopicId, isTruncated ? $"The topic {topic} has lost records." : $"The topic {topic} was deleted.");

@@ -148,6 +148,7 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
             {
                 // A consumer follows the name. Ids are never reused, so if the id still matches after the fetch, the records are of this topic.
                 await ConfirmAsync(_ending.Token).ConfigureAwait(false);
+                CheckTruncation(records, positions);
                 Apply(records);
                 Move(positions);
             }
@@ -168,6 +169,17 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
 
         var records = await _consumer.PollAsync(_ending.Token).ConfigureAwait(false);
         return (records, _positions.ToDictionary(one => one.Key, one => _consumer.Position(one.Key) ?? one.Value));
+    }
+
+    /// <summary>After a power cut or an unclean election, the consumer moves back to where the partition ends now.</summary>
+    private void CheckTruncation(IReadOnlyList<ConsumedRecord<TKey, byte[]>> records, Dictionary<TopicPartition, long> positions)
+    {
+        var before = _positions;
+        if (positions.Any(position => position.Value < before.GetValueOrDefault(position.Key))
+            || records.Skip(_applied).Any(record => record.Offset < before.GetValueOrDefault(record.TopicPartition)))
+        {
+            (_following.Truncated ?? throw new TopicReplacedException(_following.Topic, isTruncated: true)).Invoke();
+        }
     }
 
     private void Apply(IReadOnlyList<ConsumedRecord<TKey, byte[]>> records)

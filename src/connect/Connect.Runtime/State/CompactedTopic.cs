@@ -19,6 +19,7 @@ internal sealed partial class CompactedTopic : IStateLog
         {
             Moved = _ => changed?.Invoke(),
             Failed = (error, _) => NotRead(logger, topic, error.Message),
+            Truncated = () => Truncated(logger, topic),
             LongestPause = TimeSpan.FromSeconds(1),
         };
         _topic = new SharedTopic(client, following, partitions);
@@ -60,6 +61,11 @@ internal sealed partial class CompactedTopic : IStateLog
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The worker cannot read its topic {Topic}, and tries again: {Reason}")]
     private static partial void NotRead(ILogger log, string topic, string reason);
+
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "The topic {Topic} has lost records that this worker has read. Restart the worker, and check its connectors and their offsets")]
+    private static partial void Truncated(ILogger log, string topic);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The record at offset {Offset} of {Partition} is left out: {Reason}")]
     private static partial void LeftOut(ILogger log, TopicPartition partition, long offset, string reason);

@@ -55,6 +55,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly Task _following;
     private readonly Task _reporting;
     private long _next;
+    private volatile bool _hasLostStatements;
 
     /// <param name="schemasOf">Returns the schema registry with a user's rights; null if every user may use all schemas.</param>
     /// <param name="address">The address at which clients reach this node.</param>
@@ -71,6 +72,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         var following = new Following<string>(options.CommandTopic, Apply)
         {
             Failed = (error, pause) => Waiting(_logger, Volatile.Read(ref _next), options.CommandTopic, pause, error.Message),
+            Truncated = OnTruncated,
             IsOrdered = true,
         };
         _topic = new SharedTopic(client, following, partitions: 1, options.InternalReplicas, KeptForever);
@@ -219,6 +221,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             throw new SqlException($"This server runs the statements of {file}, and takes no others that change streams, tables or queries.");
         }
 
+        ThrowIfStatementsAreLost();
         var id = CommandId.Of(statement) ?? throw new SqlException(statement is AssertValues or AssertSource
             ? "ASSERT VALUES, NULL VALUES, STREAM and TABLE belong to tests, which 'milena sql test' runs, and not to a server."
             : $"{statement.GetType().Name} is not supported yet.");
@@ -379,6 +382,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// </summary>
     private void Apply(ConsumedRecord<string, byte[]> record)
     {
+        ThrowIfStatementsAreLost();
         lock (_carrying)
         {
             // A mirror writes a statement twice if its work moves to another node at that moment.
@@ -394,6 +398,25 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
 
         _changes.Notify();
+    }
+
+    private void OnTruncated()
+    {
+        if (!_hasLostStatements)
+        {
+            _hasLostStatements = true;
+            LostStatements(_logger, _options.CommandTopic);
+        }
+    }
+
+    /// <summary>A further statement could build on a stream that no other node, and no later start, knows.</summary>
+    private void ThrowIfStatementsAreLost()
+    {
+        if (_hasLostStatements)
+        {
+            throw new SqlException(
+                $"The topic {_options.CommandTopic} has lost statements that this node has applied. Restart the node, and repeat what is missing.");
+        }
     }
 
     private async Task RunFileAsync(string file)
@@ -473,6 +496,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Text}")]
     private static partial void NotLoaded(ILogger log, string text);
+
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "The topic {Topic} has lost SQL statements that this node has applied. Its queries go on, but it takes no changes until a restart")]
+    private static partial void LostStatements(ILogger log, string topic);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The SQL statement at offset {Offset} of {Topic} is not carried out: {Reason}")]
     private static partial void NotDone(ILogger log, long offset, string topic, string reason);
