@@ -269,7 +269,7 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         var firstSource = add.KeepsColumns ? replaced?.FirstSource ?? replaced?.Sources[0] : null;
         List<Source> sources = [Find(add.Query.From.Name), .. add.Query.Joins.Select(join => Find(join.Source.Name))];
         var (topology, problem) = TopologyOf(add, movesStreams, firstSource);
-        var id = replaced?.Id ?? (Queries.Any(query => query.Id == add.Id) ? (add with { Id = null }).IdAt(number) : add.IdAt(number));
+        var id = replaced?.Id ?? FreeId(add, number);
         var plan = new Plan(id, topology, add.Sink, sources)
         {
             Query = add.Query,
@@ -294,6 +294,14 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         }
 
         return plan;
+    }
+
+    /// <summary>Another node may have saved the same id at the same time. After a loss of statements, a number may come twice too.</summary>
+    private string FreeId(AddQuery add, long number)
+    {
+        var numbered = (add with { Id = null }).IdAt(number);
+        return Enumerable.Range(2, int.MaxValue - 2).Select(suffix => $"{numbered}_{suffix}").Prepend(numbered).Prepend(add.IdAt(number))
+            .First(id => !Queries.Any(query => query.Id == id));
     }
 
     /// <summary>

@@ -55,6 +55,21 @@ public sealed class SavedPlanTests
     }
 
     [Fact]
+    public void Queries_that_were_saved_with_the_same_id_and_number_all_run()
+    {
+        using var host = HostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        var lines = LinesOf(Newest).Take(8).Index().ToList();
+        foreach (var (number, line) in lines.Append(lines[^1]))
+        {
+            var statement = Assert.Single(engine.Parse((string)line["statement"]!));
+            engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(line["plan"]!.ToJsonString()), statement), number, statement.Text);
+        }
+
+        Assert.Equal(["INSERTQUERY_7", "INSERTQUERY_7_2"], engine.Queries.Select(query => query.Id).TakeLast(2));
+    }
+
+    [Fact]
     public void New_plans_are_as_in_the_newest_file()
     {
         using var host = HostWithTopics();
