@@ -1,13 +1,19 @@
+using Microsoft.Extensions.Logging;
 using Milena.Model;
 using Milena.Protocol;
 
 namespace Milena.Client;
 
 /// <summary>Finds the coordinator of a group or transactional id, and sends requests to it. The coordinator may change at any time.</summary>
-internal sealed class CoordinatorConnection(ClusterLink cluster, string group, int lane, CoordinatorKind kind = CoordinatorKind.Group)
+internal sealed partial class CoordinatorConnection(ClusterLink cluster, string group, int lane, CoordinatorKind kind = CoordinatorKind.Group)
 {
     private const int Unknown = -1;
+
+    /// <summary>Lookups that fail in a row before a warning. An election, or the creation of the coordinators' topic, takes fewer.</summary>
+    private const int QuietLookups = 30;
+
     private volatile int _broker = Unknown;
+    private int _failedLookups;
 
     /// <summary>
     /// How long a closing consumer waits for the coordinator's first response. A live broker answers at once, and an unreachable machine never does.
@@ -122,6 +128,16 @@ internal sealed class CoordinatorConnection(ClusterLink cluster, string group, i
         var request = new FindCoordinatorRequest { KeyType = (sbyte)kind, CoordinatorKeys = [group] };
         using var answer = await cluster.AskAnyAsync<FindCoordinatorResponse>(ApiKey.FindCoordinator, request, cancellation).ConfigureAwait(false);
         var found = answer.Message.Coordinators.Single();
+        if (found.ErrorCode != ErrorCode.CoordinatorNotAvailable)
+        {
+            Volatile.Write(ref _failedLookups, 0);
+        }
+        else if (Interlocked.Increment(ref _failedLookups) == QuietLookups)
+        {
+            var topic = kind == CoordinatorKind.Group ? "offsets.topic" : "transaction.state.log";
+            NoCoordinator(cluster.Options.Logs.CreateLogger("Milena.Client"), Subject, $"{topic}.replication.factor");
+        }
+
         if (found.ErrorCode != ErrorCode.None)
         {
             throw new ClientException(found.ErrorCode, $"There is no coordinator for {Subject}: {found.ErrorCode}.");
@@ -134,4 +150,9 @@ internal sealed class CoordinatorConnection(ClusterLink cluster, string group, i
 
         return found.NodeId;
     }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The cluster has no coordinator for {Subject}, and the client keeps asking. Check that it has as many brokers as {Setting} says")]
+    private static partial void NoCoordinator(ILogger log, string subject, string setting);
 }
