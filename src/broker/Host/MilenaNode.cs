@@ -155,9 +155,9 @@ public sealed class MilenaNode : IAsyncDisposable
             HasClusterUsers = false,
         };
         var http = new NodeHttp(configuration, logins, AllowEverything.Instance, audit: null, time, log);
-        var cluster = new RemoteCluster(configuration, remote, logs, time);
-        return new MilenaNode(
-            new NodeContext(configuration, cluster, http, logs, time), new NodeEnding(), node => [new HttpPortsService(node.Ports), cluster]);
+        var ending = new NodeEnding();
+        var cluster = new RemoteCluster(configuration, remote, ending, logs, time);
+        return new MilenaNode(new NodeContext(configuration, cluster, http, logs, time), ending, node => [new HttpPortsService(node.Ports), cluster]);
     }
 
     private static async Task<MilenaNode> CreateWithBrokerAsync(

@@ -18,6 +18,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly RemoteSettings _settings;
+    private readonly PinnedCarrier _carrier;
     private readonly MilenaClient _client;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
@@ -26,13 +27,13 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
     private Task _watching = Task.CompletedTask;
     private volatile string? _lastError;
 
-    public RemoteCluster(NodeConfiguration configuration, RemoteSettings settings, ILoggerFactory logs, TimeProvider time)
+    public RemoteCluster(NodeConfiguration configuration, RemoteSettings settings, NodeEnding ending, ILoggerFactory logs, TimeProvider time)
     {
         _settings = settings;
         _time = time;
         _log = logs.CreateLogger(NodeLog.Category);
-        _client = MilenaClient.Connect(
-            new TcpCarrier(settings.Security), settings.Servers, new ClientOptions { ClientId = "milena-node", CallTimeout = CheckTimeout });
+        _carrier = new PinnedCarrier(new TcpCarrier(settings.Security), ending);
+        _client = MilenaClient.Connect(_carrier, settings.Servers, new ClientOptions { ClientId = "milena-node", CallTimeout = CheckTimeout });
         _directory = new(() => ServiceDirectory.Open(configuration.FirstDirectory));
         _system = new(() => ActorSystem.Create(
             "milena", BootstrapSetup.Create().WithConfig(AkkaSettings.WithoutCluster(configuration)).And(new NodeLogsSetup(logs))));
@@ -58,7 +59,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 
     public bool MayHaveTopic(string name) => true;
 
-    public (ICarrier Carrier, string Address) Reach(Requester requester) => (new TcpCarrier(_settings.Security), _settings.Servers);
+    public (ICarrier Carrier, string Address) Reach(Requester requester) => (_carrier, _settings.Servers);
 
     /// <summary>Waits for the cluster without a limit, because its nodes may start later than this one.</summary>
     public async Task StartAsync(CancellationToken stopping)

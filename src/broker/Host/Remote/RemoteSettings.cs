@@ -24,12 +24,12 @@ public sealed partial class RemoteSettings
     private RemoteSettings(Dictionary<string, string> settings)
     {
         _settings = settings;
-        var brokers = SettingDefinition.SplitList(Find(BootstrapServers) ?? "").Select(broker => HostPort.Parse(broker, "--bootstrap-server"));
-        Servers = string.Join(',', brokers);
+        Servers = string.Join(',', SettingDefinition.SplitList(Find(BootstrapServers) ?? "").Select(ParseBroker));
         if (Servers.Length == 0)
         {
             throw new StartupException(
-                $"{NodeKeys.Roles} lacks '{NodeRoles.Broker}', so this node needs the address of a cluster: add --bootstrap-server HOST:PORT.");
+                $"{NodeKeys.Roles} lacks '{NodeRoles.Broker}', so this node needs the address of a cluster: add --bootstrap-server HOST:PORT, "
+                    + $"or --client-config with a file that has {BootstrapServers}.");
         }
 
         var security = SecurityOptions.From(Find);
@@ -60,7 +60,7 @@ public sealed partial class RemoteSettings
             settings[key[NodeKeys.Client.Prefix.Length..]] = given.Own[key];
         }
 
-        given.Warnings.AddRange(settings.Keys.Where(key => !Understood().IsMatch(key)).Select(key => $"The client setting {key} has no effect."));
+        given.Warnings.AddRange(settings.Keys.Where(key => !Understood().IsMatch(key)).Select(DescribeIdle));
         if (given.Own.ContainsKey(NodeKeys.Join))
         {
             given.Warnings.Add($"{NodeKeys.Join} has no effect without the role '{NodeRoles.Broker}': this node is a client of its cluster.");
@@ -87,6 +87,18 @@ public sealed partial class RemoteSettings
                 : throw new StartupException($"{key} is for a node without a broker: name its services, as in --roles sql,connect."));
         }
     }
+
+    /// <summary>Kafka's clients ignore a listener's name before the address, and the files of schema registries have one.</summary>
+    private static HostPort ParseBroker(string text) =>
+        HostPort.Parse(text.Split("://")[^1], "--bootstrap-server") is { Port: > 0 } broker
+        && Uri.CheckHostName(broker.Host) != UriHostNameType.Unknown
+            ? broker
+            : throw new StartupException($"'{text}' is no value for --bootstrap-server: it takes HOST:PORT.");
+
+    /// <summary>A worker's file is easily taken for a client's, and the node would then join the default group.</summary>
+    private static string DescribeIdle(string key) => key is "group.id" or "config.storage.topic" or "offset.storage.topic" or "status.storage.topic"
+        ? $"The client setting {key} has no effect. For Connect, use --set connect.{key}=VALUE."
+        : $"The client setting {key} has no effect.";
 
     private static IEnumerable<string> ClientKeys(GivenSettings given) =>
         given.Own.Keys.Where(key => key.StartsWith(NodeKeys.Client.Prefix, StringComparison.Ordinal));

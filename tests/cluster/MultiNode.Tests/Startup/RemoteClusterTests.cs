@@ -20,6 +20,9 @@ public sealed class RemoteClusterTests : IDisposable
     [Theory]
     [InlineData("--bootstrap-server HOST:PORT", "--bootstrap-server", "")]
     [InlineData("takes HOST:PORT", "--bootstrap-server", "broker")]
+    [InlineData("takes HOST:PORT", "--bootstrap-server", ":9092")]
+    [InlineData("takes HOST:PORT", "--bootstrap-server", "broker:0")]
+    [InlineData("takes HOST:PORT", "--bootstrap-server", "a/b:9092")]
     [InlineData("would serve nothing", "--registry-listen", "none")]
     [InlineData("authorizer.class.name needs", "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")]
     [InlineData("milena.audit.topic needs", "--set", "milena.audit.topic=audit")]
@@ -29,6 +32,10 @@ public sealed class RemoteClusterTests : IDisposable
     [InlineData("cannot be read", "--client-config", "missing.properties")]
     public void A_setting_that_cannot_work_is_refused(string reason, params string[] options) =>
         Assert.Contains(reason, Assert.Throws<StartupException>(() => Load("127.0.0.1:1", options)).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void A_bootstrap_address_may_begin_with_the_name_of_a_listener() =>
+        Assert.Equal("my_broker:1,[::1]:2", Load("SASL_SSL://my_broker:1, PLAINTEXT://[::1]:2").Remote!.Servers);
 
     [Fact]
     public void Client_settings_come_from_the_file_the_environment_and_the_command_line_and_a_misspelled_one_is_named()

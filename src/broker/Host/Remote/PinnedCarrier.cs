@@ -1,0 +1,49 @@
+using Milena.Protocol;
+using Milena.Wire;
+
+namespace Milena.Host.Remote;
+
+/// <summary>Connects only to brokers of the cluster that it has reached first. Thread-safe.</summary>
+/// <remarks>The services would take another cluster at the same address for their own, and write their schemas and results into it.</remarks>
+internal sealed class PinnedCarrier(ICarrier inner, NodeEnding ending) : ICarrier
+{
+    private string? _clusterId;
+
+    public bool AnswersInOrder => inner.AnswersInOrder;
+
+    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    {
+        var connection = await inner.ConnectAsync(host, port, clientId, timeout, cancellation);
+        try
+        {
+            var request = new MetadataRequest { Topics = [], AllowAutoTopicCreation = false };
+            using var response = await connection.AskAsync<MetadataResponse>(ApiKey.Metadata, request, timeout, cancellation);
+            Check($"{host}:{port}", response.Message.ClusterId);
+            return connection;
+        }
+        catch (NotSupportedException e)
+        {
+            await connection.DisposeAsync();
+            throw new IOException($"{host}:{port} does not serve Metadata requests. If that is a controller's port, name a broker's instead.", e);
+        }
+        catch
+        {
+            await connection.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Does nothing: all clients of the node share this carrier, and each closes its own connections.</summary>
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    private void Check(string address, string? clusterId)
+    {
+        if (clusterId is not null && Interlocked.CompareExchange(ref _clusterId, clusterId, null) is { } known && known != clusterId)
+        {
+            var reason = $"{address} belongs to the cluster {clusterId}, and this node's services have the state of the cluster {known}. "
+                + "Start the node again to use the new cluster.";
+            ending.Fail(reason);
+            throw new IOException(reason);
+        }
+    }
+}

@@ -1,0 +1,127 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using Milena.Data.Modules;
+using Milena.Host;
+using Milena.Host.Configuration;
+using Milena.Node;
+using Milena.Sql.Modules;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Startup;
+
+/// <summary>A node without a broker keeps running while its cluster loses records, or another cluster takes the address.</summary>
+[Trait("Set", "Full")]
+public sealed class ChangedClusterTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-changed-cluster-");
+    private readonly string _address = $"127.0.0.1:{FreePorts.One()}";
+    private readonly HttpClient _http = new() { Timeout = Wait.Timeout };
+    private readonly KeptLogs _logs = new();
+
+    private string[] BrokerOptions => ["--set", $"listeners=PLAINTEXT://{_address}", .. NodeProcess.SmallCoordinators];
+
+    [Fact]
+    public async Task A_registry_writes_back_the_schemas_that_its_topic_has_lost_and_their_ids_are_not_given_again()
+    {
+        await using var cluster = await InProcessCluster.StartedAsync(1, BrokerOptions);
+        await using var node = await StartAsync("registry");
+        Assert.Equal(1, await RegisterAsync(node, "int"));
+
+        await LoseAsync(cluster, async () => Assert.Equal(2, await RegisterAsync(node, "long")));
+
+        await _logs.WhenLoggedAsync("records back to the topic _schemas");
+        await using var other = await StartAsync("registry");
+        Assert.Equal(3, await RegisterAsync(other, "string"));
+        Assert.Equal("\"long\"", await _http.GetStringAsync(new Uri(other.AddressOf(RegistryModule.Port)!, "schemas/ids/2/schema")));
+    }
+
+    [Fact]
+    public async Task SQL_takes_no_changes_after_its_topic_has_lost_statements_until_it_has_started_again()
+    {
+        await using var cluster = await InProcessCluster.StartedAsync(1, BrokerOptions);
+        cluster.CreateTopic(askedAt: 1, "orders", replicationFactor: 1);
+        await using (var node = await StartAsync("sql"))
+        {
+            Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(node, "kept"));
+            await LoseAsync(cluster, async () => Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(node, "lost")));
+            await _logs.WhenLoggedAsync("has lost SQL statements");
+            Assert.Equal(HttpStatusCode.BadRequest, await CreateStreamAsync(node, "next"));
+        }
+
+        await using var again = await StartAsync("sql");
+        Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(again, "lost"));
+    }
+
+    [Fact]
+    public async Task A_node_ends_when_another_cluster_takes_the_address_and_writes_nothing_there()
+    {
+        await using var first = await InProcessCluster.StartedAsync(1, BrokerOptions);
+        await using var node = await StartAsync("registry");
+        Assert.Equal(1, await RegisterAsync(node, "int"));
+        await first.StopAsync(1);
+
+        await using var second = await InProcessCluster.StartedAsync(1, BrokerOptions);
+
+        Assert.Contains(second[1].ClusterId, (await node.Ended.InTime()).Reason, StringComparison.Ordinal);
+        await using var next = await StartAsync("registry");
+        Assert.Equal("[]", await _http.GetStringAsync(new Uri(next.AddressOf(RegistryModule.Port)!, "subjects")));
+    }
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _logs.Dispose();
+        _folder.Delete(recursive: true);
+    }
+
+    /// <summary>The broker comes back without what was written meanwhile, as after a power cut.</summary>
+    private async Task LoseAsync(InProcessCluster cluster, Func<Task> write)
+    {
+        var (data, earlier) = (cluster.FolderOf(1), Path.Combine(_folder.FullName, "earlier"));
+        await cluster.StopAsync(1);
+        foreach (var file in Directory.GetFiles(data, "*", SearchOption.AllDirectories))
+        {
+            var copy = Path.Combine(earlier, Path.GetRelativePath(data, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy);
+        }
+
+        await cluster.StartAsync(1, more: BrokerOptions);
+        await write();
+        await cluster.StopAsync(1);
+        Directory.Delete(data, recursive: true);
+        Directory.Move(earlier, data);
+        await cluster.StartAsync(1, more: BrokerOptions);
+    }
+
+    /// <summary>The service may still be starting, or not have found the broker again. Registering a schema twice changes nothing.</summary>
+    private async Task<int> RegisterAsync(MilenaNode node, string type)
+    {
+        var versions = new Uri(node.AddressOf(RegistryModule.Port)!, $"subjects/{type}/versions");
+        using var response = await Wait.UntilAsync(
+            () => _http.PostAsJsonAsync(versions, new { schema = $"\"{type}\"" }), posted => posted.StatusCode < HttpStatusCode.InternalServerError);
+        return (int)JsonNode.Parse(await response.Content.ReadAsStringAsync())!["id"]!;
+    }
+
+    private async Task<HttpStatusCode> CreateStreamAsync(MilenaNode node, string name)
+    {
+        var statement = new { ksql = $"CREATE STREAM IF NOT EXISTS {name} (id INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');" };
+        using var response = await Wait.UntilAsync(
+            () => _http.PostAsJsonAsync(new Uri(node.AddressOf(SqlModule.Port)!, "ksql"), statement),
+            posted => posted.StatusCode < HttpStatusCode.InternalServerError);
+        return response.StatusCode;
+    }
+
+    private Task<MilenaNode> StartAsync(string role)
+    {
+        string[] options =
+        [
+            "--roles", role, "--bootstrap-server", _address, $"--{role}-listen", "127.0.0.1:0", "--data", Path.Combine(_folder.FullName, role),
+            "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
+        ];
+        return MilenaNode.StartAsync(
+            NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, options), []), _logs, TimeProvider.System, Wait.Token());
+    }
+}
