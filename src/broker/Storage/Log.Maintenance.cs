@@ -146,13 +146,10 @@ public sealed partial class Log
         if (gone > 0 && _isReplica) DamagedFiles.DeleteBelow(_environment.Disk, Folder, _segments[0].BaseOffset);
         _producers.OnLogStart(offset);
         PublishFirstUnstableOffset();
-        LogStartMoved(offset);
+        // Not up to the start itself: its segment may have unsynced batches below it, and a crash may bring the old start back.
+        var firstBase = _segments[0].BaseOffset;
+        lock (_recoveryPointLock) Volatile.Write(ref _recoveryPoint, Math.Max(_recoveryPoint, Math.Min(firstBase, _logEndOffset)));
         StorageEvents.StartMoved(_environment.Logger, TopicPartition, offset, gone);
-    }
-
-    private void LogStartMoved(long offset)
-    {
-        lock (_recoveryPointLock) Volatile.Write(ref _recoveryPoint, Math.Max(_recoveryPoint, Math.Min(offset, _logEndOffset)));
     }
 
     // Remove the last segment first, so that a crash leaves a shorter log, and never a log without its beginning or middle.

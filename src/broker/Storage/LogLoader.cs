@@ -429,9 +429,11 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         var isAtRecoveryPoint = header.NextOffset - recovery.RecoveryPoint is 0 or 1;
         if (header.BaseOffset > expectedOffset && !isAtRecoveryPoint && !settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact))
             return $"a batch with the offset {header.BaseOffset}";
-        // The list of epochs is written before an epoch's first batch, and synced with it.
+        // The list of epochs is written before an epoch's first batch, and synced with it. It says nothing of batches before its beginning,
+        // which a crash brings back if the move of the log start was not durable yet.
         var epoch = header.LeaderEpoch;
-        return epoch > _epochs.Latest && !recovery.IsForeign && !_storedEpochs.IsEmpty && !_storedEpochs.Any(start => start.Epoch == epoch)
+        var isListed = _storedEpochs is [var first, ..] && first.StartOffset < header.NextOffset;
+        return epoch > _epochs.Latest && !recovery.IsForeign && isListed && !_storedEpochs.Any(start => start.Epoch == epoch)
             ? $"a batch of the unknown leader epoch {epoch}"
             : null;
     }

@@ -188,7 +188,8 @@ public sealed class LogCopyTests : IDiskErrorSink
         }
     }
 
-    public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(usual: 150, nightly: 2000)];
+    /// <summary>In the two named ones, the crash takes back a move of the log start.</summary>
+    public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(usual: 150, nightly: 15_000).Union([168, 877])];
 
     private static void Live(Log log, LogDirectory home, LogDirectory away, Random random, ref byte[] flushed, ref long start, ref int epoch)
     {
@@ -228,7 +229,7 @@ public sealed class LogCopyTests : IDiskErrorSink
         }
     }
 
-    /// <summary>As a start does: the longer of two logs stays, and hands its start on.</summary>
+    /// <summary>As a start does: the log with the later epoch stays, or else the longer one, and hands its start on.</summary>
     private static (LogDirectory Home, LogDirectory Away) Settle(LogDirectory directory, LogDirectory other, Random random)
     {
         if (!directory.Logs.TryGetValue(Orders, out var first) || !other.Logs.TryGetValue(Orders, out var second))
@@ -237,7 +238,8 @@ public sealed class LogCopyTests : IDiskErrorSink
         }
 
         // A crash just at the swap: nothing was appended to either since, but the old one may have lost what it had not flushed.
-        var isFirst = first.LogEndOffset > second.LogEndOffset || (first.LogEndOffset == second.LogEndOffset && random.Next(2) == 0);
+        var order = (first.LeaderEpochs.Latest ?? -1, first.LogEndOffset).CompareTo((second.LeaderEpochs.Latest ?? -1, second.LogEndOffset));
+        var isFirst = order > 0 || (order == 0 && random.Next(2) == 0);
         var (home, away) = isFirst ? (directory, other) : (other, directory);
         Assert.True(LogCopy.IsPartOf(away.Logs[Orders], home.Logs[Orders]), $"{first.LogEndOffset} and {second.LogEndOffset}");
         home.Logs[Orders].AdvanceLogStartOffset(away.Logs[Orders].LogStartOffset);
