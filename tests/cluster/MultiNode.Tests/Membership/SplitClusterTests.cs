@@ -87,7 +87,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
         Wait.Until(
             () =>
             {
-                _follower.ActorSelection(new RootActorPath(Cluster.Get(_third).SelfAddress) / "user").Tell(new Identify(null));
+                // Not Identify: as a dead letter without a sender, it makes Akka throw and end its remoting.
+                _follower.ActorSelection(new RootActorPath(Cluster.Get(_third).SelfAddress) / "user").Tell("ping");
                 return _rejoins.Task.IsCompleted;
             },
             () => "the node starts again");
