@@ -102,13 +102,13 @@ public sealed partial class ServiceList
 
     private async Task RunAsync(INodeService service, string phase, Func<Task> run, TimeSpan timeout, List<ServiceFailedException> failures)
     {
-        var running = Task.CompletedTask;
+        var running = CallAsync();
         try
         {
-            running = run();
             await running.WaitAsync(timeout, _time);
         }
-        catch (TimeoutException) when (!running.IsCompleted)
+        // Not by whether it has completed: it may do so between the timeout and this check.
+        catch (TimeoutException e) when (e != running.Exception?.InnerException)
         {
             TookTooLong(_logger, service.Name, phase, timeout);
             _ = running.ContinueWith(
@@ -119,6 +119,8 @@ public sealed partial class ServiceList
         {
             failures.Add(new ServiceFailedException(service.Name, phase, e));
         }
+
+        async Task CallAsync() => await run();
     }
 
     private static List<INodeService> Order(List<INodeService> services)
