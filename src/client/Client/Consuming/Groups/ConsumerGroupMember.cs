@@ -121,6 +121,8 @@ internal sealed partial class ConsumerGroupMember(
                 else if (cluster.Options.Time.GetElapsedTime(readAt) > options.LongestWork)
                 {
                     TooSlow(_logger, coordinator.Group, options.LongestWork);
+                    // First, because other members may get the partitions before the response arrives.
+                    DropAssignment();
                     await SayGoodbyeAsync(Leaving, stopping).ConfigureAwait(false);
                     Lose();
                     return;
@@ -246,6 +248,11 @@ internal sealed partial class ConsumerGroupMember(
     private void Lose()
     {
         (_place, _mayBelong) = (GroupPlace.None, false);
+        DropAssignment();
+    }
+
+    private void DropAssignment()
+    {
         if (_target.Task.IsCompletedSuccessfully)
         {
             _target = New();
