@@ -11,7 +11,7 @@ x-node: &node
   image: ${MILENA_IMAGE:-milena:latest}
   # Five attempts, because a wrong setting fails every time. The count starts again when a node has run for ten seconds.
   restart: on-failure:5
-  stop_grace_period: 20s
+  stop_grace_period: 60s
 
 x-cluster: &cluster
   MILENA_JOIN: broker1:4053,broker2:4053,broker3:4053

@@ -12,7 +12,7 @@ x-node: &node
   depends_on: { setup: { condition: service_completed_successfully } }
   # Five attempts, because a wrong setting fails every time. The count starts again when a node has run for ten seconds.
   restart: on-failure:5
-  stop_grace_period: 20s
+  stop_grace_period: 60s
 
 # Containers connect to node1:9092. HOST is for clients on this machine.
 x-listeners: &listeners

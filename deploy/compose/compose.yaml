@@ -16,7 +16,7 @@ x-node: &node
   entrypoint: milena
   # Five attempts, because a wrong setting fails every time. The count starts again when a node has run for ten seconds.
   restart: on-failure:5
-  stop_grace_period: 20s
+  stop_grace_period: 60s
 
 services:
   node1:
