@@ -39,11 +39,18 @@ internal sealed class SharedTopic(
     public async Task<RecordPosition> SendAsync(
         string key, byte[]? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, CancellationToken cancellation)
     {
-        var before = _follower?.Positions;
+        var follower = _follower;
+        var before = follower?.Positions;
         var position = await _producer.SendAsync(
             following.Topic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), headers, following.IsOrdered ? 0 : null,
             cancellation: cancellation).ConfigureAwait(false);
-        if (position.Offset < (before?.GetValueOrDefault(new TopicPartition(following.Topic, position.Partition)) ?? 0))
+        var applied = before?.GetValueOrDefault(new TopicPartition(following.Topic, position.Partition)) ?? 0;
+        if (position.Offset >= 0 && position.Offset < applied && await IsCurrentAsync(follower!, cancellation).ConfigureAwait(false))
+        {
+            // The record has taken the offset of a lost one, which the follower may not have noticed yet.
+            following.Truncated!();
+        }
+        else if (position.Offset < applied)
         {
             // The offset is unknown, or belongs to a new topic that the follower has not noticed yet. A wait for it would end too early.
             await CatchUpAsync(cancellation).ConfigureAwait(false);
@@ -96,6 +103,19 @@ internal sealed class SharedTopic(
             {
                 // Catch up with the new topic instead.
             }
+        }
+    }
+
+    private static async Task<bool> IsCurrentAsync(TopicFollower<string> follower, CancellationToken cancellation)
+    {
+        try
+        {
+            await follower.ConfirmAsync(cancellation).ConfigureAwait(false);
+            return true;
+        }
+        catch (ClientException e) when (e is TopicReplacedException || e.Code == ErrorCode.UnknownTopicOrPartition)
+        {
+            return false;
         }
     }
 

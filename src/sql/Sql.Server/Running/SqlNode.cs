@@ -268,7 +268,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
             var command = JsonSerializer.SerializeToUtf8Bytes(Command.Of(statement.Text, settings, _options.Settings), CommandJson.Default.Command);
             var plan = SavedPlan.Write(change);
             RecordSize.Check("statement with its plan", Encoding.UTF8.GetByteCount(id) + command.Length + plan.Length);
+            ThrowIfStatementsAreLost();
             var number = (await _topic.SendAsync(id, command, [new(SavedPlan.Header, plan)], _stopping.Token)).Offset;
+            // Otherwise the outcome would be that of a lost statement with the same offset.
+            ThrowIfStatementsAreLost();
             // The statement is written, so the topic must be deleted even if the client stops waiting.
             var deleting = change is RemoveSource { DeletesTopic: true } drop && before.Sources.GetValueOrDefault(drop.Name) is { } source
                 ? Keep(DeleteTopicAsync(number, source.Topic, drop.Topic?.Id ?? Guid.Empty)) : Task.CompletedTask;

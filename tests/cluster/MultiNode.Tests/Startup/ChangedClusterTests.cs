@@ -46,8 +46,9 @@ public sealed class ChangedClusterTests : IDisposable
         {
             Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(node, "kept"));
             await LoseAsync(cluster, async () => Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(node, "lost")));
-            await _logs.WhenLoggedAsync("has lost SQL statements");
+            // At once, so that the node may not have noticed the loss yet.
             Assert.Equal(HttpStatusCode.BadRequest, await CreateStreamAsync(node, "next"));
+            await _logs.WhenLoggedAsync("has lost SQL statements");
         }
 
         await using var again = await StartAsync("sql");
