@@ -160,8 +160,8 @@ public sealed partial class Log : IDisposable
             if (replaced?.LogEndOffset == loaded.LogEndOffset) loaded = loaded with { Producers = replaced._producers };
             var log = new Log(folder, topicPartition, settings, environment, loaded, recovery);
             log.ReportRecovery();
-            // The checkpoints that prove a loss are lowered next.
-            if (loaded.GapsBelow > 0 || loaded.ExpectedEndOffset > 0) log.WriteSummary();
+            // The checkpoints that prove a loss are lowered next. The recovery point may also rise, and the next start then trusts the summary.
+            if (loaded.GapsBelow > 0 || loaded.ExpectedEndOffset > 0 || loaded.HasStaleSummary) log.WriteSummary();
             return log;
         }
         catch (Exception error) when (error.IsDiskError())

@@ -21,6 +21,9 @@ internal sealed record LoadedLog(
     /// <inheritdoc cref="Log.HasRebuiltEpochs"/>
     public bool HasRebuiltEpochs { get; init; }
 
+    /// <summary>Recovery has rebuilt a transaction index with other entries than the <see cref="LogSummary"/> has a checksum for.</summary>
+    public bool HasStaleSummary { get; init; }
+
     /// <summary><see cref="Log.ExpectedEndOffset"/> if the log ends below it; else 0.</summary>
     public long ExpectedEndOffset { get; init; }
 }
@@ -107,6 +110,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         {
             GapsBelow = gapsBelow,
             HasRebuiltEpochs = rebuildsEpochs,
+            HasStaleSummary = _segments.Exists(HasOtherTransactions),
             MayBeIncomplete = recovery.IsReplica
                 && (!recovery.CleanShutdown || recovery.CheckpointIsLost || hasLostEnd || rebuildsEpochs || _summary is { MayBeIncomplete: true }),
             ExpectedEndOffset = hasLostEnd ? _expectedEndOffset : 0,
@@ -265,6 +269,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     private SegmentSummary? SummaryOf(Segment segment) =>
         _summaries.TryGetValue(segment.BaseOffset, out var summary) && summary.Size == segment.Size ? summary : null;
+
+    /// <summary>A replay and the cleaner may differ on whether to list an aborted transaction that has no records left. Both are correct.</summary>
+    private bool HasOtherTransactions(Segment segment) =>
+        !segment.IsDamaged && SummaryOf(segment) is { } summary && summary.TransactionsChecksum != segment.Transactions.Checksum;
 
     /// <summary>A wrong timestamp would make retention delete the segment early, and then on all replicas.</summary>
     private bool MatchesSummary(Segment segment) => SummaryOf(segment) is not { } summary

@@ -30,7 +30,8 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
     /// <param name="CommittedAt">The offset of the record, or of the marker that commits it.</param>
     private sealed record Written(long Offset, string Key, string? Value, long CommittedAt);
 
-    public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 40, nightly: 2_000));
+    /// <summary>In seed 1649 recovery drops an entry from the transaction index of a compacted segment, and in seed 1475 it adds one.</summary>
+    public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 40, nightly: 2_000).Union([1475, 1649]));
 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail($"{error}");
 
