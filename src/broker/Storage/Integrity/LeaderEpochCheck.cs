@@ -15,6 +15,7 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
     public void Rebuild(int? latestEpoch)
     {
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
+        var listed = epochs.History;
         epochs.Clear();
         EpochStart? previous = null;
         foreach (var segment in segments)
@@ -28,6 +29,8 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
                     // An epoch counts when the next batch confirms it: one damaged header must not hide all later epochs.
                     if (previous is { } start && start.Epoch <= scanner.Header.LeaderEpoch)
                         epochs.Assign(start.Epoch, start.StartOffset, write: false);
+                    else if (previous is { } first && epochs.Starts.IsEmpty)
+                        epochs.Assign(EpochOfFirstBatch(first, scanner.Header.LeaderEpoch, listed), first.StartOffset, write: false);
                     previous = new EpochStart(scanner.Header.LeaderEpoch, scanner.Header.BaseOffset);
                 }
             }
@@ -35,6 +38,13 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
         if (previous is { } last && last.Epoch <= (latestEpoch ?? int.MaxValue)) epochs.Assign(last.Epoch, last.StartOffset, write: false);
         epochs.Write(sync: false);
     }
+
+    /// <summary>
+    /// The epoch for a first batch whose successor has a lower one. The list must begin with this batch, because reads do not check the epoch of
+    /// a batch before the list's start. The old list tells which of the two headers is damaged; without it, the higher epoch counts as raised.
+    /// </summary>
+    private int EpochOfFirstBatch(EpochStart first, int following, EpochHistory listed) =>
+        listed.EpochOf(Math.Max(first.StartOffset, startOffset)) is { } epoch && (epoch == first.Epoch || epoch <= following) ? epoch : following;
 
     private bool Matches(long offset)
     {
