@@ -13,14 +13,16 @@ public sealed class ReplicaCompactionTests
 {
     private const int Steps = 400;
 
-    public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 20, nightly: 3_000));
+    /// <summary>In seed 704 no cleaner finds work within <see cref="Steps"/>.</summary>
+    public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 20, nightly: 3_000).Union([704]));
 
     [Theory]
     [MemberData(nameof(Seeds))]
     public void Both_give_readers_of_committed_records_the_state_that_was_written(int seed)
     {
         var run = new Run(seed);
-        for (var step = 0; step < Steps; step++) run.Step();
+        // A transaction that stays open for long can keep the cleaners idle.
+        for (var step = 0; step < Steps || (run.Passes == 0 && step < 10 * Steps); step++) run.Step();
         run.CatchUp();
         run.AssertBothHoldWhatWasWritten();
         Assert.InRange(run.Passes, 1, Steps);
