@@ -20,6 +20,9 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
     private const int PartitionsPerTopic = 100;
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-metadata-").FullName;
 
+    // Holds the only reference to an image. A task's result would stay on the stack of unoptimized code, and be weighed with the next image.
+    private readonly Storing _listener = new();
+
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail(error.ToString());
@@ -36,7 +39,8 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         await RestartAsync("replay from the snapshot, second");
         File.Delete(file);
         await RestartAsync("replay from the log, first");
-        var image = await RestartAsync("replay from the log, second");
+        await RestartAsync("replay from the log, second");
+        var image = _listener.Image;
         var bytes = GC.GetTotalMemory(forceFullCollection: true) - before;
         output.WriteLine($"image {bytes / 1e6:F1} MB, {bytes / (Topics * PartitionsPerTopic)} bytes a partition");
         // No lower bound: what earlier tests have left may be freed between the two weighings.
@@ -50,20 +54,18 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         GC.KeepAlive(image);
     }
 
-    /// <summary>In a method of its own, so that its image is garbage when the next one is weighed.</summary>
     private async Task FillAsync()
     {
-        var listener = new Storing();
         await using var log = Open();
-        log.Start(listener);
+        log.Start(_listener);
         long offset = -1;
         foreach (var records in Decisions())
         {
             offset = log.Append(1, records);
         }
 
-        await listener.WhenAppliedAsync(offset);
-        Measure("write a snapshot", () => log.WriteSnapshot(listener.Image));
+        await _listener.WhenAppliedAsync(offset);
+        Measure("write a snapshot", () => log.WriteSnapshot(_listener.Image));
     }
 
     private static long BytesOfOneChange(MetadataImage image)
@@ -95,13 +97,12 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         }
     }
 
-    private async Task<MetadataImage> RestartAsync(string what)
+    private async Task RestartAsync(string what)
     {
-        var listener = new Storing();
+        _listener.Clear();
         await using var log = Open();
-        Measure(what, () => log.Start(listener));
-        Assert.Equal(Topics, listener.Image.TopicsByName.Count);
-        return listener.Image;
+        Measure(what, () => log.Start(_listener));
+        Assert.Equal(Topics, _listener.Image.TopicsByName.Count);
     }
 
     private void Measure(string what, Action action)
@@ -127,9 +128,11 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
 
     private sealed class Storing : IMetadataLogListener
     {
-        private readonly MetadataStore _store = new();
+        private MetadataStore _store = new();
 
         public MetadataImage Image => _store.Current;
+
+        public void Clear() => _store = new MetadataStore();
 
         public Task WhenAppliedAsync(long offset) => _store.WhenAppliedAsync(offset).InTime();
 
