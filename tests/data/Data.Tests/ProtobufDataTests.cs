@@ -213,5 +213,19 @@ public sealed class ProtobufDataTests
         Assert.False(schema.IsData(Convert.FromHexString("0A0208010A020801")));
     }
 
+    [Fact]
+    public void Short_messages_and_packed_lists_keep_their_bytes_where_the_buffer_grows()
+    {
+        var schema = Parse("""
+            syntax = "proto3"; message M { string padding = 1; N inner = 2; repeated fixed64 packed = 3; } message N { string text = 1; }
+            """);
+        // The padding moves both values over the first three sizes of the buffer. They differ each time, because a pooled array keeps old bytes.
+        for (var length = 1; length < 4200; length++)
+        {
+            var json = $$"""{"padding":"{{new string('x', length)}}","inner":{"text":"{{length}}"},"packed":["{{length}}"]}""";
+            Assert.Equal(json, schema.Read(schema.Write(json)));
+        }
+    }
+
     private static ParsedSchema Parse(string text) => ParsedSchema.Parse(SchemaFormat.Protobuf, text);
 }

@@ -13,18 +13,7 @@ internal sealed class ProtoEncoder : IDisposable
 
     public void WriteTag(int number, ProtoWire wire) => WriteVarint(((ulong)number << 3) | (ulong)wire);
 
-    public void WriteVarint(ulong value)
-    {
-        var span = Reserve(10);
-        var length = 0;
-        for (; value >= 0x80; value >>= 7)
-        {
-            span[length++] = (byte)(value | 0x80);
-        }
-
-        span[length++] = (byte)value;
-        _length += length;
-    }
+    public void WriteVarint(ulong value) => _length += EncodeVarint(value, Reserve(10));
 
     /// <summary>A scalar in its encoding.</summary>
     public void WriteBits(ProtoWire wire, ulong bits)
@@ -81,15 +70,28 @@ internal sealed class ProtoEncoder : IDisposable
             _buffer.AsSpan(start, length).CopyTo(_buffer.AsSpan(start + size - 1));
         }
 
-        _length = start - 1;
-        WriteVarint((ulong)length);
-        _length += length;
+        // Written in place: going back to append the length could grow the buffer, which keeps only the bytes before that position.
+        EncodeVarint((ulong)length, _buffer.AsSpan(start - 1, size));
+        _length += size - 1;
     }
 
     /// <summary>Keeps the first bytes, up to this length, and discards the rest.</summary>
     public void Truncate(int length) => _length = length;
 
     public void Dispose() => ArrayPool<byte>.Shared.Return(_buffer);
+
+    /// <returns>The number of bytes written.</returns>
+    private static int EncodeVarint(ulong value, Span<byte> destination)
+    {
+        var length = 0;
+        for (; value >= 0x80; value >>= 7)
+        {
+            destination[length++] = (byte)(value | 0x80);
+        }
+
+        destination[length++] = (byte)value;
+        return length;
+    }
 
     private Span<byte> Reserve(int length)
     {
