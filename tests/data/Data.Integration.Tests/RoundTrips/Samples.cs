@@ -31,6 +31,7 @@ internal static class Samples
         .Concat([
             new(Kind.Enum), new(Kind.Union), Text.In(Kind.Optional), new Shape(Kind.Int64).In(Kind.Optional),
             new Shape(Kind.Double).In(Kind.Array), Text.In(Kind.Optional).In(Kind.Map), new Shape(Kind.Timestamp).In(Kind.Struct).In(Kind.Array),
+            new Shape(Kind.Date).In(Kind.Optional),
         ])
         .Select(shape => (Shape: shape, Seed: 0))
         .Concat(TestProfile.Seeds(3, 200).Select(seed => (Shape: Nested(new Random(seed)), Seed: seed)))

@@ -9,6 +9,7 @@ using Milena.Connectors.Files;
 using Milena.Connectors.S3;
 using Milena.Data.Integration.Tests.RoundTrips.Judges;
 using Milena.Support;
+using Parquet;
 using Parquet.Serialization;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
@@ -92,14 +93,12 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
 
     // Parquet.Net gives only flat rows as plain values.
     public override bool Reads(Cell cell) =>
-        cell.Format == Format.Avro
-            && (format != "Parquet" || cell.Shape is { Kind: < Kind.Union, Precision: <= 28 } or { Kind: Kind.Optional, Inner.Inner: null });
+        cell.Format == Format.Avro && (format != "Parquet" || cell.Shape is { Kind: < Kind.Union } or { Kind: Kind.Optional, Inner.Inner: null });
 
     public override object Shown(Cell cell, Shape leaf, object value) => (format, leaf.Kind) switch
     {
         ("Avro", _) => Spelling.InAvro(leaf, value),
         ("Json", _) => Spelling.InJson(leaf, value),
-        (_, Kind.Decimal) => (decimal)(BigDecimal)value,
         (_, Kind.Date) => ((DateOnly)Spelling.InDotNet(leaf, value)).ToDateTime(default, DateTimeKind.Utc),
         (_, Kind.Time) => value,
         _ => Spelling.InDotNet(leaf, value),
@@ -111,9 +110,9 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
         var results = await Task.WhenAll(records.Select(record => record.Key.StartsWith(nameof(ApacheAvro), StringComparison.Ordinal)
             ? Guarded(async () => await ValueOfAsync(cell, record.Bytes))
             : Task.FromResult<object?>(new Unjudged())));
-        if (format == "Parquet" && cell.Shape.IsTime)
+        if (format == "Parquet" && cell.Shape.Leaf.IsTime)
         {
-            // Parquet.Net reads only the times of .NET.
+            // The sink rejects years outside of 1 to 9999, and Parquet.Net reads only the times of .NET.
             results = Array.ConvertAll(results, one => one is SchemaAndValue { Value: Struct row } && row["V"] is int or long ? new Unjudged() : one);
         }
 
@@ -177,10 +176,13 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
                 }
 
             default:
-                return [.. (await ParquetSerializer.DeserializeUntypedAsync(file)).Data
-                    .Select(row => row.ToDictionary(one => one.Key, one => (object?)one.Value))];
+                return [.. (await ParquetSerializer.DeserializeUntypedAsync(file, new ParquetOptions { UseBigDecimal = true })).Data
+                    .Select(row => row.ToDictionary(one => one.Key, one => LeafOf(one.Value)))];
         }
     }
+
+    private static object? LeafOf(object? value) =>
+        value is Parquet.Data.BigDecimal number ? new BigDecimal(number.UnscaledValue, number.Scale) : value;
 }
 
 /// <summary>What a worker is to a task.</summary>
