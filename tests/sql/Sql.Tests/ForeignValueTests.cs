@@ -44,7 +44,8 @@ public sealed class ForeignValueTests
     [Fact]
     public void A_column_that_is_not_needed_is_checked_but_not_decoded()
     {
-        var format = new JsonFormat([new("T", SqlType.String), new("N", SqlType.Integer)], isWrapped: true).Only(name => name == "N");
+        var format = new JsonFormat([new("T", SqlType.String), new("N", SqlType.Integer)], isWrapped: true, isKey: false)
+            .Only(name => name == "N");
         Assert.Equal([null, 2], format.Read("""{"T":"a","N":2}"""u8));
         Assert.Throws<FormatException>(() => format.Read([.. "{\"T\":\""u8, 0xFF, .. "\",\"N\":2}"u8]));
     }

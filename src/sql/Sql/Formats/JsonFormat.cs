@@ -17,12 +17,14 @@ internal sealed class JsonFormat : RowFormat
     private static Utf8JsonWriter? _writer;
 
     private readonly (JsonEncodedText Text, byte[] Utf8, bool IsUpper, bool IsNeeded, bool IsOnlySpelling)[] _names;
+    private readonly bool _isKey;
 
     /// <param name="isNeeded">As in <see cref="Only"/>; null for all columns.</param>
     /// <exception cref="SqlException">A map has keys that are not strings.</exception>
-    public JsonFormat(IReadOnlyList<Column> columns, bool isWrapped, Func<string, bool>? isNeeded = null)
+    public JsonFormat(IReadOnlyList<Column> columns, bool isWrapped, bool isKey, Func<string, bool>? isNeeded = null)
         : base(columns)
     {
+        _isKey = isKey;
         IsBare = columns.Count == 1 && !isWrapped;
         _names = [.. columns.Select(column =>
             (
@@ -39,7 +41,7 @@ internal sealed class JsonFormat : RowFormat
 
     public override bool IsBare { get; }
 
-    public override RowFormat Only(Func<string, bool> isNeeded) => new JsonFormat(Columns, !IsBare, isNeeded);
+    public override RowFormat Only(Func<string, bool> isNeeded) => new JsonFormat(Columns, !IsBare, _isKey, isNeeded);
 
     public override void Write(object?[] value, IBufferWriter<byte> destination)
     {
@@ -47,7 +49,7 @@ internal sealed class JsonFormat : RowFormat
         writer.Reset(destination);
         if (IsBare)
         {
-            JsonValues.Write(writer, value[0], Columns[0].Type);
+            JsonValues.Write(writer, value[0], Columns[0].Type, padsDecimals: !_isKey);
         }
         else
         {
@@ -55,7 +57,7 @@ internal sealed class JsonFormat : RowFormat
             for (var i = 0; i < _names.Length; i++)
             {
                 writer.WritePropertyName(_names[i].Text);
-                JsonValues.Write(writer, value[i], Columns[i].Type);
+                JsonValues.Write(writer, value[i], Columns[i].Type, padsDecimals: !_isKey);
             }
 
             writer.WriteEndObject();

@@ -8,10 +8,14 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Values as JSON. Numbers keep their digits: a double has a point, a decimal all places of its scale.</summary>
+/// <summary>Values as JSON. Numbers keep their digits: a double has a point, and a decimal its zeros at the end.</summary>
 internal static class JsonValues
 {
-    public static void Write(Utf8JsonWriter writer, object? value, SqlType type)
+    /// <param name="padsDecimals">
+    /// Whether to add the zeros that a <see cref="decimal"/> has no room for. The values of records need them, because Connect's converters take
+    /// the scale from the text. Keys must not have them: they keep the bytes that earlier versions have stored.
+    /// </param>
+    public static void Write(Utf8JsonWriter writer, object? value, SqlType type, bool padsDecimals = false)
     {
         switch (value)
         {
@@ -41,6 +45,9 @@ internal static class JsonValues
                 }
 
                 break;
+            case decimal number when padsDecimals && type is DecimalType digits && number.Scale < digits.Scale:
+                writer.WriteRawValue(Decimals.TextOf(value, digits.Scale), skipInputValidation: true);
+                break;
             case decimal number:
                 writer.WriteNumberValue(number);
                 break;
@@ -58,7 +65,7 @@ internal static class JsonValues
                 foreach (var (key, item) in map)
                 {
                     writer.WritePropertyName(Values.TextOf(key, of.Key));
-                    Write(writer, item, of.Value);
+                    Write(writer, item, of.Value, padsDecimals);
                 }
 
                 writer.WriteEndObject();
@@ -68,7 +75,7 @@ internal static class JsonValues
                 for (var i = 0; i < of.Fields.Count; i++)
                 {
                     writer.WritePropertyName(of.Fields[i].Name);
-                    Write(writer, fields[i], of.Fields[i].Type);
+                    Write(writer, fields[i], of.Fields[i].Type, padsDecimals);
                 }
 
                 writer.WriteEndObject();
@@ -77,7 +84,7 @@ internal static class JsonValues
                 writer.WriteStartArray();
                 foreach (var item in items)
                 {
-                    Write(writer, item, of.Item);
+                    Write(writer, item, of.Item, padsDecimals);
                 }
 
                 writer.WriteEndArray();

@@ -31,7 +31,7 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
     {
         not ("AVRO" or "PROTOBUF" or "JSON_SR") when place.Settings.Name is not null =>
             throw new SqlException($"{format} has no named schemas. Remove KEY_SCHEMA_FULL_NAME or VALUE_SCHEMA_FULL_NAME."),
-        "JSON" => new JsonFormat(columns, isWrapped),
+        "JSON" => new JsonFormat(columns, isWrapped, place.IsKey),
         "KAFKA" => new KafkaFormat(columns),
         "DELIMITED" => new DelimitedFormat(columns, delimiter, place.IsKey),
         "NONE" => columns.Count == 0

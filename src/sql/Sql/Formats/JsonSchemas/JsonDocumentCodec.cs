@@ -8,7 +8,7 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Formats;
 
 /// <summary>Reads and writes JSON in the shape that a schema describes.</summary>
-internal sealed class JsonDocumentCodec(JsonShape shape) : SchemaCodec(shape.Type)
+internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : SchemaCodec(shape.Type)
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
@@ -36,7 +36,7 @@ internal sealed class JsonDocumentCodec(JsonShape shape) : SchemaCodec(shape.Typ
         }
     }
 
-    private static void Write(Utf8JsonWriter json, JsonShape shape, object? value)
+    private void Write(Utf8JsonWriter json, JsonShape shape, object? value)
     {
         switch (shape.Form, value)
         {
@@ -93,7 +93,7 @@ internal sealed class JsonDocumentCodec(JsonShape shape) : SchemaCodec(shape.Typ
                 Write(json, shape.Parts[Math.Max(0, chosen)], chosen < 0 ? null : choice[chosen]);
                 break;
             default:
-                JsonValues.Write(json, value, shape.Type);
+                JsonValues.Write(json, value, shape.Type, padsDecimals);
                 break;
         }
     }

@@ -161,7 +161,7 @@ internal sealed class SchemaBasedFormat : RowFormat
         var message = MessageOf(registered.Schema, _place.Settings.Name);
         var frame = new ArrayBufferWriter<byte>();
         SchemaFrame.OfId(registered.Id, message).Write(frame);
-        return new Target(frame.WrittenSpan.ToArray(), SchemaCodec.Create(registered.Schema, message), value => value)
+        return new Target(frame.WrittenSpan.ToArray(), SchemaCodec.Create(registered.Schema, message, padsDecimals: !_place.IsKey), value => value)
         {
             Rules = DataRules.Of(registered, RuleMode.Write),
             Message = message

@@ -146,7 +146,7 @@ public sealed class SavedPlanTests
     [Theory]
     [InlineData("-2147483648", "-(2147483648)", "BIGINT", "-2147483648")]
     [InlineData("0.12345678901234567890123456789012", "0.1234567890123456789012345679", "DECIMAL(29, 28)", "0.1234567890123456789012345679")]
-    [InlineData("n / 3.00000000000000000000", "n / 3.00000000000000000000", "DECIMAL(52, 22)", "33333333.333333333333333333333")]
+    [InlineData("n / 3.00000000000000000000", "n / 3.00000000000000000000", "DECIMAL(52, 22)", "33333333.3333333333333333333330")]
     public void A_query_of_an_earlier_version_keeps_its_numbers(string value, string readEarlierAs, string type, string result)
     {
         var (_, schema, record) = Run(value, readEarlierAs, isEarlier: true);
