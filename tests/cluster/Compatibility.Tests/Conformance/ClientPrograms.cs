@@ -40,12 +40,16 @@ public static class ClientPrograms
 
     /// <summary>As <see cref="Start"/>, for a member of a group.</summary>
     /// <param name="protocol">Of the group: <c>classic</c>, or <c>cooperative</c> or <c>consumer</c> (KIP-848) where the client knows them.</param>
-    public static Process StartInGroup(string client, string protocol, params string[] arguments)
+    public static Process StartInGroup(string client, string protocol, params string[] arguments) =>
+        Process.Start(StartInfoInGroup(client, protocol, arguments))!;
+
+    /// <summary>What <see cref="StartInGroup"/> starts.</summary>
+    public static ProcessStartInfo StartInfoInGroup(string client, string protocol, params string[] arguments)
     {
         var command = CommandOf(client);
         var start = new ProcessStartInfo(command[0], [.. command[1..], .. arguments]) { RedirectStandardInput = true, RedirectStandardOutput = true };
         start.Environment["GROUP_PROTOCOL"] = protocol;
-        return Process.Start(start)!;
+        return start;
     }
 
     /// <summary>Builds a Go program of Debian's packages.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Milena.Model;
 using Milena.Protocol;
@@ -126,6 +127,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
     {
         private readonly HashSet<string> _places = [];
         private readonly TestSignal _changes = new();
+        private readonly List<Member> _members = [];
 
         public int Count
         {
@@ -156,7 +158,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
                         await WriteAsync(Partitions);
                         return member.Reads;
                     },
-                    () => $"{client} gets no records");
+                    () => $"{client} gets no records\n{member}");
 
                 return member;
             }
@@ -196,34 +198,64 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
             _changes.Notify();
         }
 
-        public Task WaitForAsync(int count) => _changes.WhenAsync(() => Count >= count, () => $"{Count} of {count} records are seen");
+        public void Watch(Member member) => _members.Add(member);
+
+        public void NotifyExit() => _changes.Notify();
+
+        /// <summary>Fails at once if a member exits before it is told to leave.</summary>
+        public async Task WaitForAsync(int count)
+        {
+            await _changes.WhenAsync(() => Count >= count || HasCrashedMember(), Describe);
+            Assert.False(HasCrashedMember(), Describe());
+
+            bool HasCrashedMember() => _members.Exists(member => member.HasCrashed);
+
+            string Describe() => $"{Count} of {count} records are seen\n{string.Join('\n', _members)}";
+        }
     }
 
     /// <summary>A client program in a group.</summary>
     private sealed class Member : IDisposable
     {
+        private const int MaxOutputLines = 40;
+
+        private readonly string _client;
         private readonly Process _process;
         private readonly Task _reading;
+        private readonly ConcurrentQueue<string> _output = new();
+        private volatile string _status = "is running";
         private volatile bool _reads;
+        private volatile bool _isLeaving;
+        private volatile bool _hasCrashed;
 
         public Member(string client, string group, Flow seen, string protocol = "classic")
         {
-            _process = ClientPrograms.StartInGroup(client, protocol, "group", seen.Node.Address, seen.Topic, group);
+            var start = ClientPrograms.StartInfoInGroup(client, protocol, "group", seen.Node.Address, seen.Topic, group);
+            start.RedirectStandardError = true;
+            _client = client;
+            _process = Process.Start(start)!;
+            seen.Watch(this);
             _reading = ReadAsync(seen);
         }
 
         public bool Reads => _reads;
 
+        public bool HasCrashed => _hasCrashed;
+
         public async Task LeaveAsync()
         {
+            _isLeaving = true;
             _process.StandardInput.Close();
-            await _process.WaitForExitAsync().InTime();
-            await _reading.InTime();
-            Assert.Equal(0, _process.ExitCode);
+            await Wait.WhenAsync(() => _reading, () => _reading.IsCompleted, ToString);
+            await _reading;
+            Assert.True(_process.ExitCode == 0, ToString());
         }
+
+        public override string ToString() => $"{_client} {_status}; its last output:\n  {string.Join("\n  ", _output)}";
 
         public void Dispose()
         {
+            _isLeaving = true;
             if (!_process.HasExited)
             {
                 _process.Kill();
@@ -234,10 +266,35 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
 
         private async Task ReadAsync(Flow seen)
         {
+            var errors = ReadErrorsAsync();
             while (await _process.StandardOutput.ReadLineAsync() is { } line)
             {
+                Keep(line);
                 _reads = true;
                 seen.Add(line);
+            }
+
+            await errors;
+            await _process.WaitForExitAsync();
+            _status = $"has exited with code {_process.ExitCode}";
+            _hasCrashed = !_isLeaving;
+            seen.NotifyExit();
+        }
+
+        private async Task ReadErrorsAsync()
+        {
+            while (await _process.StandardError.ReadLineAsync() is { } line)
+            {
+                Keep(line);
+            }
+        }
+
+        private void Keep(string line)
+        {
+            _output.Enqueue(line);
+            if (_output.Count > MaxOutputLines)
+            {
+                _output.TryDequeue(out _);
             }
         }
     }

@@ -149,7 +149,13 @@ func group(address, topic, name string) {
 		end()
 	}()
 	for context.Err() == nil {
-		must(consumers.Consume(context, []string{topic}, member{}))
+		err := consumers.Consume(context, []string{topic}, member{})
+		// This version leaves it to the application to join again while the coordinator loads, as it does after a broker's restart.
+		if err == sarama.ErrOffsetsLoadInProgress || err == sarama.ErrConsumerCoordinatorNotAvailable {
+			time.Sleep(100 * time.Millisecond)
+			continue
+		}
+		must(err)
 	}
 	must(consumers.Close())
 }
