@@ -1,4 +1,6 @@
 using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Client.Tests.Consuming;
 
@@ -53,6 +55,57 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
         await using var second = Client.CreateShareConsumer<string, int>(["answered"], "answered");
         Assert.Equal([(2, 3), (3, 2)], (await ReadAsync(second, 2)).Select(record => (record.Value, record.DeliveryCount)).Order());
         await second.CommitAsync(Deadline);
+    }
+
+    /// <param name="acceptsFirst">The connection breaks with the acceptance on its way; otherwise before the record is accepted.</param>
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_commit_reports_an_acceptance_that_was_lost_before_it(bool acceptsFirst)
+    {
+        var name = $"lost-acceptance-{acceptsFirst}";
+        await PrepareAsync(name, 1);
+        await SendAsync(name, 0, 0, 1);
+        var (inHand, broken, restarted) = (NewEvent(), NewEvent(), NewEvent());
+        await using var client = MilenaClient.Connect(new WatchedCarrier { Asking = BreakOnce }, Address, new ClientOptions());
+        await using var consumer = client.CreateShareConsumer<string, int>([name], name, ByHand);
+        var record = await consumer.NextAsync(Deadline);
+        inHand.SetResult();
+        if (!acceptsFirst)
+        {
+            await restarted.Task.InTime();
+        }
+
+        consumer.Acknowledge(record);
+        await restarted.Task.InTime();
+        await Assert.ThrowsAsync<CommitFailedException>(() => consumer.CommitAsync(Deadline));
+
+        // The loss is reported once.
+        var again = await consumer.NextAsync(Deadline);
+        Assert.Equal(record.Offset, again.Offset);
+        consumer.Acknowledge(again);
+        await consumer.CommitAsync(Deadline);
+
+        static TaskCompletionSource NewEvent() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        void BreakOnce(ApiKey key, IRequestMessage request)
+        {
+            if (request is not ShareFetchRequest fetch || !inHand.Task.IsCompleted)
+            {
+                return;
+            }
+
+            var accepts = fetch.Topics.Exists(topic => topic.Partitions.Exists(partition => partition.AcknowledgementBatches.Count > 0));
+            if (accepts == acceptsFirst && broken.TrySetResult())
+            {
+                throw new IOException("The connection is lost.");
+            }
+
+            if (broken.Task.IsCompleted)
+            {
+                restarted.TrySetResult();
+            }
+        }
     }
 
     [SkippableFact]

@@ -126,7 +126,9 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// Completes when the brokers have received all acknowledgements so far. First accepts the returned records, unless
     /// <see cref="ShareConsumerOptions.AcceptsByItself"/> is off.
     /// </summary>
-    /// <exception cref="CommitFailedException">Some records had gone back to the group already. Others get them too.</exception>
+    /// <exception cref="CommitFailedException">
+    /// An acknowledgement was lost or refused, and no earlier commit has reported it. Its record may be delivered again.
+    /// </exception>
     public async Task CommitAsync(CancellationToken cancellation = default)
     {
         AcceptInHand();

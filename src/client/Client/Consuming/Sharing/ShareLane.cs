@@ -36,6 +36,9 @@ internal sealed partial class ShareLane(
     private int _session;
     private Task _running = Task.CompletedTask;
 
+    /// <summary>Why the first acknowledgement since the last commit was lost. Acknowledgements also leave, and fail, while no commit waits.</summary>
+    private ErrorCode _unreportedError;
+
     /// <summary>Acknowledgements that are sent in one request.</summary>
     private sealed class Answers
     {
@@ -45,6 +48,9 @@ internal sealed partial class ShareLane(
         public TaskCompletionSource<ErrorCode> Taken { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public bool HasRenewals { get; set; }
+
+        /// <summary>Whether a record is accepted, released or rejected.</summary>
+        public bool HasOutcomes { get; set; }
     }
 
     /// <summary>Counts the share sessions. Records acquired in an earlier session no longer belong to this consumer.</summary>
@@ -65,13 +71,20 @@ internal sealed partial class ShareLane(
         _due.Release();
     }
 
-    public void Answer(AcquiredRecords from, long first, long last, sbyte type)
+    /// <returns>The result of the request that carries the acknowledgement; null if the records' session has ended.</returns>
+    public Task<ErrorCode>? Answer(AcquiredRecords from, long first, long last, sbyte type)
     {
+        var isOutcome = type is not (Gap or Renew);
         lock (_gate)
         {
             if (from.Session != _session)
             {
-                return;
+                if (isOutcome)
+                {
+                    KeepError(ErrorCode.InvalidRecordState);
+                }
+
+                return null;
             }
 
             if (!_answers.Of.TryGetValue(from.Partition, out var ranges))
@@ -81,34 +94,41 @@ internal sealed partial class ShareLane(
 
             ranges[first] = (last, type);
             _answers.HasRenewals |= type == Renew;
-        }
-
-        if (type == Renew)
-        {
-            _due.Release();
+            _answers.HasOutcomes |= isOutcome;
+            return _answers.Taken.Task;
         }
     }
 
     public Task<ErrorCode> RenewAsync(AcquiredRecords from, long offset)
     {
-        Answer(from, offset, offset, Renew);
-        return from.Session == Session ? FlushAsync() : Task.FromResult(ErrorCode.InvalidRecordState);
+        var result = Answer(from, offset, offset, Renew);
+        _due.Release();
+        return result ?? Task.FromResult(ErrorCode.InvalidRecordState);
     }
 
-    /// <summary>Completes when the broker has received all acknowledgements made so far.</summary>
-    public async Task<ErrorCode> FlushAsync()
+    /// <summary>Completes when each acknowledgement made so far is confirmed or lost. <see cref="TakeError"/> tells which.</summary>
+    public Task FlushAsync()
     {
-        Task<ErrorCode>? sent, next;
+        Task sent, next;
         lock (_gate)
         {
-            sent = _sent is { Of.Count: > 0 } ? _sent.Taken.Task : null;
-            next = _answers.Of.Count > 0 ? _answers.Taken.Task : null;
+            sent = _sent is { Of.Count: > 0 } ? _sent.Taken.Task : Task.CompletedTask;
+            next = _answers.Of.Count > 0 ? _answers.Taken.Task : Task.CompletedTask;
         }
 
         _due.Release();
-        var error = sent is null ? ErrorCode.None : await sent.ConfigureAwait(false);
-        var later = next is null ? ErrorCode.None : await next.ConfigureAwait(false);
-        return error == ErrorCode.None ? later : error;
+        return Task.WhenAll(sent, next);
+    }
+
+    /// <summary>Why the first acknowledgement since the last call was lost; None if none was.</summary>
+    public ErrorCode TakeError()
+    {
+        lock (_gate)
+        {
+            var error = _unreportedError;
+            _unreportedError = ErrorCode.None;
+            return error;
+        }
     }
 
     /// <summary>Call it when the application has finished with one partition's fetched records.</summary>
@@ -140,11 +160,11 @@ internal sealed partial class ShareLane(
                 new ShareAcknowledgeRequest { GroupId = group, MemberId = member, ShareSessionEpoch = LastEpoch, Topics = ToAcknowledge(last) };
             using var answer = await cluster.AskAsync<ShareAcknowledgeResponse>(
                 broker, ConnectionUse.Fetching, ApiKey.ShareAcknowledge, request, cancellation, lane: lane).ConfigureAwait(false);
-            last.Taken.TrySetResult(ErrorOf(answer.Message));
+            Complete(last, ErrorOf(answer.Message));
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is OperationCanceledException or ObjectDisposedException)
         {
-            last.Taken.TrySetResult(ErrorCode.NetworkException);
+            Complete(last, ErrorCode.NetworkException);
         }
     }
 
@@ -180,7 +200,7 @@ internal sealed partial class ShareLane(
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {
-                answers?.Taken.TrySetResult(ErrorCode.NetworkException);
+                Complete(answers, ErrorCode.NetworkException);
                 return;
             }
             catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
@@ -363,22 +383,34 @@ internal sealed partial class ShareLane(
             Refused(_logger, group, broker, error);
         }
 
-        answers.Taken.TrySetResult(error);
+        Complete(answers, error);
     }
+
+    private void Complete(Answers? answers, ErrorCode error)
+    {
+        lock (_gate)
+        {
+            if (answers is not null && answers.Taken.TrySetResult(error) && answers.HasOutcomes)
+            {
+                KeepError(error);
+            }
+        }
+    }
+
+    /// <summary>Call it with the lock held.</summary>
+    private void KeepError(ErrorCode error) => _unreportedError = _unreportedError == ErrorCode.None ? error : _unreportedError;
 
     /// <summary>Abandons the share session. The records acquired in it return to the group.</summary>
     private void Restart(Answers? answers, ErrorCode reason)
     {
-        Answers later;
         lock (_gate)
         {
             (_epoch, _known) = (FirstEpoch, []);
             _session++;
-            (later, _answers) = (_answers, new());
+            Complete(answers, reason);
+            Complete(_answers, reason);
+            _answers = new();
         }
-
-        answers?.Taken.TrySetResult(answers.Of.Count > 0 ? reason : ErrorCode.None);
-        later.Taken.TrySetResult(later.Of.Count > 0 ? reason : ErrorCode.None);
     }
 
     private static ErrorCode ErrorOf(ShareAcknowledgeResponse answer) => answer.ErrorCode != ErrorCode.None

@@ -80,11 +80,12 @@ internal sealed class ShareReader : IAsyncDisposable
         await _news.WaitAsync(cancellation).ConfigureAwait(false);
     }
 
-    /// <returns>The first error that a broker reported.</returns>
+    /// <returns>Why an acknowledgement since the last flush was lost; None if all are confirmed.</returns>
     public async Task<ErrorCode> FlushAsync(CancellationToken cancellation)
     {
-        var errors = await Task.WhenAll(Lanes().Select(lane => lane.FlushAsync())).WaitAsync(cancellation).ConfigureAwait(false);
-        return errors.FirstOrDefault(error => error != ErrorCode.None);
+        var lanes = Lanes();
+        await Task.WhenAll(lanes.Select(lane => lane.FlushAsync())).WaitAsync(cancellation).ConfigureAwait(false);
+        return lanes.ConvertAll(lane => lane.TakeError()).Find(error => error != ErrorCode.None);
     }
 
     public async ValueTask DisposeAsync()
