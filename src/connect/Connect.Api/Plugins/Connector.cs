@@ -108,6 +108,16 @@ public interface IPluginContext
     /// <param name="subject">Such as <c>database</c>.</param>
     /// <param name="sentence">Null when the trouble is over. <see cref="Tell"/> with the same subject ends it too.</param>
     void TellTrouble(string subject, string? sentence) => Tell(subject, sentence);
+
+    /// <summary>
+    /// Counts records that a task leaves out by itself because it cannot read or write them. The task's status shows the count and the last
+    /// cause, and a large share raises an alert. <see cref="ISinkTaskContext.RejectAsync"/> counts its record without this call.
+    /// </summary>
+    /// <param name="position">Where the last of the records is, such as <c>orders.csv, line 17</c>.</param>
+    /// <param name="cause">Why it is left out. It names the field, if one is at fault.</param>
+    void ReportDropped(string position, string cause, long count = 1)
+    {
+    }
 }
 
 /// <summary>What the worker offers a connector.</summary>
