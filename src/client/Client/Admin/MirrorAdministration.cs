@@ -1,3 +1,4 @@
+using System.Text;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Wire;
@@ -42,13 +43,13 @@ public static class MirrorAdministration
         public Task<IReadOnlyList<string>> StartMirrorAsync(
             string name, IReadOnlyDictionary<string, string> settings, bool validateOnly = false, CancellationToken cancellation = default) =>
             AlterAsync(admin, "start", MirrorAction.Start, name, null, validateOnly, request => request.Settings =
-                [.. settings.Select(one => new AlterMirrorRequest.Setting { Name = one.Key, Value = one.Value })], cancellation);
+                [.. settings.Select(one => SettingOf(one.Key, one.Value))], cancellation);
 
         /// <summary>Changes settings of a mirror. A null value removes a setting. Topics that are mirrored already stay so.</summary>
         public Task ChangeMirrorAsync(
             string name, IReadOnlyDictionary<string, string?> settings, bool validateOnly = false, CancellationToken cancellation = default) =>
             AlterAsync(admin, "change", MirrorAction.Change, name, null, validateOnly, request => request.Settings =
-                [.. settings.Select(one => new AlterMirrorRequest.Setting { Name = one.Key, Value = one.Value })], cancellation);
+                [.. settings.Select(one => SettingOf(one.Key, one.Value))], cancellation);
 
         /// <summary>Stops copying until <see cref="ResumeMirrorAsync"/>.</summary>
         /// <param name="topics">Null for the whole mirror.</param>
@@ -82,6 +83,12 @@ public static class MirrorAdministration
             string name, IEnumerable<string> topics, bool finish = false, bool validateOnly = false, CancellationToken cancellation = default) =>
             AlterAsync(admin, "return topics of", MirrorAction.Return, name, topics, validateOnly, request => request.IsFinal = finish, cancellation);
     }
+
+    private static AlterMirrorRequest.Setting SettingOf(string name, string? value) => Encoding.UTF8.GetByteCount(value ?? "") <= short.MaxValue
+        ? new() { Name = name, Value = value }
+        : throw new ClientException(
+            ErrorCode.InvalidConfig,
+            $"{name} is longer than {short.MaxValue} bytes. Shorten a list with patterns such as 'orders.*', or divide it among mirrors.");
 
     private static async Task<IReadOnlyList<string>> AlterAsync(
         AdminClient admin, string verb, MirrorAction action, string name, IEnumerable<string>? topics, bool validateOnly,

@@ -10,18 +10,18 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     private static readonly string[] SecretWords = ["password", "secret", "jaas", "user.info", "credential", "authorization", "header"];
     private static readonly string[] SecretEnds = ["key", "token", "key.pem"];
 
-    private readonly Lazy<Regex?> _topics;
-    private readonly Lazy<List<(string Text, Lazy<Regex> Pattern)>> _topicParts;
-    private readonly Lazy<Regex?> _excludedTopics;
-    private readonly Lazy<Regex?> _groups;
-    private readonly Lazy<Regex?> _excludedGroups;
+    private readonly Lazy<NamePatterns> _topics;
+    private readonly Lazy<List<(string Text, Lazy<NamePatterns> Pattern)>> _topicParts;
+    private readonly Lazy<NamePatterns> _excludedTopics;
+    private readonly Lazy<NamePatterns> _groups;
+    private readonly Lazy<NamePatterns> _excludedGroups;
 
     /// <summary>Takes the settings as they are. <see cref="Check"/> finds mistakes.</summary>
     public MirrorSettings(IReadOnlyDictionary<string, string> all)
     {
         All = all.ToImmutableSortedDictionary(StringComparer.Ordinal);
         (_topics, _excludedTopics) = (new(() => PatternOf("topics")), new(() => PatternOf("topics.exclude")));
-        _topicParts = new(() => [.. PartsOf("topics").Select(part => (part, new Lazy<Regex>(() => AnyOf([part]))))]);
+        _topicParts = new(() => [.. PartsOf("topics").Select(part => (part, new Lazy<NamePatterns>(() => new([part]))))]);
         (_groups, _excludedGroups) = (new(() => PatternOf("groups")), new(() => PatternOf("groups.exclude")));
     }
 
@@ -75,15 +75,15 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     /// </remarks>
     public bool TakesTopic(string name) =>
         !name.StartsWith("__", StringComparison.Ordinal) && name != "_schemas"
-        && (ServiceTopic().IsMatch(name) ? PartsOf("topics").Contains(name) : _topics.Value?.IsMatch(name) == true)
-        && _excludedTopics.Value?.IsMatch(name) != true;
+        && (ServiceTopic().IsMatch(name) ? _topicParts.Value.Exists(part => part.Text == name) : _topics.Value.IsMatch(name))
+        && !_excludedTopics.Value.IsMatch(name);
 
     /// <summary>The patterns of <c>topics</c> that choose none of some names. They may be mistyped.</summary>
     public IEnumerable<string> PatternsWithout(IReadOnlyCollection<string> topics) =>
         _topicParts.Value.Where(part => !topics.Contains(part.Text) && !topics.Any(part.Pattern.Value.IsMatch)).Select(part => part.Text);
 
     /// <summary>Whether <c>groups</c> and <c>groups.exclude</c> choose a group.</summary>
-    public bool TakesGroup(string name) => _groups.Value?.IsMatch(name) == true && _excludedGroups.Value?.IsMatch(name) != true;
+    public bool TakesGroup(string name) => _groups.Value.IsMatch(name) && !_excludedGroups.Value.IsMatch(name);
 
     /// <summary>Finds a mistake that shows without asking the source.</summary>
     /// <returns>Null if there is none.</returns>
@@ -129,11 +129,6 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
 
     private static bool IsHttp(string url) => Uri.TryCreate(url, UriKind.Absolute, out var address) && address.Scheme is "http" or "https";
 
-    /// <remarks>Each part is parsed alone first, so that a stray parenthesis cannot reach out of its group.</remarks>
-    private static Regex AnyOf(IEnumerable<string> parts) => new(
-        $@"\A(?:{string.Join('|', parts.Select(part => part == "*" ? ".*" : $"(?:{new Regex(part)})"))})\z",
-        RegexOptions.NonBacktracking | RegexOptions.Singleline);
-
     [GeneratedRegex(@"://[^/\s]*@")]
     private static partial Regex LoginInUrl();
 
@@ -150,11 +145,11 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
 
     private IEnumerable<string> PartsOf(string name) => Separator().Split(Find(name) ?? "").Select(part => part.Trim()).Where(part => part != "");
 
-    private Regex? PatternOf(string name)
+    private NamePatterns PatternOf(string name)
     {
         try
         {
-            return PartsOf(name).Any() ? AnyOf(PartsOf(name)) : null;
+            return new NamePatterns(PartsOf(name));
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)
         {

@@ -63,6 +63,22 @@ public sealed class MirrorHealthTests
     public void Patterns_choose_whole_names_and_leave_internal_topics_out(string patterns, string topic, bool isTaken) =>
         Assert.Equal(isTaken, new MirrorSettings(new Dictionary<string, string> { ["topics"] = patterns }).TakesTopic(topic));
 
+    [Theory]
+    [InlineData("shop.orders.region{0}.v1", 20_000)]
+    [InlineData("shop.orders.region{0}.v[0-9]+", 1_000)]
+    public void A_long_list_chooses_what_each_of_its_patterns_chooses(string pattern, int count)
+    {
+        var patterns = Enumerable.Range(0, count).Select(number => pattern.Replace("{0}", $"{2 * number}", StringComparison.Ordinal));
+        var settings = new MirrorSettings(new Dictionary<string, string> { ["bootstrap.servers"] = "a:1", ["topics"] = string.Join(',', patterns) });
+        Assert.Null(settings.Check());
+        for (var number = 0; number < 2 * count; number++)
+        {
+            Assert.Equal(number % 2 == 0, settings.TakesTopic($"shop.orders.region{number}.v1"));
+            Assert.Equal(number % 2 == 0, settings.TakesTopic($"shop-orders.region{number}_v1"));
+            Assert.False(settings.TakesTopic($"shop.ordersxregion{number}.w1"));
+        }
+    }
+
     private static MirrorStatus Of(MirrorTopic[] topics, params MirrorRound[] rounds) =>
         MirrorStatus.Of(new MirrorDescription("old", new Dictionary<string, string?>(), "cluster", false, topics, rounds));
 

@@ -1,0 +1,56 @@
+using System.Text.RegularExpressions;
+
+namespace Milena.Wire;
+
+/// <summary>Regular expressions of which one must match a whole name. <c>*</c> matches every name. Immutable.</summary>
+/// <remarks>A list may have thousands of plain names, which are more than one automaton can hold. They are looked up instead.</remarks>
+internal sealed partial class NamePatterns
+{
+    /// <summary>The plain names by their length, and then by the positions of their dots, each of which matches any character.</summary>
+    private readonly ILookup<int, (int[] Dots, HashSet<string> Names)> _names;
+
+    private readonly List<Regex> _expressions;
+
+    /// <exception cref="ArgumentException">A pattern is invalid.</exception>
+    /// <exception cref="NotSupportedException">A pattern needs backtracking, or is too large.</exception>
+    public NamePatterns(IEnumerable<string> patterns)
+    {
+        var byPlainness = patterns.ToLookup(PlainName().IsMatch);
+        _names = byPlainness[true].GroupBy(name => (name.Length, string.Join(',', DotsIn(name))))
+            .ToLookup(alike => alike.Key.Length, alike => (DotsIn(alike.First()), alike.ToHashSet()));
+        // Each is parsed alone first, so that a stray parenthesis cannot reach out of its group.
+        _expressions = Compile([.. byPlainness[false].Select(pattern => pattern == "*" ? ".*" : $"(?:{new Regex(pattern)})")]);
+    }
+
+    public bool IsMatch(string name) =>
+        _names[name.Length].Any(alike => alike.Names.Contains(WithDots(name, alike.Dots))) || _expressions.Exists(regex => regex.IsMatch(name));
+
+    private static int[] DotsIn(string name) => [.. Enumerable.Range(0, name.Length).Where(at => name[at] == '.')];
+
+    private static string WithDots(string name, int[] dots)
+    {
+        var characters = name.ToCharArray();
+        foreach (var at in dots)
+        {
+            characters[at] = '.';
+        }
+
+        return new string(characters);
+    }
+
+    private static List<Regex> Compile(string[] patterns)
+    {
+        try
+        {
+            return patterns.Length == 0 ? [] : [new($@"\A(?:{string.Join('|', patterns)})\z", RegexOptions.NonBacktracking | RegexOptions.Singleline)];
+        }
+        catch (NotSupportedException) when (patterns.Length > 1)
+        {
+            var half = patterns.Length / 2;
+            return [.. Compile(patterns[..half]), .. Compile(patterns[half..])];
+        }
+    }
+
+    [GeneratedRegex(@"\A[A-Za-z0-9._-]+\z")]
+    private static partial Regex PlainName();
+}
