@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 using Milena.Connect.Api;
 using Milena.Schemas;
@@ -276,10 +275,7 @@ internal sealed class JsonValues(bool isDecimalNumber, bool replaceNull, bool is
     }
 
     /// <summary>An integer in any notation, such as 2.0 or 2e3. Null for a fraction, which Kafka's converter would silently cut off.</summary>
-    private static long? FindWhole(JsonElement value) =>
-        value.TryGetInt64(out var number) || long.TryParse(value.GetRawText(), NumberStyles.Float, CultureInfo.InvariantCulture, out number)
-            ? number
-            : null;
+    private static long? FindWhole(JsonElement value) => Milena.Schemas.JsonValues.TryGetInteger(value, out var number) ? number : null;
 
     private static double? NotFinite(JsonElement value) => value.GetString() switch
     {

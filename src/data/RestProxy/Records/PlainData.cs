@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
+using Milena.Schemas;
 
 namespace Milena.RestProxy.Records;
 
@@ -54,6 +55,7 @@ internal static class PlainData
     /// <exception cref="FormatException">The data is no JSON.</exception>
     public static void ReadJson(ReadOnlySpan<byte> data, Utf8JsonWriter json)
     {
+        data = RecordJson.Trim(data);
         var reader = new Utf8JsonReader(data, new JsonReaderOptions { MaxDepth = MaxDepth });
         try
         {

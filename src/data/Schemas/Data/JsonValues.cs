@@ -27,6 +27,15 @@ internal static class JsonValues
         _ => Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8Value(json)),
     };
 
+    /// <summary>Reads an integer in any notation, such as 2.0 or 2e3, as programs without integer types write it. A fraction is refused.</summary>
+    public static bool TryGetInteger(JsonElement json, out long number)
+    {
+        number = 0;
+        return json.ValueKind == JsonValueKind.Number
+            && (json.TryGetInt64(out number)
+                || long.TryParse(JsonMarshal.GetRawUtf8Value(json), NumberStyles.Float, CultureInfo.InvariantCulture, out number));
+    }
+
     /// <summary>Finds the first member with this name.</summary>
     public static bool TryGetMember(JsonElement json, string name, out JsonElement value)
     {

@@ -189,9 +189,15 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     /// <summary>What bytes without a schema most likely are.</summary>
     private static ShownPart Guess(byte[] bytes)
     {
+        var json = RecordJson.Trim(bytes);
+        if (IsJson(json) && Texts.Read(json) is { } jsonText)
+        {
+            return new ShownPart(PartFormat.Json, jsonText, bytes.Length);
+        }
+
         if (Texts.Read(bytes) is { } text)
         {
-            return new ShownPart(IsJson(bytes) ? PartFormat.Json : PartFormat.Text, text, bytes.Length);
+            return new ShownPart(PartFormat.Text, text, bytes.Length);
         }
 
         return ReadPacked(bytes, PartFormat.MessagePack, anyValue: false)
@@ -203,10 +209,9 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     private static ShownPart As(byte[] bytes, PartFormat format) => format switch
     {
         PartFormat.Text => new ShownPart(format, Encoding.UTF8.GetString(bytes), bytes.Length),
-        PartFormat.Json =>
-            IsJson(bytes, anyValue: true)
-                ? new ShownPart(format, Encoding.UTF8.GetString(bytes), bytes.Length)
-                : Bytes(bytes, "The data is no JSON."),
+        PartFormat.Json when RecordJson.Trim(bytes) is var json && IsJson(json, anyValue: true) =>
+            new ShownPart(format, Encoding.UTF8.GetString(json), bytes.Length),
+        PartFormat.Json => Bytes(bytes, "The data is no JSON."),
         PartFormat.Base64 => new ShownPart(format, Convert.ToBase64String(bytes), bytes.Length),
         PartFormat.Integer or PartFormat.Decimal => ReadNumber(bytes, format) ?? Bytes(bytes, $"{bytes.Length} bytes are no such number."),
         PartFormat.MessagePack or PartFormat.Cbor => ReadPacked(bytes, format, anyValue: true) ?? Bytes(bytes, $"The data is no {format}."),

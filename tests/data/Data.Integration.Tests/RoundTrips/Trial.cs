@@ -65,7 +65,7 @@ internal sealed partial class Trial(TestNode node, Cell cell)
             var (writer, row) = _written[record.Key];
             if ((writer is not LooseJson || way.ReadsLooseJson) && !Passes(way, writer, row))
             {
-                Judge(way, row, got, writer, isWriting: false);
+                Judge(way, row, writer is LooseJson ? LooseJson.Tighten(got) : got, writer, isWriting: false);
             }
         }
     }

@@ -32,9 +32,14 @@ internal static class AvroBranches
     /// <exception cref="FormatException">No branch can hold the value, or several can.</exception>
     public static int FindOnly(AvroType union, JsonElement json, bool isPlain)
     {
-        var fitting = union.Parts.Count > MaxTried
-            ? []
-            : Enumerable.Range(0, union.Parts.Count).Where(i => CanHold(union.Parts[i], json, isPlain)).ToList();
+        var branches = Enumerable.Range(0, union.Parts.Count > MaxTried ? 0 : union.Parts.Count);
+        var fitting = branches.Where(i => CanHold(union.Parts[i], json, isPlain)).ToList();
+        if (fitting.Count == 0 && isPlain)
+        {
+            // 1.0 is an integer only where no other branch takes it.
+            fitting.AddRange(branches.Where(i => TryGetInteger(union.Parts[i], json, out _)));
+        }
+
         if (fitting is [var only])
         {
             return only;
@@ -57,6 +62,10 @@ internal static class AvroBranches
     /// <summary>Whether a record or map branch of the union can hold the object as it is.</summary>
     public static bool HasObjectFor(AvroType union, JsonElement json) =>
         json.ValueKind == JsonValueKind.Object && union.Parts.Take(MaxTried).Any(branch => CanHold(branch, json, isPlain: true));
+
+    /// <returns>False unless the type is int or long, and the value an integer in its range.</returns>
+    public static bool TryGetInteger(AvroType type, JsonElement json, out long number) =>
+        JsonValues.TryGetInteger(json, out number) && (type.Kind == AvroKind.Long || (type.Kind == AvroKind.Int && number == (int)number));
 
     /// <summary>Whether the value is a string for a date or time type, as in plain JSON.</summary>
     public static bool IsTime(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.String && AvroLogicalText.UnitOf(type) != 0;

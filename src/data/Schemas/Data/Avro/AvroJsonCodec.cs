@@ -42,10 +42,7 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
                 case AvroKind.Boolean when json.ValueKind is JsonValueKind.True or JsonValueKind.False:
                     _to.WriteBoolean(json.ValueKind == JsonValueKind.True);
                     break;
-                case AvroKind.Int when json.ValueKind == JsonValueKind.Number && json.TryGetInt32(out var number):
-                    _to.WriteLong(number);
-                    break;
-                case AvroKind.Long when json.ValueKind == JsonValueKind.Number && json.TryGetInt64(out var number):
+                case AvroKind.Int or AvroKind.Long when AvroBranches.TryGetInteger(type, json, out var number):
                     _to.WriteLong(number);
                     break;
                 case AvroKind.Int or AvroKind.Long when isPlain && AvroBranches.IsTime(type, json):

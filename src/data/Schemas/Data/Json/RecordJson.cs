@@ -8,12 +8,8 @@ internal static class RecordJson
 {
     private const int EscapeLength = 6;
 
-    /// <summary>
-    /// Returns the JSON in UTF-8, without a leading byte order mark and trailing zero bytes. An escaped half of a surrogate pair, which remains if a
-    /// program cut a string inside an emoji, becomes U+FFFD, because neither UTF-8 nor a database can hold it.
-    /// </summary>
-    /// <returns>A part of <paramref name="json"/>, unless characters had to be replaced.</returns>
-    public static ReadOnlySpan<byte> Repair(ReadOnlySpan<byte> json)
+    /// <summary>Returns the JSON in UTF-8, without a leading byte order mark and trailing zero bytes.</summary>
+    public static ReadOnlySpan<byte> Trim(ReadOnlySpan<byte> json)
     {
         json = json switch
         {
@@ -22,7 +18,17 @@ internal static class RecordJson
             [0xFE, 0xFF, .. var rest] => Encoding.UTF8.GetBytes(Encoding.BigEndianUnicode.GetString(rest)),
             _ => json,
         };
-        json = json.TrimEnd((byte)0);
+        return json.TrimEnd((byte)0);
+    }
+
+    /// <summary>
+    /// As <see cref="Trim"/>. Also, an escaped half of a surrogate pair, which remains if a program cut a string inside an emoji, becomes U+FFFD,
+    /// because neither UTF-8 nor a database can hold it.
+    /// </summary>
+    /// <returns>A part of <paramref name="json"/>, unless characters had to be replaced.</returns>
+    public static ReadOnlySpan<byte> Repair(ReadOnlySpan<byte> json)
+    {
+        json = Trim(json);
         byte[]? repaired = null;
         for (var at = 0; at < json.Length && json[at..].IndexOf((byte)'\\') is >= 0 and var distance;)
         {

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Milena.Schemas;
 using System.Text.Unicode;
 using Milena.Sql.Postgres.Types;
 using Milena.Sql.Types;
@@ -18,8 +19,7 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
     /// <returns>No fields if the data is not one JSON object.</returns>
     public List<Field> Read(ReadOnlySpan<byte> data)
     {
-        // Some programs write a byte order mark before the JSON, or a zero after it.
-        data = (data.StartsWith(Encoding.UTF8.Preamble) ? data[Encoding.UTF8.Preamble.Length..] : data).TrimEnd((byte)0);
+        data = RecordJson.Trim(data);
         if (data.TrimStart(" \t\r\n"u8) is not [(byte)'{', ..])
         {
             return [];

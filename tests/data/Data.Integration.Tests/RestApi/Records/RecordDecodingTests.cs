@@ -21,6 +21,7 @@ public sealed class RecordDecodingTests
     [InlineData(EmbeddedFormat.String, "é\"", """
         "é\""
         """)]
+    [InlineData(EmbeddedFormat.Json, "\uFEFF[1]\0\0", "[1]")]
     [InlineData(EmbeddedFormat.Avro, null, "null")]
     [InlineData(EmbeddedFormat.Json, null, "null")]
     internal async Task Bytes_become_json(EmbeddedFormat format, string? data, string expected) =>

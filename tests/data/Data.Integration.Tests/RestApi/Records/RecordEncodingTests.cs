@@ -25,6 +25,39 @@ public sealed class RecordEncodingTests
     public async Task Bytes_come_in_base64(string json, string expected) =>
         Assert.Equal(expected, await WriteTextAsync(new SchemaChoice { Format = EmbeddedFormat.Binary }, json));
 
+    [Theory]
+    [InlineData("\"int\"", "1.0", "1")]
+    [InlineData("\"int\"", "-2.147483648e9", "-2147483648")]
+    [InlineData("\"int\"", "2147483648.0", null)]
+    [InlineData("\"int\"", "1.5", null)]
+    [InlineData("\"long\"", "1.0000000000000000000000000000000000000001", null)]
+    [InlineData("\"long\"", "1e-400", null)]
+    [InlineData("\"long\"", "9007199254740993.0", "9007199254740993")]
+    [InlineData("\"long\"", "1e19", null)]
+    [InlineData("""["null","int"]""", "1.0", """{"int":1}""")]
+    [InlineData("""["null","int"]""", """{"int":1e2}""", """{"int":100}""")]
+    [InlineData("""["int","double"]""", "1e2", """{"double":100}""")]
+    public void An_Avro_integer_may_have_any_notation_but_no_fraction(string type, string json, string? expected)
+    {
+        var codec = ParsedSchema.Parse(SchemaFormat.Avro, type).CreateJsonCodec();
+        if (expected is null)
+        {
+            Assert.Throws<FormatException>(() => Encode(json));
+        }
+        else
+        {
+            Assert.Equal(Encode(expected), Encode(json));
+        }
+
+        byte[] Encode(string text)
+        {
+            using var document = JsonDocument.Parse(text);
+            var bytes = new ArrayBufferWriter<byte>();
+            codec.Write(document.RootElement, bytes);
+            return bytes.WrittenSpan.ToArray();
+        }
+    }
+
     [Fact]
     public void Rules_of_the_schema_refuse_data_and_change_it()
     {

@@ -15,6 +15,12 @@ internal sealed class LooseJson(TestNode node, string name, Func<string, string>
         new LooseJson(node, "JSON with 7.0 for an int", json => json.Replace("\"Z\":7", "\"Z\":7.0", StringComparison.Ordinal)),
     ];
 
+    /// <summary>A way that passes JSON on keeps the notation of its numbers.</summary>
+    public static object? Tighten(object? row) =>
+        row is Dictionary<string, object?> fields && fields.GetValueOrDefault("Z") is Trees.Number { Text: "7.0" }
+            ? new Dictionary<string, object?>(fields) { ["Z"] = new Trees.Number("7") }
+            : row;
+
     public override bool Writes(Cell cell) => cell.IsJson && cell.Shape.Kind is Kind.Int32 or Kind.Text;
 
     protected override async Task<object?> WriteAsync(Cell cell, Sent row) =>

@@ -7,6 +7,8 @@ namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
 /// <summary>JSON by RFC 8259, as System.Text.Json reads it, and lines by RFC 4180.</summary>
 internal sealed partial class PlainTexts(TestNode node) : Way(node)
 {
+    public override bool ReadsLooseJson => false;
+
     public override bool Writes(Cell cell) => cell.IsJson || cell.Format == Format.Delimited;
 
     public override bool Reads(Cell cell) => Writes(cell);

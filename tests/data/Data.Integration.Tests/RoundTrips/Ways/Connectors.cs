@@ -87,8 +87,6 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
 {
     public override string Name => $"S3 in {format}";
 
-    public override bool ReadsLooseJson => false;
-
     public override bool Writes(Cell cell) => false;
 
     // Parquet.Net gives only flat rows as plain values.

@@ -11,8 +11,6 @@ internal class Converters(TestNode node) : Way(node), IDisposable
 {
     private readonly ConcurrentDictionary<object, Converter> _converters = [];
 
-    public override bool ReadsLooseJson => true;
-
     // Connect has neither enums nor unions of its own: it reads them as texts and structs.
     public override bool Writes(Cell cell) => Reads(cell) && cell.Shape.Kind is not (Kind.Enum or Kind.Union);
 

@@ -22,6 +22,9 @@ public enum Colour
 internal sealed class Serializers(TestNode node) : Way(node)
 {
     // JSON has the notation of System.Text.Json, in which times are texts and enums are numbers.
+    // System.Text.Json fills an application's class, and throws for 7.0 in an int.
+    public override bool ReadsLooseJson => false;
+
     public override bool Writes(Cell cell) => cell.Format switch
     {
         Format.Avro => cell.Shape.Kind != Kind.Union,

@@ -63,8 +63,6 @@ internal abstract class SqlWay(TestNode node) : Way(node)
 /// <summary>Rows as JSON: <c>/inserts-stream</c> writes them, and a query reads them.</summary>
 internal sealed class SqlRows(TestNode node) : SqlWay(node)
 {
-    public override bool ReadsLooseJson => true;
-
     public override bool Reads(Cell cell) => cell.Shape.Kind != Kind.Union || cell.Format == Format.Avro;
 
     /// <summary>As from ksqlDB, a time of day comes without milliseconds, and without seconds that are 0.</summary>

@@ -16,7 +16,7 @@ internal abstract class Way(TestNode node)
     public virtual string Name => GetType().Name;
 
     /// <summary>Whether it has to read JSON as leniently as Kafka's converter does.</summary>
-    public virtual bool ReadsLooseJson => false;
+    public virtual bool ReadsLooseJson => true;
 
     protected TestNode Node => node;
 
