@@ -22,7 +22,7 @@ public static class TextFile
         var text = DecodeUnicode(file, comments, out var line);
         if (line is null)
         {
-            return text;
+            return WithLineFeeds(text);
         }
 
         EncodingGuess guess;
@@ -37,8 +37,11 @@ public static class TextFile
 
         var notice = guess.Notice ?? throw new EncodingException($"Line {line} is not valid {guess.Encoding.WebName}. {Cure}");
         tell($"{notice}. If that is wrong, save it as UTF-8.");
-        return guess.Encoding.GetString(file.AsSpan(Encodings.FindMarked(file)?.Preamble.Length ?? 0));
+        return WithLineFeeds(guess.Encoding.GetString(file.AsSpan(Encodings.FindMarked(file)?.Preamble.Length ?? 0)));
     }
+
+    /// <summary>Where all lines end with a carriage return alone, puts line feeds in their place. A comment would else hide the rest.</summary>
+    public static string WithLineFeeds(string text) => text.Contains('\n') ? text : text.Replace('\r', '\n');
 
     /// <summary>Decodes Unicode, and never guesses: a wrong guess would change a password. Invalid bytes become U+FFFD.</summary>
     /// <remarks>The file is not refused, because a password that was set with the same replacement logs in with it.</remarks>

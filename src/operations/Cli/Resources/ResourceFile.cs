@@ -207,10 +207,13 @@ internal sealed class ResourceFile
 
     private SchemaResource SchemaOf(YamlValue schema, Dictionary<string, YamlValue> fields)
     {
+        var format = Optional(fields, "type", type => type.OneOf("AVRO", "JSON", "PROTOBUF")) ?? "AVRO";
+        var definition = Required(schema, fields, "schema");
         return new(
             fields.GetValueOrDefault("version")?.Count,
-            Optional(fields, "type", type => type.OneOf("AVRO", "JSON", "PROTOBUF")) ?? "AVRO",
-            TextOf(Required(schema, fields, "schema")),
+            format,
+            // JSON that a comment has cut short is invalid, and the registry refuses it.
+            format == "PROTOBUF" ? CodeOf(definition, Comments.Json) : TextOf(definition),
             Optional(fields, "references", links => links.Items.Select(LinkOf).ToList()) ?? [],
             Optional(fields, "metadata", ObjectIn),
             Optional(fields, "rule-set", ObjectIn),
@@ -251,7 +254,7 @@ internal sealed class ResourceFile
 
     private IEnumerable<SqlResource> StatementsOf(YamlValue script)
     {
-        var text = TextOf(script);
+        var text = CodeOf(script, Comments.Sql);
         return SqlScript.Split(text).Select(statement =>
             new SqlResource(statement.Text, script.IsMap ? script.Line : script.TextLine + TextPlace.Of(text, statement.Start).Line - 1));
     }
@@ -273,6 +276,20 @@ internal sealed class ResourceFile
         [("file", var path)] => new(ReadFile(path)?.TrimEnd('\r', '\n'), $"the file {path.Text}"),
         _ => throw value.Mistake($"'{value.Name}' takes one value, {{env: NAME}} or {{file: PATH}}. Put a value that begins with {{ in quotes."),
     };
+
+    /// <summary>A text whose comments end with their line, so that no comment hides the lines after it.</summary>
+    private string CodeOf(YamlValue value, Comments comments)
+    {
+        var text = TextFile.WithLineFeeds(TextOf(value));
+        if (!value.IsMap && !CodeIn(text).SequenceEqual(CodeIn(TextFile.WithLineFeeds(value.UnfoldedText))))
+        {
+            throw value.Mistake($"YAML joins the lines of '{value.Name}', so that a comment hides the lines after it. Write '{value.Name}: |'.");
+        }
+
+        return text;
+
+        IEnumerable<char> CodeIn(string code) => comments.Blank(code).Where(character => !char.IsWhiteSpace(character));
+    }
 
     /// <summary>A schema or a script. These are printed and stored, so they do not come from variables.</summary>
     private string TextOf(YamlValue value) => !value.IsMap ? value.Text

@@ -18,11 +18,12 @@ internal sealed class YamlValue
     private const int MostDepth = 32;
     private const string MergeKey = "<<";
 
+    private readonly string _file;
     private Scalar? _scalar;
     private List<YamlValue>? _items;
     private List<(string Key, YamlValue Value)>? _entries;
 
-    private YamlValue(string name, long line) => (Name, Line) = (name, (int)line);
+    private YamlValue(string file, string name, long line) => (_file, Name, Line) = (file, name, (int)line);
 
     /// <summary>The key that it stands under.</summary>
     public string Name { get; private set; }
@@ -38,6 +39,27 @@ internal sealed class YamlValue
     public string Text => IsBlank ? throw Mistake($"'{Name}' has no value. For an empty one, write ''.")
         : _scalar?.Value ?? throw Mistake(
             $"'{Name}' takes one value, not a {(IsMap ? "map." : "list. Write a setting's list as a,b.")} Put a value with [ or {{ in quotes.");
+
+    /// <summary>The text with a line break, or several, wherever the file has one. Without a <c>|</c>, YAML joins the lines.</summary>
+    public string UnfoldedText
+    {
+        get
+        {
+            if (_scalar is null or { Style: ScalarStyle.Literal } || _scalar.Start.Line == _scalar.End.Line)
+            {
+                return Text;
+            }
+
+            // YAML keeps a line break that an empty line follows.
+            var written = _file[(int)_scalar.Start.Index..(int)_scalar.End.Index];
+            var parser = new Parser(new StringReader($"- {written.ReplaceLineEndings("\n\n  ")}"));
+            while (parser.MoveNext() && parser.Current is not Scalar)
+            {
+            }
+
+            return ((Scalar)parser.Current!).Value;
+        }
+    }
 
     /// <summary>The items of a list, or a single value.</summary>
     public IReadOnlyList<YamlValue> Items => _items ?? (IsMap || IsBlank ? throw Mistake($"'{Name}' takes a list. For none, write [].") : [this]);
@@ -68,12 +90,12 @@ internal sealed class YamlValue
                 throw new FileMistake(1, "The file is empty.");
             }
 
-            var root = Read(parser, "the file", [], 0);
+            var root = Read(parser, text, "the file", [], 0);
             parser.Consume<DocumentEnd>();
             // Templates often end with a separator that nothing follows.
             while (parser.TryConsume<DocumentStart>(out var next))
             {
-                if (!Read(parser, "the file", [], 0).IsBlank)
+                if (!Read(parser, text, "the file", [], 0).IsBlank)
                 {
                     throw new FileMistake(next.Start.Line, "A second document begins here. A file has one.");
                 }
@@ -121,7 +143,7 @@ internal sealed class YamlValue
         choices.FirstOrDefault(choice => choice.Equals(Text, StringComparison.OrdinalIgnoreCase))
             ?? throw Mistake($"'{Name}' is one of {string.Join(", ", choices)}, not '{Text}'.");
 
-    private static YamlValue Read(IParser parser, string name, Dictionary<AnchorName, YamlValue> anchors, int depth)
+    private static YamlValue Read(IParser parser, string file, string name, Dictionary<AnchorName, YamlValue> anchors, int depth)
     {
         if (parser.TryConsume<AnchorAlias>(out var alias))
         {
@@ -132,7 +154,7 @@ internal sealed class YamlValue
         }
 
         var start = parser.Consume<NodeEvent>();
-        var value = new YamlValue(name, start.Start.Line) { _scalar = start as Scalar };
+        var value = new YamlValue(file, name, start.Start.Line) { _scalar = start as Scalar };
         if (depth > MostDepth || !start.Tag.IsEmpty)
         {
             throw value.Mistake(
@@ -150,12 +172,12 @@ internal sealed class YamlValue
             value._items = [];
             while (!parser.TryConsume<SequenceEnd>(out _))
             {
-                value._items.Add(Read(parser, name, anchors, depth + 1));
+                value._items.Add(Read(parser, file, name, anchors, depth + 1));
             }
         }
         else if (start is MappingStart)
         {
-            value._entries = ReadEntries(parser, anchors, depth + 1);
+            value._entries = ReadEntries(parser, file, anchors, depth + 1);
         }
 
         if (!start.Anchor.IsEmpty)
@@ -166,13 +188,14 @@ internal sealed class YamlValue
         return value;
     }
 
-    private static List<(string Key, YamlValue Value)> ReadEntries(IParser parser, Dictionary<AnchorName, YamlValue> anchors, int depth)
+    private static List<(string Key, YamlValue Value)> ReadEntries(
+        IParser parser, string file, Dictionary<AnchorName, YamlValue> anchors, int depth)
     {
         var (own, merged) = (new OrderedDictionary<string, YamlValue>(), new List<(string Key, YamlValue Value)>());
         while (!parser.TryConsume<MappingEnd>(out _))
         {
-            var key = Read(parser, "a key", anchors, depth);
-            var value = Read(parser, key.Text, anchors, depth);
+            var key = Read(parser, file, "a key", anchors, depth);
+            var value = Read(parser, file, key.Text, anchors, depth);
             value.Line = key.Line;
             if (key._scalar is { Style: ScalarStyle.Plain, Value: MergeKey })
             {

@@ -42,7 +42,8 @@ internal static class StatementReader
             }
         }
 
-        if (scanner.Last != '\0')
+        // A comment without an end counts as a statement, so that the server refuses it. It may hide others.
+        if (scanner.Last != '\0' || scanner.Place == SqlPlace.BlockComment)
         {
             yield return (pending.ToString().Trim(), start);
         }

@@ -28,7 +28,8 @@ public static partial class SqlScript
             }
         }
 
-        if (scanner.Last != '\0')
+        // A comment without an end counts as a statement, so that the server refuses it. It may hide others.
+        if (scanner.Last != '\0' || scanner.Place == SqlPlace.BlockComment)
         {
             Add(text.Length);
         }

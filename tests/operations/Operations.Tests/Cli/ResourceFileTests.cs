@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Milena.Cli.Resources;
 using Milena.Client;
 using Milena.Commands;
@@ -114,12 +115,60 @@ public sealed class ResourceFileTests : IDisposable
     [InlineData("rules:\n  - user: a\n    allow: fly\n    topics: b", 3, "'fly'")]
     [InlineData("quotas:\n  - {user: a, limits: {}}\n  - {user: a, limits: {}}", 3, "Line 2 already")]
     [InlineData("schemas:\n  a:\n    schema: {type: string}", 3, "Put JSON in quotes")]
+    [InlineData("schemas:\n  a:\n    type: PROTOBUF\n    schema: >\n      message A {} // a\n      message B {}", 4, "Write 'schema: |'")]
+    [InlineData("sql:\n  -- a\n  b;", 1, "Write 'sql: |'")]
     public void A_mistake_is_named_with_its_line(string text, int line, string cause)
     {
         var message = Assert.Throws<CommandException>(() => Read(text)).Message;
         Assert.StartsWith($"{_file}, line {line}: ", message, StringComparison.Ordinal);
         Assert.Contains(cause, message, StringComparison.Ordinal);
         Assert.DoesNotContain("hunter2", message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void In_every_style_of_YAML_the_statements_are_read_whole_or_the_file_is_refused()
+    {
+        string[] lines = ["a;", "b", "c;", "-- d", "e; -- f", "", "/* g */", "h `--` i;", "  j;", "😀;"];
+        (string Before, string After)[] styles =
+            [("|\n", ""), (">\n", ""), (">- # k\n", ""), (">2\n", ""), ("\n", ""), ("'\n", "'"), ("\"\n", "\""), ("\n- >\n", ""), ("[\"\n", "\"]")];
+        var random = new Random(1);
+        var refused = 0;
+        for (var round = 0; round < 600; round++)
+        {
+            string[] script = [random.GetItems(["a;", "-- d"], 1)[0], .. random.GetItems(lines, random.Next(5))];
+            var (before, after) = styles[round % styles.Length];
+            var file = $"# 😀\nsql: {before}{string.Join('\n', script.Select(line => $"  {line}"))}{after}\ntopics: {{}}\n";
+            try
+            {
+                var read = Read(file.ReplaceLineEndings(random.GetItems(["\n", "\r\n", "\r"], 1)[0])).Sql!;
+                Assert.Equal(CodeOf(string.Join('\n', script)), CodeOf(string.Join('\n', read.Select(statement => statement.Statement))));
+            }
+            catch (CommandException e)
+            {
+                Assert.True(before[0] != '|' && e.Message.EndsWith("Write 'sql: |'.", StringComparison.Ordinal), $"{e.Message}\n{file}");
+                Assert.Contains(script.SkipLast(1), line => line.Contains("-- ", StringComparison.Ordinal));
+                refused++;
+            }
+        }
+
+        Assert.InRange(refused, 100, 500);
+
+        static string CodeOf(string sql) => Regex.Replace(sql, @"-- .*|/\* g \*/|\s", "");
+    }
+
+    [Fact]
+    public void A_script_whose_lines_end_with_carriage_returns_is_read()
+    {
+        var script = $"{_file}.sql";
+        File.WriteAllText(script, "-- a\rb;\r");
+        try
+        {
+            Assert.Equal("b;", Assert.Single(Read($"sql: {{file: '{script}'}}").Sql!).Statement);
+        }
+        finally
+        {
+            File.Delete(script);
+        }
     }
 
     [Fact]

@@ -10,6 +10,7 @@ public sealed class StatementInputTests
     [InlineData("  -- all of them\n SELECT * FROM a ;\n\nSHOW TABLES", "SELECT * FROM a ;", "SHOW TABLES")]
     [InlineData("INSERT INTO a VALUES ('x;y'); /* ; */ SELECT `b;c` FROM a;", "INSERT INTO a VALUES ('x;y');", "SELECT `b;c` FROM a;")]
     [InlineData(" ;; \n -- nothing")]
+    [InlineData("SHOW TABLES; /* no end\nSHOW STREAMS;", "SHOW TABLES;", "/* no end\nSHOW STREAMS;")]
     public void Are_told_apart_and_keep_their_places(string text, params string[] statements)
     {
         var found = SqlScript.Split(text);
