@@ -28,11 +28,20 @@ public sealed record Refusal(int Line, string Reason);
 /// <returns>For each statement its error, or null.</returns>
 public delegate IReadOnlyList<string?> SqlRehearsal(IReadOnlyDictionary<string, int> topics, IReadOnlyList<string> statements);
 
+/// <summary>Asks the SQL engine in which topics statements keep their streams and tables.</summary>
+/// <param name="settings">The server's settings.</param>
+/// <returns>For each statement the topic of the stream or table that it creates; null if it creates none, or the engine cannot tell.</returns>
+public delegate IReadOnlyList<string?> SqlTopicFinder(IReadOnlyDictionary<string, string> settings, IReadOnlyList<string> statements);
+
 /// <param name="Prune">Whether to delete what the file does not name, of the kinds that it has.</param>
 /// <param name="RenewsSecrets">Whether to set again the passwords and settings that brokers do not tell, and that so cannot be compared.</param>
 /// <param name="Rehearsal">Null to leave SQL unchecked until the server runs it.</param>
 /// <param name="Login">The user that applies the plan; null where it is not known. Pruning does not lock it out.</param>
-public sealed record PlanOptions(bool Prune = false, bool RenewsSecrets = false, SqlRehearsal? Rehearsal = null, string? Login = null);
+public sealed record PlanOptions(bool Prune = false, bool RenewsSecrets = false, SqlRehearsal? Rehearsal = null, string? Login = null)
+{
+    /// <summary>If null, a plan that creates or replaces a stream or table cannot prune topics or subjects.</summary>
+    public SqlTopicFinder? SqlTopics { get; init; }
+}
 
 /// <summary>What it takes to give a cluster the resources of a file. Making a plan changes nothing.</summary>
 public sealed class ResourcePlan
@@ -60,8 +69,7 @@ public sealed class ResourcePlan
 
     internal Secrets Secrets { get; }
 
-    /// <summary>The topics that the file's connectors and SQL statements use. They, and their subjects, are never pruned.</summary>
-    internal HashSet<string> UsedTopics { get; } = [];
+    internal UsedTopics UsedTopics { get; } = new();
 
     /// <param name="secrets">Gets the secrets that are met, so that the caller can hide them in errors.</param>
     public static async Task<ResourcePlan> MakeAsync(
@@ -84,10 +92,19 @@ public sealed class ResourcePlan
             await new SqlResources(servers).PlanAsync(wanted.Sql, partitions, plan, cancellation);
         }
 
+        var deletions = plan._deletions.Count;
         await schemas.PruneAsync(cancellation);
         if (wanted.Topics is not null)
         {
             await topics.PruneAsync(wanted.Topics, plan, cancellation);
+        }
+
+        if (plan._deletions.Count > deletions)
+        {
+            foreach (var (resource, reason) in plan.UsedTopics.Unknown)
+            {
+                plan.Refuse(resource, $"No topic or subject can be pruned, because {reason}");
+            }
         }
 
         // Last, because the user that applies the plan may lose its own rights here.

@@ -68,8 +68,9 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
 
     public async Task PruneAsync(CancellationToken cancellation)
     {
-        var used = plan.UsedTopics.SelectMany(topic => new[] { $"{topic}-key", $"{topic}-value" });
-        var others = _subjects.Except(_wanted.Keys).Except(used).Where(name => !name.StartsWith('_')).Order(StringComparer.Ordinal).ToList();
+        var others = _subjects.Except(_wanted.Keys).Where(name => !name.StartsWith('_') && !plan.UsedTopics.ContainsSubject(name))
+            .Order(StringComparer.Ordinal)
+            .ToList();
         var references = new Dictionary<string, List<string>>();
         foreach (var subject in others.Count > 0 && plan.Options.Prune ? _subjects : [])
         {

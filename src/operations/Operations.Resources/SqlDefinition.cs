@@ -76,11 +76,6 @@ internal sealed partial class SqlDefinition
     /// <summary>The streams and tables that it selects from.</summary>
     public IEnumerable<string> Reads => _words.Zip(_words.Skip(1)).Where(pair => pair.First is "FROM" or "JOIN").Select(pair => pair.Second);
 
-    /// <summary>The topic of a stream or table.</summary>
-    public string Topic => _words.IndexOf("KAFKA_TOPIC") is > 0 and var at && _words.ElementAtOrDefault(at + 2) is ['\'', _, ..] topic
-        ? Unquoted(topic)
-        : Name;
-
     public bool UsesRegistry => _words.Exists(word => word.ToUpperInvariant() is "'AVRO'" or "'PROTOBUF'" or "'JSON_SR'");
 
     /// <summary>The statement as <c>CREATE OR REPLACE</c>.</summary>

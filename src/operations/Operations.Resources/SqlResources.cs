@@ -43,12 +43,14 @@ internal sealed class SqlResources(ResourceServers servers)
     {
         var existing = await ReadAsync(cancellation);
         var wanted = Read(file, plan);
-        plan.UsedTopics.UnionWith(wanted.Where(one => one.Definition.IsSource).Select(one => one.Definition.Topic));
         var strays = existing.FindAll(one => one.Definition.Kind != SqlDefinition.Alter && !wanted.Exists(other => Names(other.Definition, one)));
         foreach (var one in wanted)
         {
             Plan(one, existing, strays, plan);
         }
+
+        plan.UsedTopics.Add(existing.Except(strays).Where(kept => kept.Definition.IsSource).Select(source => source.Topic).OfType<string>());
+        await FindNewTopicsAsync(file, existing, plan, cancellation);
 
         // In reverse, so that each goes before what it reads.
         foreach (var stray in Enumerable.Reverse(strays))
@@ -182,6 +184,34 @@ internal sealed class SqlResources(ResourceServers servers)
         static IEnumerable<string> Lines(string prefix, string text) => text.ReplaceLineEndings("\n").Split('\n').Select(line => prefix + line);
     }
 
+    /// <summary>Adds the topics of the streams and tables that the plan creates or replaces to the used ones.</summary>
+    private async Task FindNewTopicsAsync(IReadOnlyList<SqlResource> file, List<Existing> existing, ResourcePlan plan, CancellationToken cancellation)
+    {
+        var sources = _steps.FindAll(step => step.Definition.IsSource);
+        if (sources.Count == 0)
+        {
+            return;
+        }
+
+        using var sql = new SqlClient(servers.Sql());
+        var types = existing.Select(type => type.Definition).Where(type => type.Kind == SqlDefinition.Type).Select(type => type.Text).ToList();
+        List<string> statements = [.. types, .. file.Select(resource => resource.Statement)];
+        var topics = plan.Options.SqlTopics?.Invoke(await SqlCatalog.LoadSettingsAsync(sql, cancellation), statements) ?? [];
+        var topicOf = file.Zip(topics.Skip(types.Count)).ToLookup(pair => pair.First, pair => pair.Second);
+        foreach (var (resource, definition, _) in sources)
+        {
+            if (topicOf[resource].FirstOrDefault() is { } topic)
+            {
+                plan.UsedTopics.Add([topic]);
+            }
+            else
+            {
+                plan.UsedTopics.Unknown.Add(
+                    (resource, $"only the server can tell the topic of {definition.Name}. Apply the file without --prune first."));
+            }
+        }
+    }
+
     /// <summary>Runs the existing statements, and then the new ones, without a cluster.</summary>
     private void Rehearse(SqlRehearsal rehearsal, List<Existing> existing, IReadOnlyDictionary<string, int> topics, ResourcePlan plan)
     {
@@ -235,13 +265,15 @@ internal sealed class SqlResources(ResourceServers servers)
             source => source.Name,
             source => SqlScript.Split(source.Statement).Select(statement => new SqlDefinition(statement.Text))
                 .Select(one => new Existing(one, queries.Find(query => query.Definition.IsSource && query.Definition.Name == one.Name)?.Query))
+                .Select(statement => statement with { Topic = source.Topic })
                 .ToList());
         var ordered = Dependencies.InOrder(sources.Keys, name => sources[name].SelectMany(one => one.Definition.Reads).Where(sources.ContainsKey));
         return [.. types, .. ordered.SelectMany(name => sources[name]), .. queries.Where(query => query.Definition.Kind == SqlDefinition.Insert)];
     }
 
     /// <param name="Query">The query that the statement has started; null if it has none, or that has ended.</param>
-    private sealed record Existing(SqlDefinition Definition, CatalogQuery? Query);
+    /// <param name="Topic">That of a stream or table, as the server reports it.</param>
+    private sealed record Existing(SqlDefinition Definition, CatalogQuery? Query, string? Topic = null);
 
     /// <param name="Settings">Those that SET statements before it have made.</param>
     private sealed record Step(SqlResource Resource, SqlDefinition Definition, Dictionary<string, string> Settings);

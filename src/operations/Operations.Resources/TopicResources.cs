@@ -96,7 +96,8 @@ internal sealed partial class TopicResources(ResourceServers servers)
 
     public async Task PruneAsync(IReadOnlyList<TopicResource> wanted, ResourcePlan plan, CancellationToken cancellation)
     {
-        foreach (var topic in (await ListOwnAsync(cancellation)).ExceptBy(wanted.Select(one => one.Name).Concat(plan.UsedTopics), one => one.Name))
+        var others = (await ListOwnAsync(cancellation)).ExceptBy(wanted.Select(topic => topic.Name), topic => topic.Name);
+        foreach (var topic in others.Where(topic => !plan.UsedTopics.Contains(topic.Name)))
         {
             // By id, so that a topic which was made anew under this name since the plan is not hit.
             plan.Delete(

@@ -235,7 +235,10 @@ internal static class ResourceCommands
             var path = session.Get(File);
             var (wanted, secrets) = (ResourceFile.Read(path), new Secrets());
             var login = session.Settings.Security.Sasl is { IsDelegationToken: false, User: { Length: > 0 } user } ? user : null;
-            var options = new PlanOptions(session.Get(_prune), session.Get(_secrets), session.Get(_unchecked) ? null : Rehearsal.Run, login);
+            var options = new PlanOptions(session.Get(_prune), session.Get(_secrets), session.Get(_unchecked) ? null : Rehearsal.Run, login)
+            {
+                SqlTopics = StatementTopics.Find,
+            };
             using var connections = _services.Open(session);
             ResourcePlan plan;
             try

@@ -60,6 +60,15 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
             .Select(type => $"CREATE TYPE {SqlNames.Quoted(type.Name)} AS {Answers.TypeOf(type.Value)};"),
     ];
 
+    /// <summary>The server's settings that have a value.</summary>
+    public static async Task<IReadOnlyDictionary<string, string>> LoadSettingsAsync(SqlClient sql, CancellationToken cancellation) =>
+        (await sql.ExecuteAsync("SHOW PROPERTIES;", cancellation))
+            .SelectMany(result => Answers.ListOf(Answers.PropertyOf(result.Json, "properties"), property => property))
+            .Select(property => (Name: Answers.TextOf(property, "name"), Value: Answers.TextOf(property, "value")))
+            .Where(property => property.Value.Length > 0)
+            .DistinctBy(property => property.Name)
+            .ToDictionary();
+
     /// <inheritdoc cref="LoadAsync"/>
     public static async Task<IReadOnlyList<CatalogQuery>> LoadQueriesAsync(SqlClient sql, CancellationToken cancellation = default) =>
         QueriesIn((await sql.ExecuteAsync("SHOW QUERIES EXTENDED;", cancellation)).Select(answer => answer.Json));

@@ -175,6 +175,48 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
+    public async Task Pruning_spares_the_topics_of_streams_and_connectors_before_and_after_they_exist()
+    {
+        string[] used = ["used-clicks", "used-KAFKA_TOPIC", "used-JOINED", "used-typed", "used-input-1", "used-db.orders"];
+        var unused = node.Write($"topics: {{{string.Join(", ", used.Append("unused").Select(topic => $"{topic}: {{}}"))}}}");
+        Done(await node.RunAsync("apply", unused));
+        var text = $$"""
+            topics: {}
+            connectors:
+              pattern:
+                state: stopped
+                settings: {connector.class: FileStreamSinkConnector, topics.regex: 'used-input-\d', file: '{{node.Folder}}/out'}
+              prefix:
+                state: stopped
+                settings: {connector.class: JdbcSourceConnector, connection.url: 'jdbc:postgresql://{{node.Nowhere}}/db', topic.prefix: used-db.}
+            sql: |
+              CREATE TYPE amount AS DECIMAL(9, 2);
+              CREATE STREAM clicks (kafka_topic STRING, id INT) WITH ('kafka_topic'='used-clicks', 'value_format'='JSON');
+              CREATE STREAM typed (total amount) WITH (VALUE_FORMAT='JSON', `KAFKA_TOPIC` /* ! */ = 'used-typed');
+              SET 'ksql.output.topic.name.prefix' = 'used-';
+              CREATE STREAM kafka_topic AS SELECT id, 'other' AS a FROM clicks;
+              CREATE STREAM joined AS SELECT * FROM clicks;
+            """;
+        await AssertSparedAsync(text);
+        Done(await node.RunAsync("apply", node.Write(text), "--yes"));
+        await AssertSparedAsync(text);
+        // A SET alone replaces no query, so the streams keep their topics.
+        await AssertSparedAsync(text.Replace("= 'used-';", "= 'else-';", StringComparison.Ordinal));
+
+        var unreadable = await node.RunAsync("plan", node.Write($"{text}\n  CREATE STREAM future WITH FUTURE SYNTAX;"), "--prune", "--unchecked-sql");
+        Assert.Equal(ExitCodes.Failure, unreadable.ExitCode);
+        Assert.Contains("only the server can tell the topic of FUTURE", unreadable.Errors, StringComparison.Ordinal);
+        Done(await node.RunAsync("apply", node.Write("{topics: {}, connectors: {}, sql: []}"), "--prune", "--yes"));
+
+        async Task AssertSparedAsync(string file)
+        {
+            var deleted = Done(await node.RunAsync("plan", node.Write(file), "--prune")).Lines.ToList();
+            Assert.Contains("- topic unused", deleted);
+            Assert.DoesNotContain(deleted, line => line.StartsWith("- topic used", StringComparison.Ordinal));
+        }
+    }
+
+    [Fact]
     public async Task A_query_of_the_processing_log_is_left_to_the_server()
     {
         var plan = Done(await node.RunAsync("plan", node.Write("sql: CREATE STREAM failures AS SELECT logger FROM ksql_processing_log;")));
