@@ -15,6 +15,12 @@ public class RetriableException(string message, Exception? inner = null) : Conne
 /// <summary>A value does not fit its schema, or bytes cannot be read. <c>errors.tolerance</c> decides what becomes of the record.</summary>
 public class DataException(string message, Exception? inner = null) : ConnectException(message, inner);
 
+/// <summary>
+/// The other system has rejected a batch because of its size or the data of a record, and is known to have written none of it.
+/// <see cref="BatchSplitter"/> then writes the halves.
+/// </summary>
+public class BatchRejectedException(string message, Exception? inner = null) : DataException(message, inner);
+
 /// <summary>A setting is wrong.</summary>
 public class ConfigException(string message, Exception? inner = null) : ConnectException(message, inner)
 {

@@ -169,10 +169,16 @@ public abstract class DatabaseDialect
     }
 
     /// <summary>
-    /// Whether a later try may succeed, as after a lost connection or a deadlock. Errors that the provider calls transient, and those of sockets,
-    /// need not be named.
+    /// Whether a later try may succeed, as after a lost connection, a deadlock or a full disk. Errors that the provider calls transient, and those
+    /// of sockets, need not be named.
     /// </summary>
     public virtual bool IsPassing(DbException error) => false;
+
+    /// <summary>
+    /// Whether the values of a row are known to be the cause. The sink rejects a record only then. By default, the SQLSTATE classes 22 and 23,
+    /// and 42804 for a value of another type.
+    /// </summary>
+    public virtual bool IsDataError(DbException error) => error.SqlState is ['2', '2' or '3', ..] or "42804";
 
     /// <summary>Whether a query failed because a table does not exist. The source then waits for the table.</summary>
     public virtual bool IsMissingTable(DbException error) => false;

@@ -43,6 +43,9 @@ public abstract class SinkTask : IAsyncDisposable
 /// <summary>What the worker offers a sink task.</summary>
 public interface ISinkTaskContext : IPluginContext
 {
+    /// <summary>Whether the task continues after <see cref="RejectAsync"/>, as with <c>errors.tolerance=all</c>.</summary>
+    bool SkipsBadRecords => true;
+
     /// <summary>Makes a partition continue at this offset. For sinks that store their offsets themselves.</summary>
     void Seek(SinkPartition partition, long offset);
 
@@ -50,8 +53,10 @@ public interface ISinkTaskContext : IPluginContext
     void RequestCommit();
 
     /// <summary>
-    /// Reports a record that the sink cannot write. <c>errors.tolerance</c> and the dead letter queue settings decide what happens to it.
+    /// Reports a record that the sink cannot write because of its data. <c>errors.tolerance</c> and the dead letter queue settings decide what
+    /// happens to it.
     /// </summary>
-    /// <exception cref="ConnectException">The settings do not tolerate the error, and the task must end.</exception>
+    /// <param name="cause">Preferably a <see cref="DataException"/>. An error of the network, of a disk or of the settings is never tolerated.</param>
+    /// <exception cref="ConnectException">The error is not tolerated, and the task must end.</exception>
     ValueTask RejectAsync(SinkRecord record, Exception cause, CancellationToken cancellation);
 }

@@ -61,6 +61,9 @@ internal sealed partial class ErrorPolicy
     /// <summary>Whether bad records are skipped.</summary>
     public bool IsTolerant { get; }
 
+    /// <summary>Whether the record is skipped. No setting skips a record that is not known to be the cause.</summary>
+    public bool Tolerates(RecordFailure failure) => IsTolerant && ErrorClassifier.IsAboutRecord(failure);
+
     /// <summary>The time before a failed call is repeated.</summary>
     /// <param name="failures">The number of consecutive failures, 1 or more.</param>
     public TimeSpan PauseAfter(int failures, RetriableException failure) => TimeSpan.FromTicks(Math.Max(
@@ -95,26 +98,31 @@ internal sealed partial class ErrorPolicy
             {
                 EndTrouble(attempt);
                 var failure = new RecordFailure(place.Stage, place.ClassName, e);
-                ThrowIfNotTolerated(failure, mayPass: e is not RetriableException || _retryTimeout > TimeSpan.Zero);
+                ThrowIfNotTolerated(failure);
                 return new Attempt<T>(default, failure);
             }
         }
     }
 
-    /// <param name="mayPass">
-    /// False if the record is not at fault, as when a schema registry does not answer, and no retry timeout is set. The task then fails and reads
-    /// the record again later.
-    /// </param>
-    /// <exception cref="ConnectException">The settings do not tolerate the failure, or memory has run out.</exception>
-    public void ThrowIfNotTolerated(RecordFailure failure, bool mayPass = true)
+    /// <exception cref="ConnectException">The failure is not known to be about the record, or the settings do not tolerate it.</exception>
+    public void ThrowIfNotTolerated(RecordFailure failure)
     {
         if (Causes.IsLackOfMemory(failure.Cause))
         {
             throw new ConnectException($"Memory has run out in stage '{failure.Stage}'. The task reads the record again.", failure.Cause);
         }
 
-        ConnectMetrics.NoteFailed(_task.Setup, IsTolerant && mayPass);
-        if (!IsTolerant || !mayPass)
+        var isSkipped = Tolerates(failure);
+        ConnectMetrics.NoteFailed(_task.Setup, isSkipped);
+        if (IsTolerant && !isSkipped)
+        {
+            throw new ConnectException(
+                $"Stage '{failure.Stage}' with class '{failure.ClassName}' has failed, and the record is not known to be the cause. "
+                + $"The task reads it again: {failure.Cause.Message}",
+                failure.Cause);
+        }
+
+        if (!isSkipped)
         {
             throw new ConnectException(
                 $"Tolerance exceeded in error handler: stage '{failure.Stage}' with class '{failure.ClassName}': {failure.Cause.Message}",

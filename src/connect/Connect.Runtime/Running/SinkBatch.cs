@@ -22,6 +22,19 @@ internal sealed class SinkBatch
         }
     }
 
+    /// <summary>For each partition, the offset of its first record that is not done, or the offset after its last record.</summary>
+    public Dictionary<SinkPartition, long> NextAfter(Func<SinkRecord, bool> isDone)
+    {
+        var next = new Dictionary<SinkPartition, long>(_next);
+        foreach (var (topic, number, offset) in Records.Where(record => !isDone(record)).Select(record => record.Origin))
+        {
+            var partition = new SinkPartition(topic, number);
+            next[partition] = Math.Min(next[partition], offset);
+        }
+
+        return next;
+    }
+
     /// <summary>Drops the records of partitions that were revoked, or that are now read from another offset.</summary>
     public void Remove(IReadOnlyCollection<SinkPartition> partitions)
     {

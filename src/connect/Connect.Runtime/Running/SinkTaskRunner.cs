@@ -79,6 +79,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         _keepsRecords = _task.GetType().GetMethod(nameof(SinkTask.FlushAsync))!.DeclaringType != typeof(SinkTask);
     }
 
+    public bool SkipsBadRecords => Errors.IsTolerant;
+
     public void Seek(SinkPartition partition, long offset)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
@@ -272,6 +274,23 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             // The plug-in may have been writing records buffered in earlier calls, and may have dropped them.
             _lost = e;
             throw;
+        }
+        finally
+        {
+            NotePartialPut();
+        }
+    }
+
+    /// <summary>Lets the next commit cover what a failed put has written, so that a restart does not write it again.</summary>
+    private void NotePartialPut()
+    {
+        // A call that was abandoned may still be running.
+        if (_task is BatchSinkTask sink && !Abandoned.IsCancellationRequested)
+        {
+            foreach (var (partition, next) in _batch.NextAfter(sink.IsDone))
+            {
+                _positions.Put(partition, next);
+            }
         }
     }
 

@@ -101,11 +101,10 @@ internal sealed partial class SourceTaskRunner : SourceRunner
     /// <summary>Decides whether to skip a record that the cluster did not accept. Otherwise the task fails.</summary>
     private bool MayPassOver(SourceRecord record, Exception cause)
     {
-        // The record is not at fault if the cluster did not answer, or the client or a broker failed. The task then reads it again.
-        var isRefused = cause is not ClientException { IsRetriable: true } and not ClientException { Code: ErrorCode.UnknownServerError };
-        if (Errors.IsTolerant && isRefused && !Causes.IsLackOfMemory(cause))
+        var failure = new RecordFailure(ErrorStage.Produce, JavaNames.Of(cause), cause);
+        if (Errors.Tolerates(failure))
         {
-            Errors.Log(new RecordFailure(ErrorStage.Produce, JavaNames.Of(cause), cause), () => Describe(record));
+            Errors.Log(failure, () => Describe(record));
             return true;
         }
 

@@ -140,12 +140,16 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     /// <summary>Maps an error to one that the worker can handle, such as a data error or a retriable error.</summary>
     private static ConnectException? Explain(Exception e, string subject) => e switch
     {
-        RegistryException { ErrorCode: 0 or >= 50000 or 500 or 503 } =>
+        RegistryException { ErrorCode: 0 or 408 or 429 or (>= 500 and < 600) or (>= 40800 and < 40900) or (>= 42900 and < 43000) or >= 50000 } =>
             new RetriableException($"{subject} has to wait for the schema registry: {e.Message}", e),
-        RegistryException { ErrorCode: 401 or 403 or (>= 40100 and < 40400) } =>
-            new ConnectException($"The schema registry refuses the converter: {e.Message}", e),
-        RegistryException or InvalidSchemaException or FormatException or OverflowException =>
+
+        // Encryption keys and the text of a rule are the same for all records.
+        RuleException { Rule: { Encrypts: true } or { Problem: not null } } => new ConnectException($"{subject} cannot be converted: {e.Message}", e),
+
+        // The record's schema is unknown, incompatible or invalid.
+        RegistryException { ErrorCode: 40403 or 409 or 40901 or 42201 } or InvalidSchemaException or FormatException or OverflowException =>
             new DataException($"{subject} cannot be converted: {e.Message}", e),
+        RegistryException => new ConnectException($"The schema registry refuses the converter: {e.Message}", e),
         _ => null,
     };
 

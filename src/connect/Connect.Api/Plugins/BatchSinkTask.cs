@@ -1,0 +1,123 @@
+namespace Milena.Connect.Api;
+
+/// <summary>A sink that writes records before <see cref="PutAsync"/> returns, in one request or in several.</summary>
+/// <remarks>
+/// It remembers which records are written or rejected. A retry leaves those out, and the worker commits their offsets even if the task fails. A
+/// record can be rejected only for a <see cref="DataException"/>.
+/// </remarks>
+/// <param name="subject">The subject under which the status says that the task waits, such as <c>database</c>.</param>
+public abstract class BatchSinkTask(string subject) : SinkTask
+{
+    private readonly HashSet<RecordOrigin> _done = [];
+
+    /// <summary>The records of the last request that failed, and may have been written all the same.</summary>
+    private HashSet<RecordOrigin> _interrupted = [];
+    private bool _isWaiting;
+
+    /// <summary>What the worker offers. It is set before <see cref="StartAsync(ConfigValues, CancellationToken)"/>.</summary>
+    protected ISinkTaskContext Context { get; private set; } = null!;
+
+    /// <summary>Names the other system in messages.</summary>
+    protected abstract string Destination { get; }
+
+    /// <inheritdoc/>
+    public sealed override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
+    {
+        Context = context;
+        return StartAsync(config, cancellation);
+    }
+
+    /// <inheritdoc/>
+    public sealed override async ValueTask PutAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    {
+        if (records.Count == 0)
+        {
+            return;
+        }
+
+        try
+        {
+            await WriteAsync(_done.Count == 0 ? records : [.. records.Where(record => !IsDone(record))], cancellation).ConfigureAwait(false);
+        }
+        catch (RetriableException e)
+        {
+            var notice = $"Waits for {Destination}: {e.Message}";
+            _isWaiting = true;
+            Context.Tell(subject, notice);
+            throw new RetriableException(notice, e) { RetryAfter = e.RetryAfter };
+        }
+
+        // A topic that is created again has other records at the same offsets.
+        _done.Clear();
+        _interrupted.Clear();
+        if (_isWaiting)
+        {
+            _isWaiting = false;
+            Context.Tell(subject, null);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
+    {
+        _done.RemoveWhere(origin => partitions.Contains(new SinkPartition(origin.Topic, origin.Partition)));
+        return ValueTask.CompletedTask;
+    }
+
+    /// <summary>Whether a record was written or rejected by a call of <see cref="PutAsync"/> that then failed.</summary>
+    public bool IsDone(SinkRecord record) => _done.Contains(record.Origin);
+
+    /// <summary>Called once, before any records are put. An exception fails the task.</summary>
+    protected abstract Task StartAsync(ConfigValues config, CancellationToken cancellation);
+
+    /// <summary>Writes the records, usually with <see cref="WriteBatchAsync"/>.</summary>
+    /// <exception cref="RetriableException">The records that are not done are given again later.</exception>
+    protected abstract Task WriteAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation);
+
+    /// <summary>Writes a batch with <see cref="BatchSplitter"/>, notes the parts that are written, and rejects the bad records.</summary>
+    /// <param name="recordOf">The record that an item was made of.</param>
+    /// <param name="write"><inheritdoc cref="BatchSplitter.WriteAsync" path="/param[@name='write']/node()"/></param>
+    protected async Task WriteBatchAsync<T>(
+        IReadOnlyList<T> batch, Func<T, SinkRecord> recordOf, Func<IReadOnlyList<T>, Task> write, CancellationToken cancellation)
+    {
+        // A request is repeated with the same records, so that a server that deduplicates knows it again.
+        var repeated = batch.TakeWhile(item => _interrupted.Contains(recordOf(item).Origin)).Count();
+        await BatchSplitter.WriteAsync([.. batch.Take(repeated)], WritePartAsync, RejectItemAsync).ConfigureAwait(false);
+        await BatchSplitter.WriteAsync([.. batch.Skip(repeated)], WritePartAsync, RejectItemAsync).ConfigureAwait(false);
+
+        ValueTask RejectItemAsync(T item, DataException error) => RejectAsync(recordOf(item), error, cancellation);
+
+        async Task WritePartAsync(IReadOnlyList<T> part)
+        {
+            var origins = part.Select(item => recordOf(item).Origin);
+            try
+            {
+                await write(part).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is not DataException)
+            {
+                _interrupted = [.. origins];
+                throw;
+            }
+
+            _done.UnionWith(origins);
+        }
+    }
+
+    /// <summary>Notes that a record is written, or needs no writing.</summary>
+    protected void MarkDone(SinkRecord record) => _done.Add(record.Origin);
+
+    /// <summary>Leaves out and counts a record because a setting of the sink asks for that, whatever <c>errors.tolerance</c> is.</summary>
+    protected void Drop(SinkRecord record, string cause)
+    {
+        Context.ReportDropped($"{record.Origin.Topic}-{record.Origin.Partition}@{record.Origin.Offset}", cause);
+        MarkDone(record);
+    }
+
+    /// <inheritdoc cref="ISinkTaskContext.RejectAsync"/>
+    protected virtual async ValueTask RejectAsync(SinkRecord record, DataException cause, CancellationToken cancellation)
+    {
+        await Context.RejectAsync(record, cause, cancellation).ConfigureAwait(false);
+        MarkDone(record);
+    }
+}
