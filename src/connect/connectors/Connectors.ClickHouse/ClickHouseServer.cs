@@ -6,23 +6,6 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.ClickHouse;
 
-/// <summary>The server has answered with an error of its own.</summary>
-/// <param name="code">ClickHouse's error code; for example, 60 is a missing table.</param>
-internal sealed class ClickHouseException(int code, string message) : Exception(message)
-{
-    public int Code => code;
-
-    /// <summary>The records are not the cause, and the same call may work later.</summary>
-    public bool IsPassing =>
-        code is 159 or 160 or 202 or 203 or 209 or 210 or 225 or 241 or 242 or 243 or 252 or 285 or 286 or 319 or 394 or 425 or 999;
-
-    /// <summary>The user, the permissions or the database are the cause.</summary>
-    public bool IsRefusal => code is 81 or 115 or 164 or 192 or 193 or 194 or 195 or 497 or 516;
-
-    /// <summary>The table has changed since its columns were read.</summary>
-    public bool IsAboutTables => code is 16 or 20 or 44 or 47 or 60;
-}
-
 /// <summary>An error that does not come from ClickHouse itself, but from a proxy or load balancer in front of it.</summary>
 internal sealed class ProxyException(HttpResponseMessage response, string text)
     : HttpRequestException($"HTTP {(int)response.StatusCode} {text}", null, response.StatusCode)
@@ -37,7 +20,7 @@ internal sealed partial class ClickHouseServer : IDisposable
 
     private readonly HttpClient _http;
     private readonly string _settings;
-    private HashSet<string>? _known;
+    private Dictionary<string, string>? _known;
 
     public ClickHouseServer(ConfigValues config)
     {
@@ -66,10 +49,14 @@ internal sealed partial class ClickHouseServer : IDisposable
     public string Database { get; }
 
     /// <summary>Whether the server's version has a setting. Older servers refuse settings that they do not know.</summary>
-    public async ValueTask<bool> HasSettingAsync(string name, CancellationToken cancellation)
+    public async ValueTask<bool> HasSettingAsync(string name, CancellationToken cancellation) =>
+        await FindSettingAsync(name, cancellation) is not null;
+
+    /// <returns>The value that a setting has for this connector; null if the server does not know it.</returns>
+    public async ValueTask<string?> FindSettingAsync(string name, CancellationToken cancellation)
     {
-        _known ??= [.. (await QueryAsync("SELECT name FROM system.settings", cancellation)).Select(row => row[0])];
-        return _known.Contains(name);
+        _known ??= (await QueryAsync("SELECT name, value FROM system.settings", cancellation)).ToDictionary(row => row[0], row => row[^1]);
+        return _known.GetValueOrDefault(name);
     }
 
     /// <summary>Runs a query and returns its rows as strings.</summary>
@@ -98,10 +85,14 @@ internal sealed partial class ClickHouseServer : IDisposable
 
         var text = System.Text.Encoding.UTF8.GetString(answer).Trim();
         var error = Error().Match(text);
+        if (error.Success)
+        {
+            throw new ClickHouseException(int.Parse(error.Groups[1].Value, CultureInfo.InvariantCulture), text);
+        }
+
         text = text[..Math.Min(text.Length, LongestReason)];
-        throw error.Success ? new ClickHouseException(int.Parse(error.Groups[1].Value, CultureInfo.InvariantCulture), text)
-            : response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
-                ? new ClickHouseException(516, $"HTTP {(int)response.StatusCode} {text}")
+        throw response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
+            ? new ClickHouseException(516, $"HTTP {(int)response.StatusCode} {text}")
             : new ProxyException(response, text);
     }
 

@@ -1,45 +1,50 @@
+using System.Globalization;
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Milena.Connect.Api;
 
 namespace Milena.Connectors.ClickHouse;
 
-/// <summary>
-/// Inserts records with one statement per table. If the server refuses a statement, its records are split in halves until the bad ones are
-/// isolated and rejected.
-/// </summary>
-internal sealed class ClickHouseSinkTask : SinkTask
+/// <summary>Inserts records with one statement per table and set of fields.</summary>
+internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
 {
     private const string TokenSetting = "insert_deduplication_token";
     private const string NamedTuples = "input_format_json_named_tuples_as_objects";
 
-    /// <summary>The records of the current batch that are already written or rejected, so that a retry skips them.</summary>
-    private readonly HashSet<RecordOrigin> _written = [];
-
     private readonly Dictionary<string, string> _names = [];
     private readonly HashSet<string> _missing = [];
     private readonly Dictionary<string, SortedSet<string>> _fieldsWithoutColumn = [];
-    private ISinkTaskContext _context = null!;
     private ClickHouseServer _server = null!;
     private TableCatalog _tables = null!;
     private ValueWriter? _writer;
     private Action<string, string>? _tellClamped;
     private bool _skipsMissingTables;
     private bool _createsTables;
-    private bool _isWaiting;
 
     /// <summary>Whether the tables were read again since the last batch that was written.</summary>
     private bool _hasLookedAgain;
 
-    public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
+    /// <summary>The error of a materialized view, and the definitions that the views had then. Null while no view has failed.</summary>
+    private (RetriableException Error, string Views)? _failedView;
+
+    protected override string Destination => _server.Name;
+
+    public override ValueTask DisposeAsync()
     {
-        (_context, _server) = (context, new ClickHouseServer(config));
+        _server?.Dispose();
+        return base.DisposeAsync();
+    }
+
+    protected override Task StartAsync(ConfigValues config, CancellationToken cancellation)
+    {
+        _server = new ClickHouseServer(config);
         _tables = new TableCatalog(_server, TimeSpan.FromSeconds(config.GetLong(ClickHouseSinkConnector.RefreshEvery)));
         (_skipsMissingTables, _createsTables) =
             (config.GetBoolean(ClickHouseSinkConnector.SkipsMissingTables), config.GetBoolean(ClickHouseSinkConnector.CreatesTables));
         if (config.GetBoolean(ClickHouseSinkConnector.ClampsTimes))
         {
-            _tellClamped = (column, sentence) => context.Tell($"times of {column}", sentence);
+            _tellClamped = (column, sentence) => Context.Tell($"times of {column}", sentence);
         }
 
         foreach (var (topic, table) in ClickHouseSinkConnector.PairsOf(config, ClickHouseSinkConnector.TableMap))
@@ -50,58 +55,50 @@ internal sealed class ClickHouseSinkTask : SinkTask
         return Task.CompletedTask;
     }
 
-    public override async ValueTask PutAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    protected override async Task WriteAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
-        if (records.Count == 0)
-        {
-            return;
-        }
-
         try
         {
+            // The same statement would fail again, and add its rows to the table each time.
+            if (_failedView is { } failed && failed.Views == await _tables.ReadViewsAsync(cancellation))
+            {
+                throw failed.Error;
+            }
+
+            _failedView = null;
             _writer ??= new ValueWriter(await _server.HasSettingAsync(NamedTuples, cancellation), _tellClamped);
-            await WriteAsync([.. records.Where(record => !record.IsTombstone && !_written.Contains(record.Origin))], cancellation);
+            await InsertRecordsAsync(records, cancellation);
         }
         catch (Exception e)
-            when (e is HttpRequestException or ClickHouseException { IsPassing: true }
+            when (e is HttpRequestException or ClickHouseException { IsTemporary: true }
                 || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            _isWaiting = true;
             var reason = e is OperationCanceledException ? "it does not answer in time" : e.GetBaseException().Message;
-            _context.Tell("server", $"Waits for {_server.Name}: {reason}");
-            throw new RetriableException($"{_server.Name} is away: {reason}", e) { RetryAfter = (e as ProxyException)?.RetryAfter ?? default };
+            throw new RetriableException(reason, e) { RetryAfter = (e as ProxyException)?.RetryAfter ?? default };
         }
         catch (ClickHouseException e)
         {
             throw new ConnectException($"{_server.Name} refuses: {e.Message}", e);
         }
 
-        _written.Clear();
         _tables.ForgetMissing();
         _hasLookedAgain = false;
-        if (_isWaiting)
-        {
-            _isWaiting = false;
-            _context.Tell("server", null);
-        }
     }
 
-    public override ValueTask DisposeAsync()
-    {
-        _server?.Dispose();
-        return base.DisposeAsync();
-    }
-
-    private async Task WriteAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    private async Task InsertRecordsAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
         var rows = new List<Row>(records.Count);
         foreach (var record in records)
         {
             try
             {
-                if (await MakeRowAsync(record, cancellation) is { } row)
+                if (!record.IsTombstone && await MakeRowAsync(record, cancellation) is { } row)
                 {
                     rows.Add(row);
+                }
+                else
+                {
+                    MarkDone(record);
                 }
             }
             catch (DataException e)
@@ -110,10 +107,14 @@ internal sealed class ClickHouseSinkTask : SinkTask
             }
         }
 
+        // The server writes a statement of several blocks one by one, so a bad row could fail it after others are written.
+        var blockSize = await _server.FindSettingAsync("max_insert_block_size", cancellation);
+        var maxRows = int.TryParse(blockSize, CultureInfo.InvariantCulture, out var size) && size > 0 ? size : int.MaxValue;
+
         // Use one statement per set of columns: a column that the statement names but a row omits would become zero instead of its default.
-        foreach (var group in rows.GroupBy(row => (row.Table, row.Columns)))
+        foreach (var block in rows.GroupBy(row => (row.Table, row.Columns)).SelectMany(group => group.Chunk(maxRows)))
         {
-            await InsertAsync([.. group], cancellation);
+            await WriteBatchAsync(block, row => row.Record, part => InsertAsync(part, cancellation), cancellation);
         }
     }
 
@@ -136,15 +137,16 @@ internal sealed class ClickHouseSinkTask : SinkTask
 
             if (_missing.Add(name))
             {
-                _context.Tell($"table {name}", $"{problem} Its records are left out.");
+                Context.Tell($"table {name}", $"{problem} Its records are left out.");
             }
 
+            Drop(record, problem);
             return null;
         }
 
         if (_missing.Remove(name))
         {
-            _context.Tell($"table {name}", null);
+            Context.Tell($"table {name}", null);
         }
 
         var known = new List<(string Column, ColumnType Type, object? Value)>();
@@ -174,7 +176,7 @@ internal sealed class ClickHouseSinkTask : SinkTask
 
         if (fields.Add(field))
         {
-            _context.Tell(
+            Context.Tell(
                 $"columns of {table}", $"The table {table} has no columns for these fields, which are left out: {string.Join(", ", fields)}");
         }
     }
@@ -210,7 +212,6 @@ internal sealed class ClickHouseSinkTask : SinkTask
         {
             var token = await _server.HasSettingAsync(TokenSetting, cancellation) ? $"&{TokenSetting}={TokenOf(rows)}" : "";
             await _server.SendAsync(statement.GetBuffer().AsMemory(0, (int)statement.Length), token, cancellation);
-            _written.UnionWith(rows.Select(row => row.Record.Origin));
         }
         catch (ClickHouseException e) when (e.IsAboutTables && !_hasLookedAgain)
         {
@@ -218,29 +219,27 @@ internal sealed class ClickHouseSinkTask : SinkTask
             _tables.Forget();
             throw new RetriableException($"The table {rows[0].Table} has changed: {e.Message}", e);
         }
-        catch (ClickHouseException e) when (!e.IsPassing && !e.IsRefusal && !e.IsAboutTables)
+        catch (Exception e)
+            when (e is ClickHouseException { IsBatchRejected: true } or ProxyException { StatusCode: HttpStatusCode.RequestEntityTooLarge })
         {
-            if (rows.Count == 1)
-            {
-                await RejectAsync(rows[0].Record, new DataException($"{_server.Name} refuses the record: {e.Message}", e), cancellation);
-                return;
-            }
-
-            await InsertAsync([.. rows.Take(rows.Count / 2)], cancellation);
-            await InsertAsync([.. rows.Skip(rows.Count / 2)], cancellation);
+            throw new BatchRejectedException($"{_server.Name} refuses the record: {e.Message}", e);
         }
-    }
-
-    private async ValueTask RejectAsync(SinkRecord record, Exception cause, CancellationToken cancellation)
-    {
-        await _context.RejectAsync(record, cause, cancellation);
-        _written.Add(record.Origin);
+        catch (ClickHouseException e) when (e.IsFromView && !e.IsTemporary)
+        {
+            var (topic, partition, offset) = rows[0].Record.Origin;
+            var error = new RetriableException(
+                $"A materialized view has failed on {rows.Count} records from {topic}-{partition}@{offset} on. The table {rows[0].Table} may have "
+                + $"them, so bad records cannot be isolated. They are sent again when a view is changed: {e.Message}",
+                e);
+            _failedView = (error, await _tables.ReadViewsAsync(cancellation));
+            throw error;
+        }
     }
 
     /// <summary>The deduplication token. It is the same for the same records, so that a server that already has them skips them.</summary>
     private string TokenOf(IReadOnlyList<Row> rows)
     {
-        var text = new StringBuilder(_context.ConnectorName);
+        var text = new StringBuilder(Context.ConnectorName);
         foreach (var row in rows)
         {
             // Include the timestamp, because a topic that was deleted and created again has the same offsets.

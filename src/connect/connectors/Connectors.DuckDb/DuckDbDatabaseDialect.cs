@@ -132,6 +132,10 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
         || (error.Message.StartsWith("TransactionContext Error", StringComparison.Ordinal)
             && error.Message.Contains("conflict", StringComparison.OrdinalIgnoreCase));
 
+    /// <remarks>The provider has no SQLSTATE. A message begins with the kind of its error.</remarks>
+    public override bool IsDataError(DbException error) =>
+        error.Message.Split(':')[0] is "Constraint Error" or "Conversion Error" or "Out of Range Error" or "Invalid Input Error";
+
     public override bool IsMissingTable(DbException error) => error.Message.StartsWith("Catalog Error: Table with name", StringComparison.Ordinal);
 
     /// <summary>Moves DuckDB's mark for the years before 1 to the end, where PostgreSQL has it.</summary>

@@ -222,9 +222,17 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         }
     }
 
-    /// <summary>Reports a skipped record only if a dead letter queue or error logging is configured.</summary>
-    private ValueTask ReportAsync(SinkRecord record, Exception cause, CancellationToken cancellation) =>
-        _reports ? _context.RejectAsync(record, cause, cancellation) : ValueTask.CompletedTask;
+    /// <summary>Rejects a skipped record if a dead letter queue or error logging is configured, and otherwise only counts it.</summary>
+    private ValueTask ReportAsync(SinkRecord record, DataException cause, CancellationToken cancellation)
+    {
+        if (_reports)
+        {
+            return _context.RejectAsync(record, cause, cancellation);
+        }
+
+        _context.ReportDropped(Describe(record), cause.Message);
+        return ValueTask.CompletedTask;
+    }
 
     private static string Describe(SinkRecord record) => $"{record.Origin.Topic}-{record.Origin.Partition}@{record.Origin.Offset}";
 

@@ -153,6 +153,8 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
 
     public override bool IsPassing(DbException error) => Numbers(error).Any(PassingErrors.Contains);
 
+    public override bool IsDataError(DbException error) => error is FbException { SQLSTATE: ['2', '2' or '3', ..] };
+
     public override bool IsMissingTable(DbException error) => Numbers(error).Contains(UnknownTable);
 
     private static IEnumerable<int> Numbers(DbException error) =>

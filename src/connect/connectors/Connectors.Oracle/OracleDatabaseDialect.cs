@@ -25,8 +25,8 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
         // A lock or a deadlock, a snapshot that is too old, and a table that was truncated or moved under a query.
         54, 60, 1555, 4021, 8103, 30006,
 
-        // The server is out of sessions or space, or cannot read a file. A sink must not blame the record.
-        18, 20, 257, 376, 1115, 1653, 1654, 1688, 1691, 30036,
+        // The server is out of sessions or space, is read-only, or cannot read a file.
+        18, 20, 257, 372, 376, 1115, 1536, 1653, 1654, 1688, 1691, 16000, 30036,
 
         // The session was ended, or the instance is starting or stopping.
         22, 28, 31, 45, 603, 609, 1012, 1033, 1034, 1035, 1089, 1090, 1092, 1109, 2396, 25408,
@@ -203,6 +203,14 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
 
     public override bool IsPassing(DbException error) =>
         error is OracleException refusal && (refusal.IsRecoverable || PassingErrors.Contains(refusal.Number));
+
+    /// <remarks>Violated constraints, values that are too large or of another type, and dates and times that cannot be parsed.</remarks>
+    public override bool IsDataError(DbException error) => error is OracleException
+    {
+        Number: 1 or 1400 or 1402 or 1407 or 2290 or 2291 or 2292
+            or 932 or 1401 or 1426 or 1438 or 1461 or 1465 or 1476 or 1722 or 12899
+            or (>= 1830 and <= 1878),
+    };
 
     public override bool IsMissingTable(DbException error) => error is OracleException { Number: NoSuchTable };
 

@@ -25,6 +25,8 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
     /// <summary>As <c>errors.tolerance=none</c>.</summary>
     public bool EndsOnErrors { get; set; }
 
+    public bool SkipsBadRecords => !EndsOnErrors;
+
     public long? SoughtOffset { get; private set; }
 
     public static async Task<TestSink> StartAsync(TestDatabase database, params (string Name, string Value)[] settings)

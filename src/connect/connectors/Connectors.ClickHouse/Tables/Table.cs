@@ -31,6 +31,14 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshEver
         return table;
     }
 
+    /// <summary>The definitions of all materialized views, as one text.</summary>
+    public async Task<string> ReadViewsAsync(CancellationToken cancellation)
+    {
+        var views = await server.QueryAsync(
+            "SELECT create_table_query FROM system.tables WHERE engine = 'MaterializedView' ORDER BY database, name", cancellation);
+        return string.Join('\n', views.Select(view => view[0]));
+    }
+
     /// <summary>Forgets which tables were missing, because they may exist by the next batch.</summary>
     public void ForgetMissing()
     {

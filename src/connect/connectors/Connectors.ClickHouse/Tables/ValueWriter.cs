@@ -97,6 +97,11 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
                 var number = value is string text ? double.Parse(text, CultureInfo.InvariantCulture)
                     : value is BigDecimal exact ? double.Parse(exact.ToString(), CultureInfo.InvariantCulture)
                     : Convert.ToDouble(value, CultureInfo.InvariantCulture);
+                if (type.Name != "Float64" && double.IsFinite(number) && float.IsInfinity((float)number))
+                {
+                    throw new DataException($"{TextOf(value)} is too large.");
+                }
+
                 json.WriteRawValue(
                     double.IsNaN(number) ? "\"nan\""
                         : double.IsInfinity(number) ? (number > 0 ? "\"inf\"" : "\"-inf\"")
@@ -109,6 +114,9 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
             case "DateTime" or "DateTime32" or "DateTime64" or "Date" or "Date32":
                 json.WriteStringValue(_times.Write(column, type, WideTime.Of(schema, value) ?? value, IntegerOf));
                 break;
+            case "UUID" when value is string uuid && !Guid.TryParseExact(uuid, "D", out _) && !Guid.TryParseExact(uuid, "N", out _):
+                // Old servers read any letter as a hexadecimal digit.
+                throw new DataException($"'{uuid}' is no UUID.");
             case "String" or "FixedString" or "UUID" or "IPv4" or "IPv6" or "Enum8" or "Enum16":
                 WriteText(json, TextWith(schema, value) ?? value);
                 break;

@@ -18,27 +18,28 @@ internal sealed class BulkSender(SearchServer server)
     public async Task<IReadOnlyList<Refusal>> SendAsync(IReadOnlyList<Operation> operations, CancellationToken cancellation)
     {
         var refusals = new List<Refusal>();
-        await SendAsync(operations, refusals, server.NewPatience(), cancellation);
+        var retries = server.NewPatience();
+        await BatchSplitter.WriteAsync(
+            operations,
+            part => SendAsync(part, refusals, retries, cancellation),
+            (operation, error) =>
+            {
+                refusals.Add(new Refusal(operation.Record, error.Message));
+                return ValueTask.CompletedTask;
+            });
         return refusals;
     }
 
     private async Task SendAsync(IReadOnlyList<Operation> operations, List<Refusal> refusals, Patience patience, CancellationToken cancellation)
     {
-        while (operations.Count > 0)
+        for (var isFirst = true; operations.Count > 0; isFirst = false)
         {
             var answer = await server.SendAsync(HttpMethod.Post, Path, Join(operations), patience, cancellation);
-            if (answer.Status == HttpStatusCode.RequestEntityTooLarge)
-            {
-                if (operations.Count == 1)
-                {
-                    refusals.Add(new Refusal(operations[0].Record, $"The document is too large: {answer.Reason}"));
-                    return;
-                }
 
-                var half = operations.Count / 2;
-                await SendAsync([.. operations.Take(half)], refusals, patience, cancellation);
-                operations = [.. operations.Skip(half)];
-                continue;
+            // After the first request, some operations are done.
+            if (answer.Status == HttpStatusCode.RequestEntityTooLarge && isFirst)
+            {
+                throw new BatchRejectedException($"The document is too large: {answer.Reason}");
             }
 
             if (!answer.IsSuccess)

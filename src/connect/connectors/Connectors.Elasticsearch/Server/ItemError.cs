@@ -6,18 +6,31 @@ namespace Milena.Connectors.Elasticsearch;
 /// <param name="Type">The engines' own name for it, such as <c>mapper_parsing_exception</c>.</param>
 internal sealed record ItemError(string Type, string Reason)
 {
-    /// <summary>Errors caused by the index or alias. Every document would fail, so none must be skipped as malformed.</summary>
-    private static readonly string[] OfTargets =
-        ["no write index is defined for alias", "only write ops with an op_type of create are allowed in data streams"];
+    /// <summary>
+    /// Words by which an <c>illegal_argument_exception</c> is known to be about its document. The engines also use that type for a missing pipeline,
+    /// an alias without a write index, and more.
+    /// </summary>
+    private static readonly string[] OfDocuments =
+    [
+        "mapper [", "can't merge", "immense term", "limit of total fields", "limit of mapping depth", "field name", "object field", "docvaluesfield",
+        "failed to parse", "cannot parse", "timestamp field", "document timestamp", "if _id is specified",
+    ];
+
+    /// <summary>Whether a processor of an ingest pipeline has failed on the document.</summary>
+    public bool IsFromProcessor { get; private init; }
 
     /// <summary>The given version or a newer one already exists, or the document is being changed concurrently.</summary>
     public bool IsConflict => Type == "version_conflict_engine_exception";
 
-    /// <summary>The document itself is the cause.</summary>
-    public bool IsMalformed =>
-        Type is "mapper_parsing_exception" or "document_parsing_exception" or "strict_dynamic_mapping_exception"
-            or "action_request_validation_exception"
-        || (Type == "illegal_argument_exception" && !OfTargets.Any(problem => Reason.StartsWith(problem, StringComparison.Ordinal)));
+    /// <summary>The document itself is known to be the cause.</summary>
+    public bool IsMalformed => Type switch
+    {
+        // A wrong template has this type too, when the server creates the index.
+        "mapper_parsing_exception" => !Reason.StartsWith("failed to parse mapping", StringComparison.OrdinalIgnoreCase),
+        "document_parsing_exception" or "strict_dynamic_mapping_exception" or "action_request_validation_exception" => true,
+        "illegal_argument_exception" => IsFromProcessor || OfDocuments.Any(words => Reason.Contains(words, StringComparison.OrdinalIgnoreCase)),
+        _ => false,
+    };
 
     public static ItemError Read(JsonElement error)
     {
@@ -27,7 +40,11 @@ internal sealed record ItemError(string Type, string Reason)
             TextOf(error, "type"),
             error.TryGetProperty("caused_by", out var cause) && cause.ValueKind == JsonValueKind.Object
                 ? $"{reason}: {TextOf(cause, "reason")}"
-                : reason);
+                : reason)
+        {
+            IsFromProcessor = error.TryGetProperty("header", out var header) && header.ValueKind == JsonValueKind.Object
+                && TextOf(header, "processor_type") is not ("" or "pipeline"),
+        };
     }
 
     public override string ToString() => $"{Type}: {Reason}";

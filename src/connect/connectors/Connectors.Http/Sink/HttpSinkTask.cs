@@ -6,48 +6,14 @@ namespace Milena.Connectors.Http;
 /// Sends records one request after the other, to keep each partition's order. Records that the service refuses are rejected; while it is unavailable,
 /// the same records are retried.
 /// </summary>
-internal sealed class HttpSinkTask : SinkTask
+internal sealed class HttpSinkTask() : BatchSinkTask("service")
 {
-    private const string Trouble = "service";
-
-    /// <summary>
-    /// For each partition, the offset after the last record that was sent or rejected, so that a retry of the batch skips these records.
-    /// </summary>
-    private readonly Dictionary<SinkPartition, long> _done = [];
-
-    private ISinkTaskContext _context = null!;
     private SinkSettings _settings = null!;
     private SinkRequests _requests = null!;
     private ServiceCaller _caller = null!;
     private int _failures;
 
-    public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
-    {
-        (_context, _settings, _caller) = (context, SinkSettings.From(config), SinkSettings.Connect(config));
-        _requests = new SinkRequests(_settings);
-        return Task.CompletedTask;
-    }
-
-    public override ValueTask OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation) => Forget(partitions);
-
-    public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation) =>
-        Forget(partitions);
-
-    public override async ValueTask PutAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
-    {
-        if (records.Count == 0)
-        {
-            return;
-        }
-
-        foreach (var partition in records.GroupBy(record => new SinkPartition(record.Origin.Topic, record.Origin.Partition)))
-        {
-            await PutAsync(partition.Key, partition, cancellation);
-        }
-
-        // Clear the offsets, which serve only a retry of the same records: a topic that is created again starts with lower offsets.
-        _done.Clear();
-    }
+    protected override string Destination => "the service";
 
     public override async ValueTask DisposeAsync()
     {
@@ -55,26 +21,26 @@ internal sealed class HttpSinkTask : SinkTask
         await base.DisposeAsync();
     }
 
-    private ValueTask Forget(IReadOnlyCollection<SinkPartition> partitions)
+    protected override Task StartAsync(ConfigValues config, CancellationToken cancellation)
     {
-        foreach (var partition in partitions)
-        {
-            _done.Remove(partition);
-        }
-
-        return ValueTask.CompletedTask;
+        (_settings, _caller) = (SinkSettings.From(config), SinkSettings.Connect(config));
+        _requests = new SinkRequests(_settings);
+        return Task.CompletedTask;
     }
 
-    private async Task PutAsync(SinkPartition partition, IEnumerable<SinkRecord> records, CancellationToken cancellation)
+    protected override async Task WriteAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    {
+        foreach (var partition in records.GroupBy(record => new SinkPartition(record.Origin.Topic, record.Origin.Partition)))
+        {
+            await WritePartitionAsync(partition, cancellation);
+        }
+    }
+
+    private async Task WritePartitionAsync(IEnumerable<SinkRecord> records, CancellationToken cancellation)
     {
         var batch = new List<Outgoing>();
         foreach (var record in records)
         {
-            if (_done.TryGetValue(partition, out var next) && record.Origin.Offset < next)
-            {
-                continue;
-            }
-
             Outgoing? outgoing = null;
             DataException? problem = null;
             try
@@ -89,105 +55,77 @@ internal sealed class HttpSinkTask : SinkTask
             if (batch.Count > 0
                 && (problem is not null || batch.Count == _settings.BatchSize || (outgoing is not null && !batch[0].FitsTo(outgoing))))
             {
-                await SendAsync(partition, batch, cancellation);
+                await SendBatchAsync(batch, cancellation);
                 batch.Clear();
             }
 
             if (problem is not null)
             {
-                await RejectAsync(partition, record, problem, cancellation);
+                await RejectAsync(record, problem, cancellation);
             }
             else if (outgoing is not null)
             {
                 batch.Add(outgoing);
             }
+            else
+            {
+                MarkDone(record);
+            }
         }
 
-        if (batch.Count > 0)
-        {
-            await SendAsync(partition, batch, cancellation);
-        }
+        await SendBatchAsync(batch, cancellation);
     }
 
-    private async Task SendAsync(SinkPartition partition, IReadOnlyList<Outgoing> batch, CancellationToken cancellation)
+    private Task SendBatchAsync(IReadOnlyList<Outgoing> batch, CancellationToken cancellation) =>
+        WriteBatchAsync(batch, outgoing => outgoing.Record, part => SendAsync(part, cancellation), cancellation);
+
+    private async Task SendAsync(IReadOnlyList<Outgoing> batch, CancellationToken cancellation)
     {
-        HttpAnswer answer;
         try
         {
-            answer = await _caller.SendAsync(_requests.ToCall(batch), cancellation);
+            ThrowIfFailed(await _caller.SendAsync(_requests.ToCall(batch), cancellation));
+        }
+        catch (RetriableException e) when (_failures < (_settings.Retries ?? int.MaxValue))
+        {
+            var backoff = HttpRetry.Backoff(_settings.Backoff, ++_failures);
+            throw new RetriableException(e.Message, e) { RetryAfter = backoff > e.RetryAfter ? backoff : e.RetryAfter };
         }
         catch (RetriableException e)
         {
-            await FailAsync(partition, batch, e, cancellation);
-            return;
-        }
-
-        if (answer.IsSuccess)
-        {
-            _done[partition] = batch[^1].Record.Origin.Offset + 1;
-            if (_failures > 0)
+            // The setting asks for this: records that the service never takes count as bad.
+            var cause = new DataException($"Tried {_settings.Retries + 1} times ({SinkKeys.Retries}): {e.Message}", e);
+            foreach (var outgoing in batch)
             {
-                _failures = 0;
-                _context.Tell(Trouble, null);
+                await RejectAsync(outgoing.Record, cause, cancellation);
             }
-        }
-        else if (_settings.RetryCodes.Contains(answer.Status))
-        {
-            await FailAsync(partition, batch, new RetriableException(answer.ToString()) { RetryAfter = answer.RetryAfter }, cancellation);
-        }
-        else if (!IsAboutRecords(answer.Status))
-        {
-            throw new ConnectException(
-                answer.Status is >= 300 and < 400
-                    ? $"{answer.Service} redirects requests ({answer.Status}). Records are not sent after it: set the new address in {SinkKeys.Url}."
-                    : answer.ToString());
-        }
-        else if (batch.Count > 1)
-        {
-            // Split the batch: one record may be bad, or the batch may be too large.
-            await SendAsync(partition, [.. batch.Take(batch.Count / 2)], cancellation);
-            await SendAsync(partition, [.. batch.Skip(batch.Count / 2)], cancellation);
-        }
-        else
-        {
-            await RejectAsync(partition, batch[0].Record, new DataException(answer.ToString()), cancellation);
-        }
-    }
-
-    /// <summary>
-    /// Whether the status is caused by the records, so that others may succeed. A wrong password or address is not, and must not get
-    /// every record rejected.
-    /// </summary>
-    private bool IsAboutRecords(int status) => status switch
-    {
-        400 or 406 or 409 or 411 or 412 or 413 or 414 or 415 or 422 or 424 or 431 or 451 => true,
-        403 or 404 or 405 or 410 => _requests.HasOwnAddresses,
-        401 or 402 or 407 or < 400 => false,
-        _ => true,
-    };
-
-    /// <summary>Throws so that the same records are retried, or rejects them when the retries are used up.</summary>
-    private async Task FailAsync(SinkPartition partition, IReadOnlyList<Outgoing> batch, RetriableException cause, CancellationToken cancellation)
-    {
-        if (_failures++ < (_settings.Retries ?? int.MaxValue))
-        {
-            var backoff = HttpRetry.Backoff(_settings.Backoff, _failures);
-            _context.Tell(Trouble, $"Waits for the service: {cause.Message}");
-            throw new RetriableException(cause.Message, cause) { RetryAfter = backoff > cause.RetryAfter ? backoff : cause.RetryAfter };
         }
 
         _failures = 0;
-        _context.Tell(Trouble, null);
-        var reason = new ConnectException($"Tried {_settings.Retries + 1} times ({SinkKeys.Retries}): {cause.Message}", cause);
-        foreach (var one in batch)
-        {
-            await RejectAsync(partition, one.Record, reason, cancellation);
-        }
     }
 
-    private async Task RejectAsync(SinkPartition partition, SinkRecord record, Exception cause, CancellationToken cancellation)
+    private void ThrowIfFailed(HttpAnswer response)
     {
-        await _context.RejectAsync(record, cause, cancellation);
-        _done[partition] = record.Origin.Offset + 1;
+        if (response.IsSuccess)
+        {
+            return;
+        }
+
+        throw response.Status switch
+        {
+            var status when _settings.RetryCodes.Contains(status) => new RetriableException($"{response}") { RetryAfter = response.RetryAfter },
+            var status when IsAboutRecords(status) => new BatchRejectedException($"{response}"),
+            >= 300 and < 400 => new ConnectException(
+                $"{response.Service} redirects requests ({response.Status}). Records are not sent after it: set the new address in {SinkKeys.Url}."),
+            _ => new ConnectException($"{response}"),
+        };
     }
+
+    /// <summary>Whether the status is about a part of the request that is made of the records' data.</summary>
+    private bool IsAboutRecords(int status) => status switch
+    {
+        400 or 409 or 413 or 422 => true,
+        404 or 410 or 414 => _requests.HasDataInAddress,
+        412 or 431 => _requests.HasDataInHeaders,
+        _ => false,
+    };
 }

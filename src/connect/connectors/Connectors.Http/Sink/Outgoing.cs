@@ -14,8 +14,10 @@ internal sealed record Outgoing(
 /// <summary>Makes the requests of the sink.</summary>
 internal sealed class SinkRequests(SinkSettings settings)
 {
-    /// <summary>Whether the address depends on the record, so that a wrong address may be the record's fault.</summary>
-    public bool HasOwnAddresses { get; } = settings.Url.UsesOffset;
+    /// <summary>Whether the address has parts of the record's key or value, so that a wrong address may be the record's fault.</summary>
+    public bool HasDataInAddress { get; } = HasData(settings.Url);
+
+    public bool HasDataInHeaders { get; } = settings.Headers.Any(header => HasData(header.Value));
 
     /// <returns>Null for a record that is left out.</returns>
     /// <exception cref="DataException">The record cannot be sent.</exception>
@@ -69,6 +71,8 @@ internal sealed class SinkRequests(SinkSettings settings)
             Body = first.Method == HttpMethod.Delete && first.Body.IsEmpty ? null : Join(batch)
         };
     }
+
+    private static bool HasData(Template template) => template.Names.Any(name => name is not ("topic" or "partition" or "offset"));
 
     private static string Fill(Template template, SinkRecord record, Func<string, string> escape)
     {

@@ -30,8 +30,6 @@ internal abstract class Dialect
 
     public virtual bool HoldsZeroBytes => true;
 
-    public virtual bool HasSavepoints => true;
-
     /// <inheritdoc cref="DatabaseDialect.LocksOthersOut"/>
     public virtual bool LocksOthersOut => false;
 
@@ -268,10 +266,16 @@ internal abstract class Dialect
     public virtual void SetValue(DbParameter parameter, Schema schema, object? value, TypeName name, ColumnType column) =>
         SetValue(parameter, schema, value);
 
-    /// <summary>Whether the error is transient, such as an unreachable server or a lock conflict, so that a retry may succeed.</summary>
+    /// <summary>Whether the error is transient, such as a lock conflict, or a server that is unreachable, read-only or full.</summary>
     public virtual bool IsPassing(Exception error) =>
         error is DbException { IsTransient: true } or TimeoutException or SocketException or IOException
             || (error.InnerException is { } inner && IsPassing(inner));
+
+    /// <inheritdoc cref="DatabaseDialect.IsDataError"/>
+    public abstract bool IsDataError(DbException error);
+
+    /// <summary>Whether a rollback undoes what was written to the table.</summary>
+    public virtual Task<bool> HasTransactionsAsync(DbConnection connection, TableName table, CancellationToken cancellation) => Task.FromResult(true);
 
     /// <summary>The type of a new column for decimals without a fixed scale; null if it is the type for other decimals.</summary>
     public virtual string? VariableDecimalColumn => null;

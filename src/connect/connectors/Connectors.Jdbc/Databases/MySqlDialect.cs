@@ -288,6 +288,20 @@ internal sealed class MySqlDialect : Dialect
     public override string? WriteTime(WideTime time, TimeSpan? offset) =>
         time.Year is >= 0 and <= 9999 ? time.ToString(offset is null ? "" : " HH:mm:ss.ffffff") : null;
 
+    public override bool IsPassing(Exception error) => MySqlErrors.IsTemporary(error) || base.IsPassing(error);
+
+    public override bool IsDataError(DbException error) => MySqlErrors.IsDataError(error);
+
+    /// <remarks>MyISAM, Aria and MEMORY have none. A view has no engine, and counts as a table that has them.</remarks>
+    public override async Task<bool> HasTransactionsAsync(DbConnection connection, TableName table, CancellationToken cancellation)
+    {
+        await using var command = CommandAbout(table, connection, """
+            SELECT 1 FROM information_schema.TABLES JOIN information_schema.ENGINES USING (ENGINE)
+            WHERE TABLE_SCHEMA = COALESCE(@catalog, @schema, DATABASE()) AND TABLE_NAME = @name AND TRANSACTIONS <> 'YES'
+            """);
+        return await command.ExecuteScalarAsync(cancellation) is null;
+    }
+
     public override bool IsMissingTable(DbException error) => error is MySqlException { ErrorCode: MySqlErrorCode.NoSuchTable };
 
     private static bool IsMoment(string columnType) => TypeName.Parse(columnType).Word == "timestamp";

@@ -271,5 +271,21 @@ internal sealed class PostgreSqlDialect : Dialect
         };
     }
 
+    public override bool IsPassing(Exception error) =>
+        error is PostgresException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.QueryCanceled }
+        || base.IsPassing(error);
+
+    public override bool IsDataError(DbException error) => error is PostgresException failure && failure.SqlState switch
+    {
+        // A sequence that is used up and a partition that is missing stop all new rows.
+        "2200H" => false,
+        PostgresErrorCodes.CheckViolation => failure.Routine != "ExecFindPartition",
+
+        // Of the server's limits, only the size of an index entry depends on the row.
+        PostgresErrorCodes.ProgramLimitExceeded => failure.Routine is "_bt_check_third_page" or "index_form_tuple" or "index_form_tuple_context",
+        PostgresErrorCodes.DatatypeMismatch or PostgresErrorCodes.DuplicateColumn or PostgresErrorCodes.WithCheckOptionViolation => true,
+        var state => state is ['2', '2' or '3', ..],
+    };
+
     public override bool IsMissingTable(DbException error) => error is PostgresException { SqlState: PostgresErrorCodes.UndefinedTable };
 }

@@ -260,5 +260,7 @@ internal sealed class SqlServerDialect : Dialect
 
     public override bool IsPassing(Exception error) => SqlServerErrors.IsPassing(error) || base.IsPassing(error);
 
+    public override bool IsDataError(DbException error) => SqlServerErrors.IsDataError(error);
+
     public override bool IsMissingTable(DbException error) => error is SqlException { Number: SqlServerErrors.InvalidObjectName };
 }

@@ -24,7 +24,23 @@ internal static class SqlServerErrors
         922, 976, 983, 4060, 4221, 6005, 18401,
         // Azure while it moves or throttles a database.
         10928, 10929, 40143, 40197, 40501, 40540, 40613, 49918, 49919, 49920,
+        // A database that is read-only or full, and a server that is short of memory.
+        652, 701, 802, 1101, 1105, 3906, 3908, 8645, 8651, 9002, 40544,
     ];
+
+    private static readonly HashSet<int> Data =
+    [
+        // A value cannot be converted, or is out of range.
+        206, 220, 232, 235, 241, 242, 244, 245, 248, 257, 293, 295, 296, 298, 8023, 8114, 8115, 8134, 8169, 13609,
+        // A value, a row or a key is too long.
+        511, 1946, 2628, 8152,
+        // A constraint is violated.
+        515, 547, 550, 2601, 2627,
+    ];
+
+    /// <summary>Whether the values of a row are the cause. The numbers from 9400 are those of the XML parser.</summary>
+    public static bool IsDataError(Exception error) =>
+        error is SqlException failure && (Data.Contains(failure.Number) || failure.Number is >= 9400 and <= 9465);
 
     /// <summary>Whether another try may work. A certificate that is not trusted stays so.</summary>
     public static bool IsPassing(Exception error) =>

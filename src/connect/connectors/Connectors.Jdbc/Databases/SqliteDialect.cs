@@ -13,7 +13,14 @@ internal sealed class SqliteDialect : Dialect
     private const int Error = 1;
     private const int Busy = 5;
     private const int Locked = 6;
+    private const int ReadOnly = 8;
+    private const int IoError = 10;
+    private const int Full = 13;
     private const int CannotOpen = 14;
+    private const int TooBig = 18;
+    private const int Constraint = 19;
+    private const int Mismatch = 20;
+    private const int RaisedByTrigger = 1811;
 
     public override string Name => "SQLite";
 
@@ -164,7 +171,10 @@ internal sealed class SqliteDialect : Dialect
     }
 
     public override bool IsPassing(Exception error) =>
-        error is SqliteException { SqliteErrorCode: Busy or Locked or CannotOpen } || base.IsPassing(error);
+        error is SqliteException { SqliteErrorCode: Busy or Locked or ReadOnly or IoError or Full or CannotOpen } || base.IsPassing(error);
+
+    public override bool IsDataError(DbException error) =>
+        error is SqliteException { SqliteErrorCode: TooBig or Constraint or Mismatch, SqliteExtendedErrorCode: not RaisedByTrigger };
 
     public override bool IsMissingTable(DbException error) =>
         error is SqliteException { SqliteErrorCode: Error } && error.Message.Contains("no such table", StringComparison.Ordinal);

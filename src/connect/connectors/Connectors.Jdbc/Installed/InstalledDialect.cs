@@ -28,8 +28,6 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
     public override bool ReadsOffsets => false;
 
-    public override bool HasSavepoints => false;
-
     public override bool LocksOthersOut => description.LocksOthersOut;
 
     public override bool StoresEmptyAsNull => description.StoresEmptyAsNull;
@@ -250,6 +248,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         description.SetValue(parameter, ColumnValues.For(column, value), name, column.Kind);
 
     public override bool IsPassing(Exception error) => (error is DbException refusal && description.IsPassing(refusal)) || base.IsPassing(error);
+
+    public override bool IsDataError(DbException error) => description.IsDataError(error);
 
     public override bool IsMissingTable(DbException error) => description.IsMissingTable(error);
 

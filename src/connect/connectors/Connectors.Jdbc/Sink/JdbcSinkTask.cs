@@ -2,23 +2,17 @@ using System.Data;
 using System.Data.Common;
 using System.Globalization;
 using Milena.Connect.Api;
+using DataException = Milena.Connect.Api.DataException;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>
-/// Writes records in transactions. If a batch fails, the task halves it repeatedly to find the bad records, and rejects those. If the settings make a
-/// rejected record fail the task, the whole transaction is rolled back.
-/// </summary>
-internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : SinkTask
+/// <summary>Writes each batch in one transaction. If a bad record fails it, its halves get transactions of their own.</summary>
+/// <remarks>Savepoints would not do: some databases have none, and in SQL Server and SQLite an error can end the whole transaction.</remarks>
+internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : BatchSinkTask("database")
 {
-    private const string Savepoint = "milena";
-
-    /// <summary>
-    /// For each partition, the offset after the last record in the database. Earlier records are skipped if they are delivered again.
-    /// </summary>
+    /// <summary>What the offset table has for each partition. Earlier records are skipped if they are delivered again.</summary>
     private readonly Dictionary<SinkPartition, long?> _written = [];
 
-    private ISinkTaskContext _context = null!;
     private Database _database = null!;
     private SinkSettings _settings = null!;
     private RowMaker _maker = null!;
@@ -28,113 +22,38 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Sin
     private DbConnection? _connection;
     private int? _retries;
     private int _failures;
-    private bool _isWaiting;
 
-    public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
-    {
-        (_context, _database, _settings) = (context, Database.From(config, installed), SinkSettings.From(config));
-        (_maker, _tables) = (new RowMaker(_settings, _database.Dialect), new TableKeeper(_settings, _database.Dialect, context));
-        _writer = new RowWriter(_database.Dialect, _tables);
-        _offsets = config.GetBoolean(SinkSettings.ExactlyOnceKey)
-            ? new OffsetTable(_database.Dialect, config.GetString(SinkSettings.OffsetTableKey), context.ConnectorName)
-            : null;
-        var limit = config.Find(SinkSettings.RetriesKey) is null ? (int?)null : config.GetInt(SinkSettings.RetriesKey);
-        _retries = config.Find(SourceConfig.Attempts) is null ? limit : Math.Min(limit ?? int.MaxValue, config.GetInt(SourceConfig.Attempts) - 1);
-        return Task.CompletedTask;
-    }
+    /// <summary>Whether the tables were read again during this batch.</summary>
+    private bool _hasFreshTables;
+
+    protected override string Destination => _database.Where;
 
     public override async ValueTask OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)
     {
         Forget(partitions);
-        if (_offsets is null)
-        {
-            return;
-        }
-
         try
         {
             foreach (var partition in partitions)
             {
                 if (await WrittenAsync(partition, cancellation) is { } next)
                 {
-                    _context.Seek(partition, next);
+                    Context.Seek(partition, next);
                 }
             }
         }
-        catch (Exception e) when (IsAway(e) && !cancellation.IsCancellationRequested)
+        catch (Exception e) when (IsTemporary(e) && !cancellation.IsCancellationRequested)
         {
             // The offsets are looked up again before the first record is written.
-            await WaitAsync(e);
+            await DisconnectAsync();
         }
 
         await LetOthersInAsync();
-    }
-
-    public override async ValueTask PutAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
-    {
-        if (records.Count == 0)
-        {
-            return;
-        }
-
-        try
-        {
-            await ConnectAsync(cancellation);
-            var rows = new List<Row>(Math.Min(records.Count, _settings.BatchSize));
-            var wrong = new List<Rejected>();
-            foreach (var record in records)
-            {
-                if (record.Origin.Offset < await WrittenAsync(PartitionOf(record), cancellation))
-                {
-                    continue;
-                }
-
-                try
-                {
-                    rows.Add(_maker.Make(record));
-                }
-                catch (ConnectException e)
-                {
-                    wrong.Add(new Rejected(record, e));
-                }
-
-                if (rows.Count + wrong.Count == _settings.BatchSize)
-                {
-                    await WriteAsync(rows, wrong, cancellation);
-                    rows.Clear();
-                    wrong.Clear();
-                }
-            }
-
-            await WriteAsync(rows, wrong, cancellation);
-        }
-        catch (Exception e) when (e is not ConnectException && IsAway(e) && !cancellation.IsCancellationRequested)
-        {
-            await WaitAsync(e);
-            throw _failures++ >= _retries
-                ? new ConnectException($"{_database.Where} was away {_failures} times ({SinkSettings.RetriesKey}): {Reasons.Of(e)}", e)
-                : new RetriableException($"{_database.Where} is away: {Reasons.Of(e)}", e);
-        }
-
-        await LetOthersInAsync();
-        _failures = 0;
-        if (_offsets is null)
-        {
-            // Without an offset table, the offsets serve only to retry the same records. Forget them: a recreated topic starts at lower offsets.
-            _written.Clear();
-        }
-
-        if (_isWaiting)
-        {
-            _isWaiting = false;
-            _context.Tell("database", null);
-        }
     }
 
     public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
     {
         Forget(partitions);
-        return ValueTask.CompletedTask;
+        return base.CloseAsync(partitions, areLost, cancellation);
     }
 
     public override async ValueTask DisposeAsync()
@@ -143,62 +62,163 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Sin
         await base.DisposeAsync();
     }
 
-    private static SinkPartition PartitionOf(SinkRecord record) => new(record.Origin.Topic, record.Origin.Partition);
-
-    /// <param name="wrong">The records that could not be converted to rows.</param>
-    private async Task WriteAsync(IReadOnlyList<Row> rows, IReadOnlyList<Rejected> wrong, CancellationToken cancellation)
+    protected override Task StartAsync(ConfigValues config, CancellationToken cancellation)
     {
-        if (rows.Count + wrong.Count == 0)
-        {
-            return;
-        }
+        (_database, _settings) = (Database.From(config, installed), SinkSettings.From(config));
+        (_maker, _tables) = (new RowMaker(_settings, _database.Dialect), new TableKeeper(_settings, _database.Dialect, Context));
+        _writer = new RowWriter(_database.Dialect, _tables);
+        _offsets = config.GetBoolean(SinkSettings.ExactlyOnceKey)
+            ? new OffsetTable(_database.Dialect, config.GetString(SinkSettings.OffsetTableKey), Context.ConnectorName)
+            : null;
+        var limit = config.Find(SinkSettings.RetriesKey) is null ? (int?)null : config.GetInt(SinkSettings.RetriesKey);
+        _retries = config.Find(SourceConfig.Attempts) is null ? limit : Math.Min(limit ?? int.MaxValue, config.GetInt(SourceConfig.Attempts) - 1);
+        return Task.CompletedTask;
+    }
 
+    protected override async Task WriteAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    {
         try
         {
-            await CommitAsync(rows, wrong, isCareful: false, cancellation);
+            var unwritten = new List<SinkRecord>(records.Count);
+            foreach (var record in records)
+            {
+                if (record.Origin.Offset >= (await WrittenAsync(PartitionOf(record), cancellation) ?? 0))
+                {
+                    unwritten.Add(record);
+                }
+            }
+
+            foreach (var batch in unwritten.Chunk(_settings.BatchSize))
+            {
+                _hasFreshTables = false;
+                await WriteBatchAsync(batch, record => record, part => CommitAsync(part, cancellation), cancellation);
+            }
         }
-        catch (Exception e) when (IsWrong(e))
+        catch (Exception e) when (e is not ConnectException && IsTemporary(e) && !cancellation.IsCancellationRequested)
         {
-            // A table may have changed since its statements were built.
-            _tables.Forget();
-            try
-            {
-                await (_database.Dialect.HasSavepoints
-                    ? CommitAsync(rows, wrong, isCareful: true, cancellation)
-                    : CommitInPiecesAsync(rows, wrong, cancellation));
-            }
-            catch (DbException last) when (IsWrong(last))
-            {
-                throw new ConnectException($"{_database.Where} refuses {rows.Count} records: {Reasons.Of(last)}", last);
-            }
+            await DisconnectAsync();
+            throw _failures++ >= _retries
+                ? new ConnectException($"{_database.Where} was away {_failures} times ({SinkSettings.RetriesKey}): {Reasons.Of(e)}", e)
+                : new RetriableException(Reasons.Of(e), e);
+        }
+        catch (DbException e)
+        {
+            throw new ConnectException($"{_database.Where} cannot write the records: {Reasons.Of(e)}", e);
+        }
+
+        await LetOthersInAsync();
+        _failures = 0;
+    }
+
+    protected override async ValueTask RejectAsync(SinkRecord record, DataException cause, CancellationToken cancellation)
+    {
+        await base.RejectAsync(record, cause, cancellation);
+        if (_offsets is not null)
+        {
+            await TransactAsync([], [record], cancellation);
         }
     }
 
-    /// <param name="isCareful">Whether to isolate and reject bad rows, instead of failing the whole batch.</param>
-    private async Task CommitAsync(IReadOnlyList<Row> rows, IReadOnlyList<Rejected> wrong, bool isCareful, CancellationToken cancellation)
+    private static SinkPartition PartitionOf(SinkRecord record) => new(record.Origin.Topic, record.Origin.Partition);
+
+    /// <exception cref="BatchRejectedException">Nothing was written, and the halves may be tried.</exception>
+    private async Task CommitAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    {
+        bool mayWrite;
+        try
+        {
+            mayWrite = await TryWriteAsync(records, isDryRun: false, cancellation);
+        }
+        catch (Exception e) when (!_hasFreshTables && (e is BatchRejectedException || (e is DbException && !IsTemporary(e))))
+        {
+            // A table may have changed since its statements were built.
+            _tables.Forget();
+            _hasFreshTables = true;
+            await CommitAsync(records, cancellation);
+            return;
+        }
+        catch (BatchRejectedException e) when (!Context.SkipsBadRecords && records.Count > 1)
+        {
+            await RejectFirstBadRecordAsync(records, cancellation);
+            throw new ConnectException($"{_database.Where} refuses {records.Count} records: {e.Message}", e);
+        }
+
+        if (!mayWrite)
+        {
+            throw new BatchRejectedException("A table without transactions takes one row at a time.");
+        }
+    }
+
+    /// <summary>Finds the record that fails the task, and writes nothing. Each dry run includes the rows before its part.</summary>
+    private Task RejectFirstBadRecordAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    {
+        var good = 0;
+        return BatchSplitter.WriteAsync(
+            records,
+            async part =>
+            {
+                await TryWriteAsync([.. records.Take(good + part.Count)], isDryRun: true, cancellation);
+                good += part.Count;
+            },
+            (record, error) => RejectAsync(record, error, cancellation));
+    }
+
+    /// <returns>False if nothing was tried, because a rollback could not undo it.</returns>
+    /// <exception cref="BatchRejectedException">A record is bad, and nothing was written.</exception>
+    private async Task<bool> TryWriteAsync(IReadOnlyList<SinkRecord> records, bool isDryRun, CancellationToken cancellation)
     {
         var connection = await ConnectAsync(cancellation);
-        var rejected = new List<Rejected>(wrong);
-        var ready = await PrepareAsync(connection, rows, isCareful ? rejected : null, cancellation);
+        var rows = new List<Row>(records.Count);
+        try
+        {
+            // Tables are created and altered before the transaction, because DDL would commit it in MySQL.
+            foreach (var row in records.Select(_maker.Make))
+            {
+                if (await _tables.PrepareAsync(connection, row, cancellation) is not { } statements)
+                {
+                    continue;
+                }
+
+                if (!statements.HasTransactions && (records.Count > 1 || isDryRun))
+                {
+                    return false;
+                }
+
+                rows.Add(row);
+            }
+
+            await TransactAsync(rows, isDryRun ? null : records, cancellation);
+            return true;
+        }
+        catch (Exception e) when (IsDataError(e))
+        {
+            throw new BatchRejectedException(rows is [var row] ? await _writer.ExplainAsync(connection, row, e, cancellation) : e.Message, e);
+        }
+    }
+
+    /// <param name="done">The records whose offsets are stored with the rows. If null, the transaction is rolled back.</param>
+    private async Task TransactAsync(IReadOnlyList<Row> rows, IReadOnlyList<SinkRecord>? done, CancellationToken cancellation)
+    {
+        var connection = await ConnectAsync(cancellation);
         await using var transaction = await connection.BeginTransactionAsync(cancellation);
-        if (isCareful && _database.Dialect.HasSavepoints)
+        await _writer.WriteAsync(connection, transaction, rows, cancellation);
+        if (done is null)
         {
-            await WriteHalvesAsync(connection, transaction, ready, rejected, cancellation);
-        }
-        else
-        {
-            await _writer.WriteAsync(connection, transaction, ready, cancellation);
+            await transaction.RollbackAsync(cancellation);
+            return;
         }
 
-        foreach (var (record, cause) in rejected.OrderBy(one => one.Record.Origin.Offset))
+        var next = (_offsets is null ? [] : done).GroupBy(PartitionOf).ToDictionary(group => group.Key, group => group.Last().Origin.Offset + 1);
+        foreach (var (partition, offset) in next)
         {
-            await _context.RejectAsync(record, cause, cancellation);
+            if (!await _offsets!.TryMoveAsync(connection, transaction, partition, _written[partition], offset, cancellation))
+            {
+                _written.Remove(partition);
+                throw new RetriableException(
+                    $"Another task has written records of {partition.Topic}-{partition.Partition}. This one goes on behind them.");
+            }
         }
 
-        var next = rows.Select(row => row.Record).Concat(wrong.Select(one => one.Record))
-            .GroupBy(PartitionOf)
-            .ToDictionary(group => group.Key, group => group.Max(record => record.Origin.Offset) + 1);
-        await MoveAsync(connection, transaction, next, cancellation);
         await transaction.CommitAsync(cancellation);
         foreach (var (partition, offset) in next)
         {
@@ -206,145 +226,14 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Sin
         }
     }
 
-    /// <summary>
-    /// Without savepoints, a trial finds the first bad row. The rows before it are committed together with its rejection, so nothing is written if
-    /// that ends the task.
-    /// </summary>
-    private async Task CommitInPiecesAsync(IReadOnlyList<Row> rows, IReadOnlyList<Rejected> wrong, CancellationToken cancellation)
-    {
-        while (await FindRefusedAsync(rows, cancellation) is { } refused)
-        {
-            List<Row> before = [.. rows.TakeWhile(row => !ReferenceEquals(row.Record, refused.Record))];
-            rows = [.. rows.Skip(before.Count + 1)];
-
-            // A partition's offset must not pass the rows that are still to be written.
-            var waiting = rows.GroupBy(row => PartitionOf(row.Record)).ToDictionary(group => group.Key, group => group.First().Record.Origin.Offset);
-            var isLater = wrong.ToLookup(one => one.Record.Origin.Offset > waiting.GetValueOrDefault(PartitionOf(one.Record), long.MaxValue));
-            await CommitAsync(before, [.. isLater[false], refused], isCareful: true, cancellation);
-            wrong = [.. isLater[true]];
-        }
-
-        await CommitAsync(rows, wrong, isCareful: true, cancellation);
-    }
-
-    /// <summary>Writes the rows in a transaction that is rolled back.</summary>
-    /// <returns>The first row that the database refuses; null for none.</returns>
-    private async Task<Rejected?> FindRefusedAsync(IReadOnlyList<Row> rows, CancellationToken cancellation)
-    {
-        var connection = await ConnectAsync(cancellation);
-        var ready = await PrepareAsync(connection, rows, [], cancellation);
-        await using var transaction = await connection.BeginTransactionAsync(cancellation);
-        Rejected? refused = null;
-        foreach (var row in ready)
-        {
-            try
-            {
-                await _writer.WriteAsync(connection, transaction, [row], cancellation);
-            }
-            catch (Exception e) when (IsWrong(e))
-            {
-                refused = new Rejected(row.Record, await _writer.ExplainAsync(connection, row, e, cancellation));
-                break;
-            }
-        }
-
-        await transaction.RollbackAsync(cancellation);
-        return refused;
-    }
-
-    /// <summary>Creates or alters the tables for the rows. This precedes the transaction, because DDL would commit it in MySQL.</summary>
-    /// <param name="rejected">Receives the rows whose table cannot be prepared. If null, the error is thrown.</param>
-    private async Task<IReadOnlyList<Row>> PrepareAsync(
-        DbConnection connection, IReadOnlyList<Row> rows, List<Rejected>? rejected, CancellationToken cancellation)
-    {
-        var ready = new List<Row>(rows.Count);
-        var problems = new Dictionary<(TableName, RowShape), ConnectException>();
-        foreach (var row in rows)
-        {
-            if (!problems.TryGetValue((row.Table, row.Shape), out var problem))
-            {
-                try
-                {
-                    // Skip a delete if its table does not exist.
-                    if (await _tables.PrepareAsync(connection, row, cancellation) is not null)
-                    {
-                        ready.Add(row);
-                    }
-
-                    continue;
-                }
-                catch (ConnectException e) when (rejected is not null)
-                {
-                    problem = problems[(row.Table, row.Shape)] = e;
-                }
-            }
-
-            rejected!.Add(new Rejected(row.Record, problem));
-        }
-
-        return ready;
-    }
-
-    private async Task WriteHalvesAsync(
-        DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, List<Rejected> rejected, CancellationToken cancellation)
-    {
-        if (rows.Count == 0)
-        {
-            return;
-        }
-
-        await transaction.SaveAsync(Savepoint, cancellation);
-        try
-        {
-            await _writer.WriteAsync(connection, transaction, rows, cancellation);
-        }
-        catch (Exception e) when (IsWrong(e))
-        {
-            await transaction.RollbackAsync(Savepoint, cancellation);
-            if (rows.Count == 1)
-            {
-                rejected.Add(new Rejected(rows[0].Record, await _writer.ExplainAsync(connection, rows[0], e, cancellation)));
-                return;
-            }
-
-            var half = rows.Count / 2;
-            await WriteHalvesAsync(connection, transaction, [.. rows.Take(half)], rejected, cancellation);
-            await WriteHalvesAsync(connection, transaction, [.. rows.Skip(half)], rejected, cancellation);
-        }
-    }
-
-    private async Task MoveAsync(
-        DbConnection connection, DbTransaction transaction, IReadOnlyDictionary<SinkPartition, long> next, CancellationToken cancellation)
-    {
-        if (_offsets is null)
-        {
-            return;
-        }
-
-        foreach (var (partition, offset) in next)
-        {
-            if (!await _offsets.TryMoveAsync(connection, transaction, partition, _written[partition], offset, cancellation))
-            {
-                _written.Remove(partition);
-                throw new RetriableException(
-                    $"Another task has written records of {partition.Topic}-{partition.Partition}. This one goes on behind them.");
-            }
-        }
-    }
-
-    /// <returns>The offset after the last record written; null if none was written yet.</returns>
+    /// <returns>The offset after the last record written; null if none was written yet, or there is no offset table.</returns>
     private async ValueTask<long?> WrittenAsync(SinkPartition partition, CancellationToken cancellation)
     {
-        if (!_written.TryGetValue(partition, out var next))
+        if (!_written.TryGetValue(partition, out var next) && _offsets is not null)
         {
-            if (_offsets is not null)
-            {
-                var connection = await ConnectAsync(cancellation);
-                await _offsets.CreateAsync(connection, cancellation);
-                next = await _offsets.FindAsync(connection, partition, cancellation);
-            }
-
-            _written[partition] = next;
+            var connection = await ConnectAsync(cancellation);
+            await _offsets.CreateAsync(connection, cancellation);
+            next = _written[partition] = await _offsets.FindAsync(connection, partition, cancellation);
         }
 
         return next;
@@ -390,36 +279,27 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Sin
         }
     }
 
-    /// <summary>Whether the error is caused by the records, not by the connection.</summary>
-    private bool IsWrong(Exception error) =>
-        error is (DbException or ConnectException or InvalidCastException or OverflowException) and not RetriableException && !IsAway(error);
-
-    private bool IsAway(Exception error) => _database.Dialect.IsPassing(error) || _connection is { State: not ConnectionState.Open };
-
-    private async ValueTask WaitAsync(Exception cause)
+    /// <summary>Whether the error is known to be about the values of a record. Drivers throw .NET's own exceptions when they convert one.</summary>
+    private bool IsDataError(Exception error) => !IsTemporary(error) && error switch
     {
-        await DisconnectAsync();
-        _isWaiting = true;
-        _context.Tell("database", $"Waits for {_database.Where}: {Reasons.Of(cause)}");
-    }
+        DbException failure => _database.Dialect.IsDataError(failure),
+        _ => error is DataException or InvalidCastException or OverflowException or FormatException,
+    };
+
+    private bool IsTemporary(Exception error) => _database.Dialect.IsPassing(error) || _connection is { State: not ConnectionState.Open };
 
     private ValueTask LetOthersInAsync() => _database.Dialect.LocksOthersOut ? DisconnectAsync() : ValueTask.CompletedTask;
 
     private async ValueTask DisconnectAsync()
     {
         _tables?.Forget();
-        if (_offsets is not null)
-        {
-            // Only the offset table shows whether the last transaction was committed, so read it again.
-            _written.Clear();
-        }
 
+        // Only the offset table shows whether the last transaction was committed, so read it again.
+        _written.Clear();
         if (_connection is { } connection)
         {
             _connection = null;
             await connection.DisposeAsync();
         }
     }
-
-    private sealed record Rejected(SinkRecord Record, Exception Cause);
 }

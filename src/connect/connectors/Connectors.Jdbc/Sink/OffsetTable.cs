@@ -70,7 +70,7 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
         {
             return await command.ExecuteNonQueryAsync(cancellation) == 1;
         }
-        catch (DbException e) when (last is null && !dialect.IsPassing(e))
+        catch (DbException e) when (last is null && dialect.IsDataError(e))
         {
             return false;
         }

@@ -61,14 +61,14 @@ internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
     }
 
     /// <summary>Adds advice to the server's error about a value that does not fit. Also adds the value if the error names its column.</summary>
-    public async Task<Exception> ExplainAsync(DbConnection connection, Row row, Exception error, CancellationToken cancellation)
+    public async Task<string> ExplainAsync(DbConnection connection, Row row, Exception error, CancellationToken cancellation)
     {
         // SQLSTATE class 22 is "data exception". MySQL reports "Data truncated" with 01000, the state of a warning, and
         // "Incorrect integer value" with HY000, the state of any error.
         if (error is not (DbException { SqlState: ['2', '2', ..] or "01000" }
             or MySqlException { ErrorCode: MySqlErrorCode.TruncatedWrongValueForField }))
         {
-            return error;
+            return error.Message;
         }
 
         var (_, statements) = await StatementOfAsync(connection, row, cancellation);
@@ -77,11 +77,11 @@ internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
             if (error.Message.Contains($"column '{column.Name}'", StringComparison.Ordinal)
                 || error.Message.Contains($".`{column.Name}` at", StringComparison.Ordinal))
             {
-                return column.Refuse(value, $"{error.Message}.", error);
+                return column.Refuse(value, $"{error.Message}.").Message;
             }
         }
 
-        return new DataException($"{row.Table} refuses a value: {error.Message}. {ColumnWriter.Cure}", error);
+        return $"{row.Table} refuses a value: {error.Message}. {ColumnWriter.Cure}";
     }
 
     private async Task SendAsync(DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, CancellationToken cancellation)

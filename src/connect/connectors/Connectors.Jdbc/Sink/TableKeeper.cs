@@ -8,7 +8,11 @@ namespace Milena.Connectors.Jdbc;
 /// <param name="Delete">The DELETE. Null if the rows have no key.</param>
 /// <param name="Columns">In the order of a row's values.</param>
 /// <param name="FirstWritten">The value whose parameter stands first in <paramref name="Write"/>: an UPDATE has the keys last.</param>
-internal sealed record TableStatements(string? Write, string? Delete, IReadOnlyList<ColumnWriter> Columns, int FirstWritten = 0);
+internal sealed record TableStatements(string? Write, string? Delete, IReadOnlyList<ColumnWriter> Columns, int FirstWritten = 0)
+{
+    /// <summary>Whether a rollback undoes the statements.</summary>
+    public bool HasTransactions { get; init; } = true;
+}
 
 /// <summary>Builds and caches the statements for each table. Creates tables and adds columns if the settings allow it.</summary>
 internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPluginContext context)
@@ -18,7 +22,8 @@ internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPlugi
     public void Forget() => _statements.Clear();
 
     /// <returns>Null if the row is a delete and its table does not exist.</returns>
-    /// <exception cref="ConnectException">The table or one of its columns is missing and cannot be created.</exception>
+    /// <exception cref="DataException">The row has a field for which the table has no column, and can get none.</exception>
+    /// <exception cref="ConnectException">The table is missing, or cannot be changed.</exception>
     public async ValueTask<TableStatements?> PrepareAsync(DbConnection connection, Row row, CancellationToken cancellation)
     {
         if (!_statements.TryGetValue((row.Table, row.Shape), out var statements))
@@ -68,7 +73,7 @@ internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPlugi
         {
             if (!settings.Evolves)
             {
-                throw new ConnectException(
+                throw new DataException(
                     $"The table {table} has no column {string.Join(", ", missing.Select(column => column.Name))}. "
                     + $"{SinkSettings.EvolvesKey}=true adds what is missing, and {SinkSettings.FieldsKey} leaves fields out.");
             }
@@ -89,7 +94,7 @@ internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPlugi
             }
         }
 
-        return Write(table, shape, columns);
+        return Write(table, shape, columns) with { HasTransactions = await dialect.HasTransactionsAsync(connection, table, cancellation) };
     }
 
     private TableStatements Write(TableName table, RowShape shape, IReadOnlyList<Column> columns)
@@ -125,9 +130,13 @@ internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPlugi
         {
             // Another task may have made the same change at the same time.
             var there = await dialect.ListColumnsAsync(connection, table, cancellation);
-            return there.Count > 0 && Missing(there, shape).Count == 0
-                ? there
-                : throw new ConnectException($"The table {table} cannot be changed: {Reasons.Of(e)} ({statement})", e);
+            if (there.Count > 0 && Missing(there, shape).Count == 0)
+            {
+                return there;
+            }
+
+            var message = $"The table {table} cannot be changed: {Reasons.Of(e)} ({statement})";
+            throw dialect.IsDataError(e) ? new DataException(message, e) : new ConnectException(message, e);
         }
 
         return await dialect.ListColumnsAsync(connection, table, cancellation);
@@ -137,7 +146,7 @@ internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPlugi
     {
         var type = (column.Schema.Name == DebeziumTypes.VariableDecimal ? dialect.VariableDecimalColumn : null)
             ?? dialect.ColumnFor(DebeziumTypes.ForNewColumn(column.Schema), isKey, DebeziumTypes.HasMicroseconds(column.Schema))
-            ?? throw new ConnectException($"{dialect.Name} has no type for the field '{column.Name}' ({column.Schema}).");
+            ?? throw new DataException($"{dialect.Name} has no type for the field '{column.Name}' ({column.Schema}).");
         return $"{dialect.Quote(column.Name)} {type}{(isKey || !column.Schema.IsOptional ? " NOT NULL" : dialect.NullableColumn)}";
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Milena.Connect.Api;
 using MQTTnet;
 using MQTTnet.Exceptions;
@@ -8,67 +9,26 @@ using MQTTnet.Protocol;
 namespace Milena.Connectors.Mqtt;
 
 /// <summary>Publishes records in their order. Offsets are committed when the broker has confirmed the messages.</summary>
-internal sealed class MqttSinkTask : SinkTask
+internal sealed class MqttSinkTask() : BatchSinkTask("broker")
 {
     /// <summary>The maximum number of messages in flight. Brokers close the connection when there are too many.</summary>
     private const int MostAtOnce = 20;
 
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(2);
 
-    /// <summary>The records of the current batch that are already published or rejected, so that a retry skips them.</summary>
-    private readonly HashSet<RecordOrigin> _published = [];
+    /// <summary>The reason code for a packet that is too large. Mosquitto uses it for a message above its <c>message_size_limit</c>.</summary>
+    private const MqttClientPublishReasonCode PacketTooLarge = (MqttClientPublishReasonCode)0x95;
 
-    private ISinkTaskContext _context = null!;
     private Broker _broker = null!;
     private TopicNames _topics = null!;
     private MqttQualityOfServiceLevel _qos;
     private bool _isRetained;
-    private bool _isWaiting;
     private bool _takesProperties;
     private int _atOnce = MostAtOnce;
+    private uint? _maxPacketBytes;
     private IMqttClient? _client;
 
-    public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
-    {
-        var task = config.Settings.GetValueOrDefault(MqttSourceConnector.Task) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : 0;
-        (_context, _topics, _broker) = (context, new TopicNames(config), new Broker(config, $"milena-{context.ConnectorName}", task));
-        (_qos, _isRetained, _takesProperties) =
-            ((MqttQualityOfServiceLevel)MqttConfig.QosOf(config), config.IsSet(MqttConfig.Retained), config.GetString(MqttConfig.Version) == "5");
-        return Task.CompletedTask;
-    }
-
-    public override async ValueTask PutAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
-    {
-        if (records.Count == 0)
-        {
-            return;
-        }
-
-        try
-        {
-            var client = await ConnectAsync(cancellation);
-            foreach (var some in records.Where(record => !_published.Contains(record.Origin)).Chunk(_atOnce))
-            {
-                await PublishAsync(client, some, cancellation);
-            }
-        }
-        catch (Exception e)
-            when (e is MqttCommunicationException or MqttClientNotConnectedException or MqttClientDisconnectedException or OperationCanceledException
-                    or RetriableException
-                && !cancellation.IsCancellationRequested)
-        {
-            _isWaiting = true;
-            _context.Tell("broker", $"Waits for {_broker.Name}: {e.GetBaseException().Message}");
-            throw e as RetriableException ?? new RetriableException($"{_broker.Name} is away: {e.GetBaseException().Message}", e);
-        }
-
-        _published.Clear();
-        if (_isWaiting)
-        {
-            _isWaiting = false;
-            _context.Tell("broker", null);
-        }
-    }
+    protected override string Destination => _broker.Name;
 
     public override async ValueTask DisposeAsync()
     {
@@ -90,6 +50,33 @@ internal sealed class MqttSinkTask : SinkTask
         await base.DisposeAsync();
     }
 
+    protected override Task StartAsync(ConfigValues config, CancellationToken cancellation)
+    {
+        var task = config.Settings.GetValueOrDefault(MqttSourceConnector.Task) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : 0;
+        (_topics, _broker) = (new TopicNames(config), new Broker(config, $"milena-{Context.ConnectorName}", task));
+        (_qos, _isRetained, _takesProperties) =
+            ((MqttQualityOfServiceLevel)MqttConfig.QosOf(config), config.IsSet(MqttConfig.Retained), config.GetString(MqttConfig.Version) == "5");
+        return Task.CompletedTask;
+    }
+
+    protected override async Task WriteAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    {
+        try
+        {
+            var client = await ConnectAsync(cancellation);
+            foreach (var some in records.Chunk(_atOnce))
+            {
+                await PublishAsync(client, some, cancellation);
+            }
+        }
+        catch (Exception e)
+            when (e is MqttCommunicationException or MqttClientNotConnectedException or MqttClientDisconnectedException or OperationCanceledException
+                && !cancellation.IsCancellationRequested)
+        {
+            throw new RetriableException(e.GetBaseException().Message, e);
+        }
+    }
+
     private async ValueTask<IMqttClient> ConnectAsync(CancellationToken cancellation)
     {
         if (_client is { IsConnected: true })
@@ -100,6 +87,8 @@ internal sealed class MqttSinkTask : SinkTask
         _client?.Dispose();
         _client = new MqttClientFactory().CreateMqttClient();
         var session = await _broker.ConnectAsync(_client, cancellation);
+        _maxPacketBytes = session.MaximumPacketSize is > 0 ? session.MaximumPacketSize : null;
+
         // With QoS 2, send one message at a time: brokers order messages by the second exchange, whose order this task does not control.
         _atOnce = _qos == MqttQualityOfServiceLevel.ExactlyOnce
             ? 1
@@ -112,43 +101,25 @@ internal sealed class MqttSinkTask : SinkTask
     {
         using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limited.CancelAfter(client.Options.Timeout);
-        var answers = new List<(SinkRecord Record, Task<MqttClientPublishResult> Answer)>(records.Count);
-        foreach (var record in records)
-        {
-            answers.Add((record, TryPublishAsync(client, record, limited.Token)));
-        }
+        var sends = records.Select(record => (Record: record, Task: SendAsync(client, record, limited.Token))).ToList();
 
-        // Wait for all answers, so that it is known which messages arrived if one fails.
-        await ((Task)Task.WhenAll(answers.Select(one => one.Answer))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Exception? away = null;
-        foreach (var (record, answer) in answers)
+        // Wait for all responses, so that it is known which messages arrived if one fails.
+        await Task.WhenAll(sends.Select(send => send.Task)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        sends.FindAll(send => send.Task.IsCompletedSuccessfully).ForEach(send => MarkDone(send.Record));
+        foreach (var (record, send) in sends.Where(send => !send.Task.IsCompletedSuccessfully))
         {
-            if (answer.Exception?.InnerException is DataException wrong)
+            var error = send.Exception?.InnerException
+                ?? new TimeoutException($"The broker has not confirmed a message within {client.Options.Timeout.TotalSeconds:0.#} s.");
+            if (error is not DataException cause)
             {
-                await _context.RejectAsync(record, wrong, cancellation);
-            }
-            else if (!answer.IsCompletedSuccessfully)
-            {
-                away ??= answer.Exception?.InnerException
-                    ?? new TimeoutException($"The broker has not confirmed a message within {client.Options.Timeout.TotalSeconds:0.#} s.");
-                continue;
-            }
-            else if (answer.Result is { IsSuccess: false } refused)
-            {
-                await _context.RejectAsync(
-                    record, new ConnectException($"{_broker.Name} refuses the message: {refused.ReasonCode} {refused.ReasonString}"), cancellation);
+                throw error as ConnectException ?? new RetriableException(error.GetBaseException().Message, error);
             }
 
-            _published.Add(record.Origin);
-        }
-
-        if (away is not null)
-        {
-            throw new RetriableException(away.GetBaseException().Message, away);
+            await RejectAsync(record, cause, cancellation);
         }
     }
 
-    private async Task<MqttClientPublishResult> TryPublishAsync(IMqttClient client, SinkRecord record, CancellationToken cancellation)
+    private async Task SendAsync(IMqttClient client, SinkRecord record, CancellationToken cancellation)
     {
         var message = new MqttApplicationMessage
         {
@@ -160,6 +131,35 @@ internal sealed class MqttSinkTask : SinkTask
                 ? [.. record.Headers.Select(one => new MqttUserProperty(one.Name, (ReadOnlyMemory<byte>)Payload.Of(one.Schema, one.Value)))]
                 : null,
         };
-        return await client.PublishAsync(message, cancellation);
+
+        // The broker would close the connection, which looks like an outage.
+        if (_maxPacketBytes is { } max && SizeOf(message) > max)
+        {
+            throw new DataException($"The message has {SizeOf(message)} bytes, and {_broker.Name} takes packets of {max}.");
+        }
+
+        var result = await client.PublishAsync(message, cancellation);
+        if (!result.IsSuccess)
+        {
+            var reason = $"{_broker.Name} refuses the message: {result.ReasonCode} {result.ReasonString}";
+            throw result.ReasonCode switch
+            {
+                MqttClientPublishReasonCode.TopicNameInvalid or MqttClientPublishReasonCode.PayloadFormatInvalid or PacketTooLarge =>
+                    new DataException(reason),
+                MqttClientPublishReasonCode.QuotaExceeded => new RetriableException(reason),
+                _ => new ConnectException(reason),
+            };
+        }
+    }
+
+    /// <summary>The size of the PUBLISH packet in MQTT 5.</summary>
+    private long SizeOf(MqttApplicationMessage message)
+    {
+        var properties = message.UserProperties?.Sum(property => 5L + Encoding.UTF8.GetByteCount(property.Name) + property.ValueBuffer.Length) ?? 0;
+        var packetId = _qos == MqttQualityOfServiceLevel.AtMostOnce ? 0 : 2;
+        return 1 + WithLength(2 + Encoding.UTF8.GetByteCount(message.Topic) + packetId + WithLength(properties) + message.Payload.Length);
+
+        // A length has 7 bits in each byte.
+        static long WithLength(long bytes) => bytes + 1 + (long.Log2(bytes) / 7);
     }
 }

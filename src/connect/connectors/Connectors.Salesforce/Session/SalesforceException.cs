@@ -12,7 +12,18 @@ internal sealed class SalesforceException(int status, string code, string messag
     public string Code => code;
 
     /// <summary>Whether the request may work later as it is.</summary>
-    public bool IsPassing => HttpRetry.IsTemporary(status) || code is "REQUEST_LIMIT_EXCEEDED" or "SERVER_UNAVAILABLE" or "UNABLE_TO_LOCK_ROW";
+    public bool IsPassing => HttpRetry.IsTemporary(status)
+        || code is "REQUEST_LIMIT_EXCEEDED" or "SERVER_UNAVAILABLE" or "UNABLE_TO_LOCK_ROW" or "STORAGE_LIMIT_EXCEEDED"
+            or "INSERT_UPDATE_DELETE_NOT_ALLOWED_DURING_MAINTENANCE";
+
+    /// <summary>Whether the values of a record are known to be the cause.</summary>
+    public bool IsDataError => code
+        is "REQUIRED_FIELD_MISSING" or "STRING_TOO_LONG" or "NUMBER_OUTSIDE_VALID_RANGE" or "INVALID_EMAIL_ADDRESS" or "INVALID_CURRENCY_ISO"
+        or "INVALID_OR_NULL_FOR_RESTRICTED_PICKLIST" or "INVALID_TYPE_ON_FIELD_IN_RECORD" or "JSON_PARSER_ERROR" or "MISSING_ARGUMENT"
+        or "FIELD_CUSTOM_VALIDATION_EXCEPTION" or "FIELD_FILTER_VALIDATION_EXCEPTION" or "FIELD_INTEGRITY_EXCEPTION"
+        or "DUPLICATE_VALUE" or "DUPLICATE_EXTERNAL_ID" or "DUPLICATES_DETECTED" or "DUPLICATE_USERNAME" or "CIRCULAR_DEPENDENCY"
+        or "MALFORMED_ID" or "INVALID_ID_FIELD" or "INVALID_CROSS_REFERENCE_KEY" or "INACTIVE_OWNER_OR_USER"
+        or "ENTITY_IS_DELETED" or "CANNOT_UPDATE_CONVERTED_LEAD" or "DELETE_FAILED";
 
     public RetriableException ToRetriable(string prefix = "") => new($"{prefix}{Message}", this) { RetryAfter = retryAfter };
 

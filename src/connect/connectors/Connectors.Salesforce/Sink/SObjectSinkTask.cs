@@ -6,57 +6,14 @@ namespace Milena.Connectors.Salesforce;
 /// <summary>
 /// Writes records in order, with up to 200 of one operation per request. Records that Salesforce refuses are rejected individually.
 /// </summary>
-internal sealed partial class SObjectSinkTask : SinkTask
+internal sealed partial class SObjectSinkTask() : BatchSinkTask("Salesforce")
 {
-    private const string Trouble = "Salesforce";
-
-    /// <summary>The records of the current batch that are already written or rejected, so that a retry skips them.</summary>
-    private readonly HashSet<RecordOrigin> _done = [];
-
-    private ISinkTaskContext _context = null!;
     private SObjectSinkSettings _settings = null!;
     private SalesforceClient _client = null!;
     private SObjectRecords? _records;
     private SObjectWriter _writer = null!;
-    private bool _isInTrouble;
 
-    public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
-    {
-        (_context, _settings, _client) = (context, SObjectSinkSettings.From(config), new SalesforceClient(config));
-        return Task.CompletedTask;
-    }
-
-    public override async ValueTask PutAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
-    {
-        if (records.Count == 0)
-        {
-            return;
-        }
-
-        try
-        {
-            await WriteAsync(records.Where(record => !_done.Contains(record.Origin)), cancellation);
-            _done.Clear();
-            if (_isInTrouble)
-            {
-                _isInTrouble = false;
-                _context.Tell(Trouble, null);
-            }
-        }
-        catch (RetriableException e)
-        {
-            _isInTrouble = true;
-            _context.Tell(Trouble, $"Waits for Salesforce: {e.Message}");
-            throw;
-        }
-    }
-
-    /// <summary>Forgets the progress in these partitions, because they may come back with other records at the same offsets.</summary>
-    public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
-    {
-        _done.RemoveWhere(one => partitions.Contains(new SinkPartition(one.Topic, one.Partition)));
-        return ValueTask.CompletedTask;
-    }
+    protected override string Destination => "Salesforce";
 
     public override async ValueTask DisposeAsync()
     {
@@ -64,7 +21,13 @@ internal sealed partial class SObjectSinkTask : SinkTask
         await base.DisposeAsync();
     }
 
-    private async Task WriteAsync(IEnumerable<SinkRecord> records, CancellationToken cancellation)
+    protected override Task StartAsync(ConfigValues config, CancellationToken cancellation)
+    {
+        (_settings, _client) = (SObjectSinkSettings.From(config), new SalesforceClient(config));
+        return Task.CompletedTask;
+    }
+
+    protected override async Task WriteAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
         if (_records is null)
         {
@@ -92,7 +55,7 @@ internal sealed partial class SObjectSinkTask : SinkTask
                 && (batch.Count == SObjectWriter.MostChanges || batch[0].Operation != change.Operation
                     || (change.Id is not null && ids.Contains(change.Id))))
             {
-                await SendAsync(batch, cancellation);
+                await SendBatchAsync(batch, cancellation);
                 batch.Clear();
                 ids.Clear();
             }
@@ -101,50 +64,53 @@ internal sealed partial class SObjectSinkTask : SinkTask
             ids.Add(change.Id ?? "");
         }
 
-        if (batch.Count > 0)
-        {
-            await SendAsync(batch, cancellation);
-        }
+        await SendBatchAsync(batch, cancellation);
     }
+
+    protected override ValueTask RejectAsync(SinkRecord record, DataException cause, CancellationToken cancellation)
+    {
+        if (_settings.OnErrors == "fail" || cause.InnerException is not SalesforceException)
+        {
+            return base.RejectAsync(record, cause, cancellation);
+        }
+
+        if (_settings.OnErrors == "log")
+        {
+            Refused(Context.Logger, record.Origin, cause.Message);
+        }
+
+        Drop(record, cause.Message);
+        return ValueTask.CompletedTask;
+    }
+
+    private Task SendBatchAsync(IReadOnlyList<SObjectChange> batch, CancellationToken cancellation) =>
+        WriteBatchAsync(batch, change => change.Record, part => SendAsync(part, cancellation), cancellation);
 
     private async Task SendAsync(IReadOnlyList<SObjectChange> batch, CancellationToken cancellation)
     {
-        var errors = await _writer.WriteAsync(batch, cancellation);
-        SalesforceException? passing = null;
-        for (var i = 0; i < batch.Count; i++)
+        List<(SinkRecord Record, SalesforceException? Error)> results;
+        try
         {
-            if (errors[i] is { IsPassing: true } error)
-            {
-                passing = error;
-            }
-            else if (errors[i] is { } refusal)
-            {
-                await RejectAsync(batch[i].Record, refusal, cancellation);
-            }
-            else
-            {
-                _done.Add(batch[i].Record.Origin);
-            }
+            results = [.. batch.Select(change => change.Record).Zip(await _writer.WriteAsync(batch, cancellation))];
+        }
+        catch (SalesforceException e) when (e.IsDataError)
+        {
+            // A value that cannot be parsed fails the whole request.
+            throw new BatchRejectedException(e.Message, e);
         }
 
-        if (passing is not null)
+        results.FindAll(result => result.Error is null).ForEach(result => MarkDone(result.Record));
+        foreach (var (record, error) in results)
         {
-            throw new RetriableException(passing.Message, passing);
+            if (error is { IsDataError: true })
+            {
+                await RejectAsync(record, new DataException(error.Message, error), cancellation);
+            }
+            else if (error is not null)
+            {
+                throw error.IsPassing ? error.ToRetriable() : error;
+            }
         }
-    }
-
-    private async Task RejectAsync(SinkRecord record, Exception cause, CancellationToken cancellation)
-    {
-        if (_settings.OnErrors == "fail" || cause is not SalesforceException)
-        {
-            await _context.RejectAsync(record, cause, cancellation);
-        }
-        else if (_settings.OnErrors == "log")
-        {
-            Refused(_context.Logger, record.Origin, cause.Message);
-        }
-
-        _done.Add(record.Origin);
     }
 
     [LoggerMessage(Level = LogLevel.Error, Message = "{Origin} is passed over: {Reason}")]

@@ -40,7 +40,7 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
             .. changes.Select(
                 change => byChange.TryGetValue(change, out var error)
                     ? error
-                    : new SalesforceException(404, "NOT_FOUND", $"There is no {type.Name} whose {settings.ExternalId} is '{change.Id}'."))
+                    : new SalesforceException(404, "INVALID_CROSS_REFERENCE_KEY", $"There is no {type.Name} whose {settings.ExternalId} is '{change.Id}'."))
         ];
     }
 
@@ -110,5 +110,5 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
     private static string NumberOf(string text) =>
         double.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number)
             ? number.ToString("R", System.Globalization.CultureInfo.InvariantCulture)
-            : throw new DataException($"'{text}' is no number.");
+            : throw new BatchRejectedException($"'{text}' is no number.");
 }

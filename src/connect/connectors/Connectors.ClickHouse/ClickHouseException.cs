@@ -1,0 +1,46 @@
+namespace Milena.Connectors.ClickHouse;
+
+/// <summary>The server has responded with an error of its own.</summary>
+/// <param name="code">ClickHouse's error code; for example, 60 is a missing table.</param>
+/// <param name="text">The whole response. Its end says where the error arose.</param>
+internal sealed class ClickHouseException(int code, string text) : Exception(Shorten(text))
+{
+    private const int MaxLength = 500;
+
+    /// <summary>The same call may work later: a timeout, a lost replica, a read-only table, too many parts, or a lack of space or memory.</summary>
+    public bool IsTemporary =>
+        code is 159 or 160 or 202 or 203 or 209 or 210 or 225 or 241 or 242 or 243 or 252 or 285 or 286 or 319 or 394 or 425 or 999
+        && !HasTooManyPartitions;
+
+    /// <summary>The table has changed since its columns were read.</summary>
+    public bool IsAboutTables => code is 16 or 20 or 44 or 47 or 60 && !IsFromView;
+
+    /// <summary>A materialized view has failed. The table may have the rows.</summary>
+    public bool IsFromView => Has("while pushing to view");
+
+    /// <summary>
+    /// The rows or their number are the cause, and nothing was written. The server parses a block, computes its defaults and checks its constraints
+    /// before it writes. One shard of a distributed table may fail after another has written.
+    /// </summary>
+    public bool IsBatchRejected => (IsAboutValues || HasTooManyPartitions) && !IsFromView && !Has("Received from");
+
+    /// <summary>Has the code of too many parts, but only a smaller batch helps.</summary>
+    private bool HasTooManyPartitions => code == 252 && Has("Too many partitions");
+
+    private bool IsAboutValues => code switch
+    {
+        // A value cannot be parsed.
+        6 or 25 or 26 or 27 or 38 or 41 or 72 or 117 or 130 or 376 or 441 or 467 or 675 or 676 or 691 => true,
+
+        // It does not fit its column, an expression or a constraint.
+        69 or 70 or 128 or 131 or 153 or 190 or 321 or 349 or 395 or 407 or 469 => true,
+
+        // General codes count only if the server names the field that it was reading.
+        36 or 49 or 53 => Has("the value of key"),
+        _ => false,
+    };
+
+    private static string Shorten(string text) => text.Length <= MaxLength ? text : $"{text[..(MaxLength / 2)]} … {text[^(MaxLength / 2)..]}";
+
+    private bool Has(string words) => text.Contains(words, StringComparison.Ordinal);
+}

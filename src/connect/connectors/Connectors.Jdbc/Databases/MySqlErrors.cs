@@ -1,0 +1,35 @@
+using MySqlConnector;
+
+namespace Milena.Connectors.Jdbc;
+
+/// <summary>What the error numbers of MySQL and MariaDB mean.</summary>
+internal static class MySqlErrors
+{
+    /// <summary>MariaDB's error for a counter that is used up. It has the SQLSTATE of a value that is out of range.</summary>
+    private const int CounterOutOfRange = 167;
+
+    private static readonly HashSet<int> Temporary =
+    [
+        // The server is read-only, as in a fail-over.
+        1036, 1290, 1792, 1836, 1874,
+        // A disk or a table is full, or memory is short.
+        1021, 1030, 1037, 1041, 1114,
+        // A statement or a connection was ended, or the node is not ready.
+        1047, 1053, 1317, 1927, 1969, 3024,
+    ];
+
+    /// <summary>Errors about a row whose SQLSTATE is not of the classes 22 and 23.</summary>
+    private static readonly HashSet<int> Data =
+    [
+        // A value is missing, too large or of another type, or violates a check.
+        1118, 1265, 1300, 1364, 1366, 1369, 3819, 3854, 3988,
+        // The name of a field cannot be that of a column.
+        1059, 1060, 1110, 1166,
+    ];
+
+    public static bool IsTemporary(Exception error) => error is MySqlException failure && Temporary.Contains(failure.Number);
+
+    public static bool IsDataError(Exception error) =>
+        error is MySqlException { Number: not CounterOutOfRange } failure
+        && (failure.SqlState is ['2', '2' or '3', ..] || Data.Contains(failure.Number));
+}
