@@ -8,7 +8,7 @@ using Milena.Connectors.Tests.Mqtt;
 
 namespace Milena.Connectors.Tests.ClickHouse;
 
-public class ClickHouseSinkTests(ClickHouseProcess server) : IClassFixture<ClickHouseProcess>
+public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : IClassFixture<ClickHouseProcess>
 {
     private long _offset;
 

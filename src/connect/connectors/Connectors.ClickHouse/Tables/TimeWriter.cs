@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Numerics;
+using System.Text.RegularExpressions;
 using Milena.Connect.Api;
 
 namespace Milena.Connectors.ClickHouse;
@@ -7,7 +8,7 @@ namespace Milena.Connectors.ClickHouse;
 /// <summary>Writes values for columns of dates and times. The server would store another time in place of one that is out of range.</summary>
 /// <param name="isNewServer">Older servers end <c>Date</c> and <c>DateTime</c> with the year 2105.</param>
 /// <param name="tellClamped">Takes a column and a sentence about a time that was clamped. Null to refuse such times.</param>
-internal sealed class TimeWriter(bool isNewServer, Action<string, string>? tellClamped)
+internal sealed partial class TimeWriter(bool isNewServer, Action<string, string>? tellClamped)
 {
     /// <summary>Beyond 9999-12-31, which many tables hold. As milliseconds, this is still the first hour of 1970.</summary>
     private const int MostDays = 3_000_000;
@@ -29,6 +30,11 @@ internal sealed class TimeWriter(bool isNewServer, Action<string, string>? tellC
         else if (WideTime.TryParse(text, out time, out var offset))
         {
             time -= isDate ? TimeSpan.Zero : offset ?? TimeSpan.Zero;
+        }
+        else if (DatePart().Match(text) is { Success: true, Value: not "0000-00-00" } date && !WideTime.TryParse(date.Value, out _, out _))
+        {
+            // The server would count on into the next month.
+            throw new DataException($"There is no date {date.Value}.");
         }
         else
         {
@@ -57,6 +63,9 @@ internal sealed class TimeWriter(bool isNewServer, Action<string, string>? tellC
 
         return closest.ToString(format);
     }
+
+    [GeneratedRegex("^[0-9]{4}-[0-9]{2}-[0-9]{2}")]
+    private static partial Regex DatePart();
 
     /// <summary>JSON without a schema gives dates as days since 1970. A number too large for days is read as milliseconds.</summary>
     private static WideTime DateOf(BigInteger number) =>
