@@ -19,10 +19,15 @@ internal sealed class RunningSink : IConnectorContext, ISinkTaskContext, IAsyncD
 
     public static async Task<RunningSink> StartAsync(SinkConnector connector, params (string Name, string Value)[] settings)
     {
+        Assert.Empty(await connector.FindProblemsAsync(ConfigOf(connector, settings), default));
+        return await StartUncheckedAsync(connector, settings);
+    }
+
+    /// <summary>Starts without validation, which may need the server.</summary>
+    public static async Task<RunningSink> StartUncheckedAsync(SinkConnector connector, params (string Name, string Value)[] settings)
+    {
         var sink = new RunningSink();
-        var config = connector.Config.Parse(settings.ToDictionary(one => one.Name, one => (string?)one.Value));
-        Assert.Empty(await connector.FindProblemsAsync(config, default));
-        await connector.StartAsync(sink, config, default);
+        await connector.StartAsync(sink, ConfigOf(connector, settings), default);
         sink._task = connector.CreateTask();
         await sink._task.StartAsync(sink, connector.Config.Parse((await connector.DivideAsync(1, default))[0]), default);
         return sink;
@@ -52,5 +57,10 @@ internal sealed class RunningSink : IConnectorContext, ISinkTaskContext, IAsyncD
 
     public async Task FlushAsync() => await _task.FlushAsync(default);
 
+    public bool IsDone(SinkRecord record) => _task is BatchSinkTask task && task.IsDone(record);
+
     public ValueTask DisposeAsync() => _task.DisposeAsync();
+
+    private static ConfigValues ConfigOf(SinkConnector connector, (string Name, string Value)[] settings) =>
+        connector.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value));
 }

@@ -1,0 +1,110 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.Http;
+using Milena.Client;
+using Milena.Connect.Api;
+using Milena.Connect.Integration.Tests.Runtime.Plugins;
+using Milena.Connect.Runtime;
+using Milena.Model;
+using Milena.Support;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+/// <summary><c>errors.tolerance=all</c> skips a record only for an error that is known to be about its data.</summary>
+[Trait("Set", "Full")]
+public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
+{
+    [Theory]
+    [InlineData(typeof(FormatException), true, true)]
+    [InlineData(typeof(InvalidCastException), true, true)]
+    [InlineData(typeof(EndOfStreamException), true, true)]
+    [InlineData(typeof(InvalidOperationException), false, true)]
+    [InlineData(typeof(IOException), false, false)]
+    [InlineData(typeof(UnauthorizedAccessException), false, false)]
+    [InlineData(typeof(HttpRequestException), false, false)]
+    [InlineData(typeof(TimeoutException), false, false)]
+    public void A_wrapped_error_counts_by_its_cause(Type type, bool inTransform, bool whenSinkRejects)
+    {
+        var cause = new ConnectException("It has failed.", (Exception)Activator.CreateInstance(type)!);
+
+        Assert.Equal(inTransform, ErrorClassifier.IsAboutRecord(new RecordFailure(ErrorStage.Transformation, "", cause)));
+        Assert.Equal(whenSinkRejects, ErrorClassifier.IsAboutRecord(new RecordFailure(ErrorStage.Put, "", cause)));
+    }
+
+    [Theory]
+    [InlineData(ErrorCode.MessageTooLarge, true)]
+    [InlineData(ErrorCode.InvalidRecord, true)]
+    [InlineData(ErrorCode.TopicAuthorizationFailed, false)]
+    [InlineData(ErrorCode.ClusterAuthorizationFailed, false)]
+    [InlineData(ErrorCode.PolicyViolation, false)]
+    [InlineData(ErrorCode.OutOfOrderSequenceNumber, false)]
+    public void A_source_skips_only_what_the_broker_refuses_for_its_data(ErrorCode code, bool isSkipped) =>
+        Assert.Equal(isSkipped, ErrorClassifier.IsAboutRecord(new RecordFailure(ErrorStage.Produce, "", new ClientException(code, ""))));
+
+    [Theory]
+    [InlineData(404, 40403, true)]
+    [InlineData(401, 40101, false)]
+    [InlineData(403, 40301, false)]
+    [InlineData(404, 404, false)]
+    [InlineData(404, 40401, false)]
+    [InlineData(422, 42205, false)]
+    public async Task Of_a_registrys_errors_only_an_unknown_schema_is_the_records(int status, int code, bool isSkipped)
+    {
+        await using var registry = await MockHttpServer.StartAsync(context =>
+        {
+            context.Response.StatusCode = status;
+            return context.Response.WriteAsync($$"""{"error_code": {{code}}, "message": "No."}""");
+        });
+        using var converter = new AvroConverter();
+        converter.Start(converter.Config.Parse(new Dictionary<string, string?> { ["schema.registry.url"] = $"{registry.Address}" }), isKey: false);
+
+        var error = await Assert.ThrowsAnyAsync<ConnectException>(async () => await converter.ReadAsync("orders", [], [0, 0, 0, 0, 1, 0], default));
+
+        Assert.Equal(isSkipped, ErrorClassifier.IsAboutRecord(new RecordFailure(ErrorStage.ValueConverter, "", error)));
+    }
+
+    [Theory]
+    [InlineData("disk")]
+    [InlineData("retried")]
+    [InlineData("rejected")]
+    public async Task A_tolerant_task_fails_for_an_error_of_the_system(string kind)
+    {
+        var name = $"system-{kind}";
+        Throwing.Errors[name] = kind == "disk" ? new IOException("It is away.") : new RetriableException("It is away.");
+        KeepingSink.Hooks[name] = (context, records) =>
+            records.Count == 0 ? default : context.RejectAsync(records[0], new IOException("It is away."), default);
+        (string, string)[] transform = kind == "rejected" ? [] : [("transforms", "fail"), ("transforms.fail.type", "Throwing")];
+        await connect.Client.SendAsync(name, "1", "1");
+
+        await connect.CreateAsync(
+            name, [("connector.class", "KeepingSink"), ("topics", name), ("errors.tolerance", "all"), ("errors.retry.timeout", "1"), .. transform]);
+
+        Assert.Contains("not known to be the cause. The task reads it again: It is away.", await WhenFailedAsync(name), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task What_a_failed_put_has_written_is_not_written_again_after_the_restart()
+    {
+        for (var number = 0; number < 8; number++)
+        {
+            await connect.Client.SendAsync("picky", "1", $"{number}");
+        }
+
+        await connect.CreateAsync("picky", ("connector.class", "PickySink"), ("topics", "picky"));
+        await WhenFailedAsync("picky");
+        await connect.WhenCommittedAsync("picky", 5);
+        await connect.DoAsync("PATCH", "/connectors/picky/config", """{"errors.tolerance":"all"}""");
+
+        await connect.WhenCommittedAsync("picky", 8);
+        Assert.Equal([0, 1, 2, 3, 4, 6, 7], PickySink.Written);
+    }
+
+    /// <returns>The task's trace.</returns>
+    private async Task<string> WhenFailedAsync(string connector)
+    {
+        var status = await connect.WhenStatusAsync(connector, status => FailedOf(status).Any());
+        return FailedOf(status).First().GetProperty("trace").GetString()!;
+
+        static IEnumerable<JsonElement> FailedOf(JsonElement status) =>
+            status.GetProperty("tasks").EnumerateArray().Where(task => ConnectInTest.StateOf(task) == "FAILED");
+    }
+}

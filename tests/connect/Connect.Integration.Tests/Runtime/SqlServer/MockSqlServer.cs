@@ -1,0 +1,164 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using System.Text.RegularExpressions;
+using Milena.Support;
+
+namespace Milena.Connect.Integration.Tests.Runtime.SqlServer;
+
+/// <summary>
+/// The part of SQL Server's protocol (MS-TDS 7.4) with which Microsoft's driver inserts into a table with the text column <c>name</c>. Names are
+/// <c>good7</c> or <c>bad7</c>. Each error rolls the transaction back and ends the request, as a failed conversion does.
+/// </summary>
+internal sealed partial class MockSqlServer : IDisposable
+{
+    public const int ConversionFailed = 245;
+
+    /// <summary>An error number that stands for a connection that breaks.</summary>
+    public const int Disconnect = -1;
+
+    private const int HeaderBytes = 8;
+    private const byte Done = 0xFD;
+    private const byte DoneProcedure = 0xFE;
+    private const ushort More = 1;
+    private const ushort Failed = 2;
+
+    private static readonly byte[] Collation = [9, 4, 0xD0, 0, 0x34];
+    private static readonly byte[] TransactionId = [8, 1, 0, 0, 0, 0, 0, 0, 0];
+
+    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private volatile int _error;
+
+    public MockSqlServer()
+    {
+        _listener.Start();
+        _ = AcceptAsync();
+    }
+
+    public string Url => $"jdbc:sqlserver://{_listener.LocalEndpoint};databaseName=shop;encrypt=false;user=sink;password=secret;loginTimeout=600";
+
+    /// <summary>The numbers of the rows that are committed.</summary>
+    public Recorded<int> Rows { get; } = [];
+
+    /// <summary>The errors that inserts have got.</summary>
+    public Recorded<int> Errors { get; } = [];
+
+    /// <summary>The error that each insert gets; 0 for none.</summary>
+    public int Error
+    {
+        set => _error = value;
+    }
+
+    public void Dispose() => _listener.Dispose();
+
+    private static byte[] Number(long value, int bytes) => BitConverter.GetBytes(value)[..bytes];
+
+    private static byte[] Text(string text, int lengthBytes = 1) => [.. Number(text.Length, lengthBytes), .. Encoding.Unicode.GetBytes(text)];
+
+    private static byte[] Token(byte type, byte[] body) => [type, .. Number(body.Length, 2), .. body];
+
+    private static byte[] End(byte type = Done, int status = 0) => [type, .. Number(status, 4), .. Number(0, 8)];
+
+    private static byte[] Change(byte[] body) => Token(0xE3, body);
+
+    /// <summary>The result of the dialect's query for columns: name, type, and four flags.</summary>
+    private static byte[] Columns()
+    {
+        byte[] text = [0, 0, 0, 0, 1, 0, 0xE7, 0, 1, .. Collation, 0];
+        byte[] flag = [0, 0, 0, 0, 1, 0, 0x26, 1, 0];
+        return
+        [
+            0x81, 6, 0, .. text, .. text, .. flag, .. flag, .. flag, .. flag,
+            0xD1, 8, 0, .. Encoding.Unicode.GetBytes("name"), 16, 0, .. Encoding.Unicode.GetBytes("nvarchar"), 1, 1, 1, 0, 1, 0, 1, 0,
+            .. End(0xFF, More), .. End(DoneProcedure),
+        ];
+    }
+
+    [GeneratedRegex("(good|bad)([0-9]+);")]
+    private static partial Regex Name();
+
+    private async Task AcceptAsync()
+    {
+        while (true)
+        {
+            _ = ServeAsync(await _listener.AcceptTcpClientAsync());
+        }
+    }
+
+    private async Task ServeAsync(TcpClient client)
+    {
+        await using var stream = new NetworkStream(client.Client, ownsSocket: true);
+        var uncommitted = new List<int>();
+        var header = new byte[HeaderBytes];
+        var request = new List<byte>();
+        while (await stream.ReadAtLeastAsync(header, HeaderBytes, throwOnEndOfStream: false) == HeaderBytes)
+        {
+            var packet = new byte[BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(2)) - HeaderBytes];
+            await stream.ReadExactlyAsync(packet);
+            request.AddRange(packet);
+            if ((header[1] & 1) == 0)
+            {
+                continue;
+            }
+
+            if (Respond(header[0], [.. request], uncommitted) is not { } response)
+            {
+                return;
+            }
+
+            request.Clear();
+            byte[] reply = [4, 1, 0, 0, 0, 0, 1, 0, .. response];
+            BinaryPrimitives.WriteUInt16BigEndian(reply.AsSpan(2), (ushort)reply.Length);
+            await stream.WriteAsync(reply);
+        }
+    }
+
+    /// <returns>At most one packet; null to close the connection.</returns>
+    private byte[]? Respond(byte type, byte[] request, List<int> uncommitted) => type switch
+    {
+        // Pre-login: version 16, without encryption.
+        0x12 => [0, 0, 11, 0, 6, 1, 0, 17, 0, 1, 0xFF, 16, 0, 0, 0, 0, 0, 2],
+        0x10 => [.. Change([7, 5, .. Collation, 0]), .. Token(0xAD, [1, 0x74, 0, 0, 4, .. Text("mock"), 16, 0, 0, 0]), .. End()],
+        0x0E => Transact(request[BitConverter.ToInt32(request)], uncommitted),
+        0x03 => Call(Encoding.Latin1.GetString(request).Replace("\0", "", StringComparison.Ordinal), uncommitted),
+        _ => End(),
+    };
+
+    private byte[] Transact(byte operation, List<int> uncommitted)
+    {
+        const byte Begin = 5;
+        const byte Commit = 7;
+        if (operation == Commit)
+        {
+            uncommitted.ForEach(Rows.Add);
+        }
+
+        uncommitted.Clear();
+        return [.. Change(operation == Begin ? [8, .. TransactionId, 0] : [(byte)(operation == Commit ? 9 : 10), 0, .. TransactionId]), .. End()];
+    }
+
+    /// <param name="calls">The bytes of the request without zeros, so that its texts can be searched.</param>
+    private byte[]? Call(string calls, List<int> uncommitted)
+    {
+        if (calls.Contains("sys.columns", StringComparison.Ordinal))
+        {
+            return Columns();
+        }
+
+        var names = Name().Matches(calls);
+        var error = _error != 0 ? _error : names.Any(name => name.Groups[1].Value == "bad") ? ConversionFailed : 0;
+        var ends = names.SelectMany((_, index) => End(DoneProcedure, (index < names.Count - 1 ? 0x80 | More : 0) | (error == 0 ? 0 : Failed)));
+        if (error == 0)
+        {
+            uncommitted.AddRange(names.Select(name => int.Parse(name.Groups[2].Value, CultureInfo.InvariantCulture)));
+            return [.. ends];
+        }
+
+        uncommitted.Clear();
+        Errors.Add(error);
+        var message = Token(0xAA, [.. Number(error, 4), 1, 16, .. Text($"Error {error}.", 2), 0, 0, .. Number(1, 4)]);
+        return error == Disconnect ? null : [.. message, .. Change([10, 0, .. TransactionId]), .. ends];
+    }
+}
