@@ -40,13 +40,15 @@ public sealed class ClickHouseProcess : IDisposable
         _process = null;
     }
 
-    public async Task<string> RunAsync(string statement)
+    public async Task<string> RunAsync(string statement) => Encoding.UTF8.GetString(await ReadAsync(statement)).TrimEnd('\n');
+
+    public async Task<byte[]> ReadAsync(string statement)
     {
         using var content = new ByteArrayContent(Encoding.UTF8.GetBytes(statement));
         using var response = await _http.PostAsync($"http://127.0.0.1:{Port}/", content);
-        var text = await response.Content.ReadAsStringAsync();
-        Assert.True(response.IsSuccessStatusCode, text);
-        return text.TrimEnd('\n');
+        var bytes = await response.Content.ReadAsByteArrayAsync();
+        Assert.True(response.IsSuccessStatusCode, Encoding.UTF8.GetString(bytes));
+        return bytes;
     }
 
     public void Dispose()
