@@ -56,7 +56,7 @@ public interface ISinkTaskContext : IPluginContext
     /// Reports a record that the sink cannot write because of its data. <c>errors.tolerance</c> and the dead letter queue settings decide what
     /// happens to it.
     /// </summary>
-    /// <param name="cause">Preferably a <see cref="DataException"/>. An error of the network, of a disk or of the settings is never tolerated.</param>
+    /// <param name="cause">Preferably a <see cref="DataException"/>. An error of the network, a disk or the settings is never tolerated.</param>
     /// <exception cref="ConnectException">The error is not tolerated, and the task must end.</exception>
     ValueTask RejectAsync(SinkRecord record, Exception cause, CancellationToken cancellation);
 }

@@ -163,7 +163,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
 
         // The user root may write to a server that is read-only.
         public MySql(TestDatabase database, FaultyLink link, (string, string) setting)
-            : base(database, Through(link, database).Replace("user=root", "user=sink&allowPublicKeyRetrieval=true", StringComparison.Ordinal), setting)
+            : base(database, Through(link, database).Replace("user=root", "user=sink", StringComparison.Ordinal), setting)
         {
             _link = link;
             database.Run(Table, "CREATE USER IF NOT EXISTS sink@'127.0.0.1'", "GRANT ALL ON * TO sink@'127.0.0.1'");

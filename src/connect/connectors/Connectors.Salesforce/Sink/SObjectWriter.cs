@@ -40,7 +40,8 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
             .. changes.Select(
                 change => byChange.TryGetValue(change, out var error)
                     ? error
-                    : new SalesforceException(404, "INVALID_CROSS_REFERENCE_KEY", $"There is no {type.Name} whose {settings.ExternalId} is '{change.Id}'."))
+                    : new SalesforceException(
+                        404, "INVALID_CROSS_REFERENCE_KEY", $"There is no {type.Name} whose {settings.ExternalId} is '{change.Id}'."))
         ];
     }
 
