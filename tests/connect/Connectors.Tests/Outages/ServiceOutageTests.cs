@@ -39,7 +39,7 @@ public sealed class ServiceOutageTests
 
         protected Outage? Current { get; private set; }
 
-        protected abstract (string, string) ShortTimeout { get; }
+        protected abstract (string, string)[] ShortTimeouts { get; }
 
         public abstract TestAnswer Respond(TestRequest request);
 
@@ -47,7 +47,7 @@ public sealed class ServiceOutageTests
         {
             if (outage is Outage.Slow or Outage.Gone)
             {
-                return Task.FromResult(Link.Begin(outage, outage == Outage.Slow ? [ShortTimeout] : null));
+                return Task.FromResult(Link.Begin(outage, outage == Outage.Slow ? ShortTimeouts : null));
             }
 
             Current = outage;
@@ -64,7 +64,7 @@ public sealed class ServiceOutageTests
         public override IEnumerable<(string Name, string Value)> Settings =>
             [("http.url", $"{Url}/${{topic}}"), ("batching.enabled", "true"), ("http.timeout", "600")];
 
-        protected override (string, string) ShortTimeout => ("http.request.timeout.ms", "100");
+        protected override (string, string)[] ShortTimeouts => [("http.request.timeout.ms", "100"), ("http.connect.timeout.ms", "100")];
 
         public override TestAnswer Respond(TestRequest request)
         {
@@ -100,7 +100,7 @@ public sealed class ServiceOutageTests
             ("salesforce.consumer.secret", "secret"), ("connection.timeout", "600000"),
         ];
 
-        protected override (string, string) ShortTimeout => ("connection.timeout", "100");
+        protected override (string, string)[] ShortTimeouts => [("connection.timeout", "100")];
 
         /// <remarks>Every other bad record fails the whole request.</remarks>
         public override SinkRecord Record(int id, bool isBad) => base.Record(id, isBad) with
