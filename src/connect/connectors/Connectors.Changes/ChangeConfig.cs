@@ -17,6 +17,7 @@ internal static class ChangeConfig
     public const string ColumnExclude = "column.exclude.list";
     public const string Snapshot = "snapshot.mode";
     public const string SnapshotTables = "snapshot.include.collection.list";
+    public const string ChunkRows = "incremental.snapshot.chunk.size";
     public const string Tombstones = "tombstones.on.delete";
     public const string Skipped = "skipped.operations";
     public const string Decimals = "decimal.handling.mode";
@@ -80,6 +81,10 @@ internal static class ChangeConfig
             AllowedValues = ["initial", "initial_only", "always", "no_data", "never", "when_needed"],
         },
         List(SnapshotTables, $"Regular expressions for the tables whose rows are read then, as {table}. Left out, all are."),
+        new(ChunkRows, ConfigType.Int, "The most rows that one query reads of a table that is captured later than the others.")
+        {
+            Default = "1024", Group = Tables, Importance = ConfigImportance.Low, FindProblem = AtLeast(1)
+        },
     ];
 
     /// <param name="timeModes">The values of <see cref="Times"/>, the default first.</param>

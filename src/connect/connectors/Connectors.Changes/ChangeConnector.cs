@@ -39,6 +39,7 @@ public abstract class ChangeConnector : SourceConnector
         if (offset is not null)
         {
             CheckPosition(offset);
+            SnapshotProgress.Read(offset);
         }
     }
 

@@ -23,6 +23,16 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
 
     public string Snapshot { get; } = Lower(config, ChangeConfig.Snapshot);
 
+    /// <summary>Whether the rows of a table that is captured later are read.</summary>
+    public bool HasIncrementalSnapshots => Snapshot is "initial" or "when_needed" or "always";
+
+    public int ChunkRows { get; } = config.GetInt(ChangeConfig.ChunkRows);
+
+    /// <summary>The values of all settings that decide which tables have their rows read.</summary>
+    public virtual string Scope => string.Join(
+        '\n',
+        new[] { groupInclude, groupExclude, ChangeConfig.TableInclude, ChangeConfig.TableExclude, ChangeConfig.SnapshotTables }.Select(config.Find));
+
     public bool HasTombstones { get; } = config.GetBoolean(ChangeConfig.Tombstones);
 
     public string Decimals { get; } = Lower(config, ChangeConfig.Decimals);

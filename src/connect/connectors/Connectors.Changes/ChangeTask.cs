@@ -26,6 +26,9 @@ internal abstract class ChangeTask : SourceTask
     private Task<bool>? _next;
     private IReadOnlyDictionary<string, object?>? _offset;
     private IReadOnlyDictionary<string, object?>? _stored;
+
+    /// <summary>As of the last record that was taken from the source, which may be ahead with the next one.</summary>
+    private SnapshotProgress.Stored? _progress;
     private long _nextHeartbeat;
     private long _nextStore;
     private bool _isAtEnd;
@@ -37,6 +40,9 @@ internal abstract class ChangeTask : SourceTask
     /// <summary>The time between storing offsets.</summary>
     protected virtual TimeSpan StoreInterval => StoreEvery;
 
+    /// <summary>For the source to update. The task adds it to the source's offsets.</summary>
+    protected SnapshotProgress Progress { get; private set; } = null!;
+
     /// <summary>Call it from <see cref="SourceTask.StartAsync"/>.</summary>
     /// <param name="open">Makes the source from the stored offset, which is null for the first run.</param>
     protected async Task StartAsync(
@@ -46,6 +52,8 @@ internal abstract class ChangeTask : SourceTask
         (_context, _settings, _envelope) = (context, settings, new Envelope(settings));
         _offset = await context.FindOffsetAsync(_envelope.Partition, cancellation);
         _stored = _offset;
+        Progress = new SnapshotProgress(settings, _offset);
+        _progress = Progress.Current;
         _source = open(_offset is { Count: > 0 } ? _offset : null);
         _nextHeartbeat = Environment.TickCount64 + (long)_settings.HeartbeatEvery.TotalMilliseconds;
     }
@@ -141,7 +149,9 @@ internal abstract class ChangeTask : SourceTask
                 break;
             }
 
-            records.Add(_records.Current);
+            _progress = Progress.Current;
+            var record = _records.Current;
+            records.Add(_progress is null ? record : record with { SourceOffset = _progress.AddTo(record.SourceOffset) });
         }
 
         return records;
@@ -150,7 +160,11 @@ internal abstract class ChangeTask : SourceTask
     /// <returns>Null where nothing has come since the last call.</returns>
     private SourceRecord? FindProgress()
     {
-        _offset = _source!.FindRest() ?? _offset;
+        if (_source!.FindRest() is { } rest)
+        {
+            _offset = _progress?.AddTo(rest) ?? rest;
+        }
+
         return _offset is null || ReferenceEquals(_offset, _stored) ? null : SourceRecord.OfOffset(_envelope.Partition, _stored = _offset);
     }
 

@@ -97,6 +97,9 @@ internal sealed class CapturedTable
         return key;
     }
 
+    /// <summary>The values of the key's columns, as the server has sent them.</summary>
+    public string?[] KeyValuesOf(string?[] values) => [.. _keys.Select(key => values[key.Column.Position])];
+
     /// <exception cref="ConnectException">Two columns would have the same field.</exception>
     private List<(string Field, CapturedColumn Column)> WithFields(ChangeSettings settings, IEnumerable<CapturedColumn> columns)
     {

@@ -1,0 +1,249 @@
+using System.Runtime.CompilerServices;
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Changes;
+
+/// <summary>Reads the rows of tables that are captured later than the others, in chunks between the changes. It lives as long as one stream.</summary>
+/// <remarks>
+/// A chunk is read between two transactions, at its low watermark. It waits until the changes have reached its high watermark, the end of the log
+/// after the read, and those of its rows that no change has replaced follow there. The stream calls all methods, one at a time.
+/// </remarks>
+internal sealed class IncrementalSnapshot(
+    ChangeSettings settings, Envelope envelope, IPluginContext context, SnapshotProgress progress, IChunkSource source) : IAsyncDisposable
+{
+    /// <summary>The value of <c>source.snapshot</c>.</summary>
+    public const string Mark = "incremental";
+
+    private const string Subject = "incremental snapshot";
+
+    /// <summary>A chunk ends early when its values have so many characters.</summary>
+    private const long MaxChunkLength = 16 << 20;
+
+    private static readonly TimeSpan BusyTick = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan IdleTick = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(100);
+
+    private readonly CancellationTokenSource _ending = new();
+    private List<ListedTable> _pending = [];
+    private Task<IReadOnlyList<ListedTable>>? _listing;
+    private long _nextListing;
+    private long _nextRead;
+    private TimeSpan _retryDelay = FirstRetryDelay;
+    private Window? _window;
+
+    /// <summary>The highest key of a table when its reading began. Later rows come as changes, so a growing table has an end.</summary>
+    private (ListedTable Table, string?[] Key)? _end;
+
+    /// <summary>Whether <see cref="ContinueAsync"/> has something to do.</summary>
+    public bool IsDue => settings.HasIncrementalSnapshots && (_window is null ? IsListingDue || IsReadDue : _window.IsClosed());
+
+    /// <summary>How long a stream that has no changes may wait before it looks at <see cref="IsDue"/> again.</summary>
+    public TimeSpan Tick => _pending.Count > 0 || _listing is not null ? BusyTick : IdleTick;
+
+    private bool IsListingDue => _listing?.IsCompleted ?? Environment.TickCount64 >= _nextListing;
+
+    private bool IsReadDue => _pending.Count > 0 && Environment.TickCount64 >= _nextRead;
+
+    /// <summary>Takes note of a change that is delivered. Without both rows, the table was emptied.</summary>
+    /// <param name="before">The old row, or at least its key; null for an insert, and for an update that keeps the key.</param>
+    /// <param name="after">Null for a delete.</param>
+    public void Apply(CapturedTable table, string?[]? before, string?[]? after) => _window?.Chunk.Apply(table, before, after);
+
+    /// <summary>Does what is due. Call it between transactions.</summary>
+    /// <param name="offset">The position of the changes. No later one may be stored until the sequence has ended.</param>
+    public async IAsyncEnumerable<SourceRecord> ContinueAsync(
+        IReadOnlyDictionary<string, object?> offset, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        while (IsDue)
+        {
+            var before = progress.Current;
+            await using var rows = StepAsync(cancellation).GetAsyncEnumerator(cancellation);
+            while (await MoveAsync(rows))
+            {
+                var (table, values, _) = rows.Current;
+                before = progress.Current;
+                yield return envelope.Change(table, "r", table.KeyOf(values), null, table.RowOf(values), source.SourceOf(table), offset);
+            }
+
+            if (progress.Current != before)
+            {
+                yield return SourceRecord.OfOffset(envelope.Partition, offset);
+            }
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _ending.CancelAsync();
+        await ((Task?)_listing ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _ending.Dispose();
+    }
+
+    private async IAsyncEnumerable<SnapshotRow> StepAsync([EnumeratorCancellation] CancellationToken cancellation)
+    {
+        if (_window is { } window)
+        {
+            _window = null;
+            foreach (var row in Close(window))
+            {
+                yield return row;
+            }
+        }
+        else if (IsListingDue)
+        {
+            await ListAsync(cancellation);
+        }
+        else if (_pending[0] is { KeyOrder: null } table)
+        {
+            context.Tell(Subject, $"Reads the rows of {table} in one piece, because it has no key to page by. Changes wait until then.");
+            await foreach (var row in source.ReadAsync(new ChunkQuery(table, MaxRows: null), cancellation))
+            {
+                yield return row;
+            }
+
+            Complete(table);
+        }
+        else
+        {
+            await OpenAsync(_pending[0], cancellation);
+        }
+    }
+
+    /// <summary>Starts a listing, or takes its result. Changes wait only for the very first one, which decides what counts as read.</summary>
+    private async Task ListAsync(CancellationToken cancellation)
+    {
+        var listing = _listing ??= source.ListAsync(_ending.Token);
+        if (progress.Current is null)
+        {
+            await ((Task)listing).WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellation.ThrowIfCancellationRequested();
+        }
+
+        if (!listing.IsCompleted)
+        {
+            return;
+        }
+
+        _listing = null;
+        _nextListing = After(source.ListInterval);
+        try
+        {
+            // Keep the order, in which delayed tables have moved to the end.
+            var places = _pending.Index().ToDictionary(entry => entry.Item, entry => entry.Index);
+            _pending = [.. progress.Update(await listing).OrderBy(table => places.GetValueOrDefault(table, -1))
+                .OrderBy(table => progress.FindLastKey(table) is null)];
+            if (_pending.Count == 0)
+            {
+                context.Tell(Subject, null);
+            }
+        }
+        catch (SnapshotDelayedException e)
+        {
+            Tell($"Tables that were added cannot be found: {e.Message}.", e);
+        }
+    }
+
+    private async Task OpenAsync(ListedTable table, CancellationToken cancellation)
+    {
+        if (_end?.Table != table)
+        {
+            var highest = await source.ReadAsync(new ChunkQuery(table, MaxRows: 1, IsDescending: true), cancellation).ToListAsync(cancellation);
+            if (highest is not [var last])
+            {
+                Complete(table);
+                return;
+            }
+
+            _end = (table, last.Table.KeyValuesOf(last.Values));
+        }
+
+        var rows = new List<SnapshotRow>();
+        var length = 0L;
+        await foreach (var row in source.ReadAsync(new(table, settings.ChunkRows, progress.FindLastKey(table), _end.Value.Key), cancellation))
+        {
+            rows.Add(row);
+            length += row.Values.Sum(value => (long)(value?.Length ?? 0));
+            if (length >= MaxChunkLength)
+            {
+                break;
+            }
+        }
+
+        if (rows.Count == 0)
+        {
+            Complete(table);
+            return;
+        }
+
+        _retryDelay = FirstRetryDelay;
+        context.Tell(Subject, $"Reads the rows of {table} between the changes. Tables that follow: {_pending.Count - 1}.");
+        _window = new Window(table, new Chunk(rows), await source.FindHighWatermarkAsync(cancellation));
+    }
+
+    private IEnumerable<SnapshotRow> Close(Window window)
+    {
+        if (window.Chunk.IsStale)
+        {
+            yield break;
+        }
+
+        foreach (var row in window.Chunk.Rows)
+        {
+            progress.Advance(window.Table, row.Table.KeyValuesOf(row.Values));
+            yield return row;
+        }
+
+        progress.Advance(window.Table, window.Chunk.LastKey);
+    }
+
+    private void Complete(ListedTable table)
+    {
+        progress.Complete(table);
+        _pending.Remove(table);
+        _end = null;
+        if (_pending.Count == 0)
+        {
+            context.Tell(Subject, null);
+        }
+    }
+
+    private async ValueTask<bool> MoveAsync(IAsyncEnumerator<SnapshotRow> rows)
+    {
+        try
+        {
+            return await rows.MoveNextAsync();
+        }
+        catch (SnapshotDelayedException e)
+        {
+            var table = _pending[0];
+            Tell($"The rows of {table} are not read yet: {e.Message}.", e);
+            // The offset has the progress of one table, so only a table without any lets the others go first.
+            if (progress.FindLastKey(table) is null)
+            {
+                _pending = [.. _pending.Skip(1), table];
+            }
+
+            _nextRead = After(_retryDelay);
+            _nextListing = Math.Min(_nextListing, _nextRead);
+            _retryDelay = _retryDelay * 2 < source.ListInterval ? _retryDelay * 2 : source.ListInterval;
+            return false;
+        }
+    }
+
+    private void Tell(string sentence, SnapshotDelayedException delay)
+    {
+        if (delay.NeedsUser)
+        {
+            context.TellTrouble(Subject, sentence);
+        }
+        else
+        {
+            context.Tell(Subject, sentence);
+        }
+    }
+
+    private static long After(TimeSpan delay) => Environment.TickCount64 + (long)delay.TotalMilliseconds;
+
+    /// <param name="IsClosed">Whether the changes have reached the high watermark.</param>
+    private sealed record Window(ListedTable Table, Chunk Chunk, Func<bool> IsClosed);
+}

@@ -1,0 +1,9 @@
+namespace Milena.Connectors.Changes;
+
+/// <summary>An incremental snapshot cannot continue now. Changes go on, the status has the reason, and the snapshot tries again.</summary>
+/// <param name="reason">The end of a sentence, without a full stop.</param>
+internal sealed class SnapshotDelayedException(string reason, Exception? inner = null) : Exception(reason, inner)
+{
+    /// <summary>Whether only a user can end the delay, as for a missing privilege. That raises an alert.</summary>
+    public bool NeedsUser { get; init; }
+}

@@ -1,0 +1,146 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Changes;
+
+/// <summary>Which tables have their rows in the topics, and how far the next one was read. It is a part of every offset.</summary>
+/// <remarks>
+/// Tables are stored as short hashes, because an offset is written every second and a database may have thousands. Offsets of Debezium and of
+/// earlier versions name no tables: all that are captured at the first listing then count as read.
+/// </remarks>
+internal sealed class SnapshotProgress
+{
+    private const string TablesKey = "snapshot_tables";
+    private const string ScopeKey = "snapshot_scope";
+    private const string ChunkTableKey = "chunk_table";
+    private const string ChunkAfterKey = "chunk_after";
+    private const int HashBytes = 6;
+    private const int HashLength = 8;
+
+    private readonly ChangeSettings _settings;
+    private readonly string _scope;
+    private HashSet<string> _read = [];
+
+    /// <param name="offset">Null for the first run.</param>
+    /// <exception cref="ConnectException">The offset is not valid.</exception>
+    public SnapshotProgress(ChangeSettings settings, IReadOnlyDictionary<string, object?>? offset)
+    {
+        _settings = settings;
+        _scope = HashOf(settings.Scope);
+        if (settings.HasIncrementalSnapshots && offset is not null && Read(offset) is { } stored)
+        {
+            Current = stored;
+            _read = [.. stored.Tables.Chunk(HashLength).Select(hash => new string(hash))];
+        }
+    }
+
+    /// <summary>What an offset gets at this moment; null while the tables are not known.</summary>
+    public Stored? Current { get; private set; }
+
+    /// <exception cref="ConnectException">The offset is not valid.</exception>
+    public static Stored? Read(IReadOnlyDictionary<string, object?> offset)
+    {
+        if (offset.GetValueOrDefault(TablesKey) is not { } tables)
+        {
+            return null;
+        }
+
+        var after = offset.GetValueOrDefault(ChunkAfterKey)?.ToString();
+        try
+        {
+            return tables is string hashes && hashes.Length % HashLength == 0 && (after is null || ParseKey(after) is { Length: > 0 })
+                ? new Stored(hashes, offset.GetValueOrDefault(ScopeKey) as string, offset.GetValueOrDefault(ChunkTableKey) as string, after)
+                : throw Invalid(null);
+        }
+        catch (JsonException e)
+        {
+            throw Invalid(e);
+        }
+
+        static ConnectException Invalid(Exception? cause) =>
+            new($"The offset's {TablesKey} or {ChunkAfterKey} is not valid. Without {TablesKey}, all captured tables count as read.", cause);
+    }
+
+    /// <summary>Notes the tables of a snapshot that begins. They count as read, because an interrupted snapshot starts again.</summary>
+    public void Reset(IEnumerable<ListedTable> tables)
+    {
+        if (_settings.HasIncrementalSnapshots)
+        {
+            _read = [.. tables.Where(HasRows).Select(HashOf)];
+            Current = new Stored(JoinTables(), _scope);
+        }
+    }
+
+    /// <summary>Leaves a table that counts as read to an incremental snapshot.</summary>
+    public void Forget(ListedTable table)
+    {
+        if (_read.Remove(HashOf(table)))
+        {
+            Current = Current! with { Tables = JoinTables(), Scope = null };
+        }
+    }
+
+    /// <summary>Takes the tables that are captured now. Others are forgotten: they miss changes, and are read again if they come back.</summary>
+    /// <returns>The tables to read, an interrupted one first.</returns>
+    public List<ListedTable> Update(IReadOnlyList<ListedTable> listed)
+    {
+        if (Current is null)
+        {
+            Reset(listed);
+        }
+
+        var isSameScope = Current!.Scope == _scope;
+        var byState = listed.Where(HasRows).ToLookup(table => _read.Contains(HashOf(table)) || (isSameScope && table.IsLoggedSinceCreation));
+        _read = [.. byState[true].Select(HashOf)];
+        var pending = byState[false].OrderBy(table => FindLastKey(table) is null).ToList();
+        var next = new Stored(JoinTables(), isSameScope || pending.Count == 0 ? _scope : null);
+        next = pending is [var first, ..] && FindLastKey(first) is not null ? Current with { Tables = next.Tables, Scope = next.Scope } : next;
+        Current = next == Current ? Current : next;
+        return pending;
+    }
+
+    /// <returns>The key up to which a table was read; null at its start.</returns>
+    public string?[]? FindLastKey(ListedTable table) =>
+        Current is { ChunkAfter: { } after } && Current.ChunkTable == ChunkHashOf(table) ? ParseKey(after) : null;
+
+    public void Advance(ListedTable table, string?[] key) =>
+        Current = Current! with { ChunkTable = ChunkHashOf(table), ChunkAfter = JsonSerializer.Serialize(key) };
+
+    public void Complete(ListedTable table)
+    {
+        _read.Add(HashOf(table));
+        Current = new Stored(JoinTables(), Current!.Scope);
+    }
+
+    private bool HasRows(ListedTable table) => _settings.HasRows(table.Schema, table.Name);
+
+    private string JoinTables() => string.Concat(_read.Order(StringComparer.Ordinal));
+
+    private static string?[]? ParseKey(string json) => JsonSerializer.Deserialize<string?[]>(json);
+
+    private static string HashOf(ListedTable table) => HashOf($"{table.Schema}\0{table.Name}\0{table.Id}");
+
+    private static string ChunkHashOf(ListedTable table) => HashOf($"{table.Schema}\0{table.Name}\0{table.Id}\0{table.KeyOrder}");
+
+    private static string HashOf(string text) => Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, HashBytes));
+
+    /// <param name="Scope">Stands for the lists under which <paramref name="Tables"/> was complete; null while tables of other lists wait.</param>
+    /// <param name="ChunkAfter">The last key that was read of <paramref name="ChunkTable"/>, as a JSON array.</param>
+    public sealed record Stored(string Tables, string? Scope, string? ChunkTable = null, string? ChunkAfter = null)
+    {
+        public IReadOnlyDictionary<string, object?> AddTo(IReadOnlyDictionary<string, object?> position)
+        {
+            var offset = new Dictionary<string, object?>(position) { [TablesKey] = Tables, [ScopeKey] = Scope };
+            if (ChunkAfter is not null)
+            {
+                offset[ChunkTableKey] = ChunkTable;
+                offset[ChunkAfterKey] = ChunkAfter;
+            }
+
+            return offset;
+        }
+    }
+}
