@@ -17,7 +17,7 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
     /// <summary>They count from the next start.</summary>
     public Dictionary<string, string?> Settings { get; } = [];
 
-    public IReadOnlyDictionary<string, object?>? Offset { get; private set; }
+    public IReadOnlyDictionary<string, object?>? Offset { get; set; }
 
     /// <summary>What the status says, by subject.</summary>
     public ConcurrentDictionary<string, string?> Notes { get; } = [];
@@ -101,14 +101,12 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
         return _retryReason!;
     }
 
-    protected abstract SourceConnector CreateConnector();
-
-    private async Task<IReadOnlyList<SourceRecord>> PollAsync(bool arrive)
+    /// <summary>Polls once. The records have not arrived yet, and include those that carry only an offset.</summary>
+    public async Task<IReadOnlyList<SourceRecord>> TakeAsync()
     {
-        IReadOnlyList<SourceRecord> records;
         try
         {
-            records = await _task!.PollAsync(default);
+            return await _task!.PollAsync(default);
         }
         catch (RetriableException e)
         {
@@ -117,11 +115,26 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
             await Task.Delay(50);
             return [];
         }
+    }
 
-        Offset = records.Count > 0 ? records[^1].SourceOffset : Offset;
-        if (arrive && records.Count > 0)
+    public async Task ArriveAsync(IReadOnlyList<SourceRecord> records)
+    {
+        if (records.Count > 0)
         {
-            await _task.ArrivedAsync(records, default);
+            Offset = records[^1].SourceOffset;
+            await _task!.ArrivedAsync(records, default);
+        }
+    }
+
+    protected abstract SourceConnector CreateConnector();
+
+    private async Task<IReadOnlyList<SourceRecord>> PollAsync(bool arrive)
+    {
+        var records = await TakeAsync();
+        Offset = records.Count > 0 ? records[^1].SourceOffset : Offset;
+        if (arrive)
+        {
+            await ArriveAsync(records);
         }
 
         return [.. records.Where(record => !record.IsOffsetAlone)];
