@@ -62,18 +62,16 @@ internal sealed class Chunk
     /// <returns>Null if the change has all values.</returns>
     private string?[]? Complete(CapturedTable table, string?[] change, string?[] row)
     {
-        if (!change.Any(IsUnavailable))
+        if (!change.Any(CapturedTable.IsUnavailable))
         {
             return null;
         }
 
         IsStale = change.Length != row.Length || !table.Envelope.Equals(_table.Envelope);
-        return IsStale ? null : [.. change.Zip(row, (changed, read) => IsUnavailable(changed) ? read : changed)];
+        return IsStale ? null : [.. change.Zip(row, (changed, read) => CapturedTable.IsUnavailable(changed) ? read : changed)];
     }
 
     private int IndexOf(CapturedTable table, string?[]? values) => values is null ? -1 : _indexes.GetValueOrDefault(IdentityOf(table, values), -1);
-
-    private static bool IsUnavailable(string? value) => ReferenceEquals(value, CapturedTable.Unavailable);
 
     private static string IdentityOf(CapturedTable table, string?[] values) =>
         string.Concat(table.KeyValuesOf(values).Select(value => $"{value?.Length}:{value}"));

@@ -30,6 +30,7 @@ internal sealed class IncrementalSnapshot(
     private long _nextRead;
     private TimeSpan _retryDelay = FirstRetryDelay;
     private Window? _window;
+    private int _chunkRows = settings.ChunkRows;
 
     /// <summary>The highest key of a table when its reading began. Later rows come as changes, so a growing table has an end.</summary>
     private (ListedTable Table, string?[] Key)? _end;
@@ -159,7 +160,7 @@ internal sealed class IncrementalSnapshot(
 
         var rows = new List<SnapshotRow>();
         var length = 0L;
-        await foreach (var row in source.ReadAsync(new(table, settings.ChunkRows, progress.FindLastKey(table), _end.Value.Key), cancellation))
+        await foreach (var row in source.ReadAsync(new(table, _chunkRows, progress.FindLastKey(table), _end.Value.Key), cancellation))
         {
             rows.Add(row);
             length += row.Values.Sum(value => (long)(value?.Length ?? 0));
@@ -175,6 +176,8 @@ internal sealed class IncrementalSnapshot(
             return;
         }
 
+        // The server sends all rows of a query, also those after an early end. So ask for about as many as fit.
+        _chunkRows = (int)Math.Clamp(MaxChunkLength * rows.Count / Math.Max(length, 1), 1, settings.ChunkRows);
         _retryDelay = FirstRetryDelay;
         context.Tell(Subject, $"Reads the rows of {table} between the changes. Tables that follow: {_pending.Count - 1}.");
         _window = new Window(table, new Chunk(rows), await source.FindHighWatermarkAsync(cancellation));

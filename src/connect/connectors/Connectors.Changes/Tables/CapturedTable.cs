@@ -69,6 +69,8 @@ internal sealed class CapturedTable
 
     public Schema Envelope { get; }
 
+    public static bool IsUnavailable(string? value) => ReferenceEquals(value, Unavailable);
+
     /// <param name="values">As the server has sent them.</param>
     public Struct RowOf(string?[] values)
     {
