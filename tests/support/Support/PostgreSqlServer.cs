@@ -48,7 +48,7 @@ public sealed class PostgreSqlServer : IDisposable
 
     public void Start() => RunOwn(
         "pg_ctl", "start", "-D", _data, "-w", "-t", "170", "-l", Path.Combine(_data, "log"), "-o",
-        $"-p {Port} -k {_data} -c listen_addresses=127.0.0.1 -c fsync=off -c wal_level=logical -c max_replication_slots=50");
+        $"-p {Port} -k {_data} -c listen_addresses=127.0.0.1 -c fsync=off -c wal_level=logical -c max_replication_slots=100");
 
     /// <param name="mode">With <c>fast</c>, the server waits until readers of its log have confirmed all of it.</param>
     public void Stop(string mode = "immediate") => RunOwn("pg_ctl", "stop", "-D", _data, "-m", mode, "-w", "-t", "170");

@@ -21,7 +21,8 @@ internal sealed partial class PostgresTask : ChangeTask
         (_context, _settings) = (context, new CaptureSettings(config));
         var server = new Server(config, _settings.StatusEvery);
         await StartAsync(
-            context, _settings, offset => _source = new ChangeSource(server, _settings, context, offset is null ? null : Position.Read(offset)),
+            context, _settings,
+            offset => _source = new ChangeSource(server, _settings, context, Progress, offset is null ? null : Position.Read(offset)),
             cancellation);
     }
 

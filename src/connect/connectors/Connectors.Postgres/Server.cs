@@ -71,6 +71,9 @@ internal sealed class Server(ConfigValues config, TimeSpan statusEvery)
         }
     }
 
+    /// <summary>Whether an exception comes from the server or the network.</summary>
+    public static bool IsOfServer(Exception error) => error is NpgsqlException or IOException or SocketException or TimeoutException;
+
     /// <summary>Classifies a failure: retriable, as when the server restarts, or one that a user must fix.</summary>
     /// <param name="wasConnected">
     /// Whether the server was sending changes. A server that shuts down ends the stream in ways that Npgsql does not expect, so only a new
@@ -87,8 +90,10 @@ internal sealed class Server(ConfigValues config, TimeSpan statusEvery)
     }
 
     /// <summary>Whether an error is temporary. That includes 55006: the slot of a broken connection stays in use until the server notices.</summary>
-    private static bool IsPassing(Exception error) => error switch
+    public static bool IsPassing(Exception error) => error switch
     {
+        // The functions that list a publication open each table, and fail at one that is dropped just then.
+        PostgresException { SqlState: PostgresErrorCodes.InternalError, Routine: "relation_open" } => true,
         PostgresException refused =>
             refused.IsTransient
                 || refused.SqlState is PostgresErrorCodes.ObjectInUse or PostgresErrorCodes.AdminShutdown or PostgresErrorCodes.CrashShutdown

@@ -1,6 +1,8 @@
 using Milena.Connect.Api;
 using Milena.Connectors.Postgres;
 using Milena.Connectors.Tests.Jdbc;
+using Milena.Support;
+using Npgsql;
 
 namespace Milena.Connectors.Tests.Postgres;
 
@@ -31,6 +33,30 @@ internal sealed class CapturedDatabase : Capture
     /// <summary>Polls until the server sends changes. A slot is active earlier, while it is created, and misses what is committed then.</summary>
     public Task WaitForStreamingAsync() => WaitForAsync(
         $"SELECT state FROM pg_stat_replication JOIN pg_replication_slots ON pid = active_pid WHERE slot_name = '{Slot}'", "streaming");
+
+    /// <summary>A connection that stays open between statements.</summary>
+    public NpgsqlConnection Open()
+    {
+        var connection = new NpgsqlConnection(
+            $"Host={Settings["database.hostname"]};Port={Settings["database.port"]};Database={Settings["database.dbname"]};Username=postgres;"
+            + "Pooling=false;Timeout=0;Command Timeout=0");
+        connection.Open();
+        return connection;
+    }
+
+    public static void Run(NpgsqlConnection connection, string statement)
+    {
+        using var command = new NpgsqlCommand(statement, connection);
+        command.ExecuteNonQuery();
+    }
+
+    /// <summary>Stops the connector and drops its slot, of which the server has only so many.</summary>
+    public async Task DropSlotAsync()
+    {
+        await DisposeAsync();
+        Wait.Until(() => Query($"SELECT active FROM pg_replication_slots WHERE slot_name = '{Slot}'") != "True", () => "the slot has no reader");
+        Run($"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '{Slot}'");
+    }
 
     protected override SourceConnector CreateConnector() => new PostgresConnector();
 }

@@ -144,6 +144,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         await database.ReadNothingUntilAsync(() => database.Troubles["tables"] is not null);
         Assert.Contains(reason, database.Troubles["tables"], StringComparison.Ordinal);
         database.Run("ALTER PUBLICATION dbz_publication ADD TABLE t");
+        Assert.Equal("incremental", SourceOf((await database.ReadAsync(1))[0])["snapshot"]);
         await database.ReadNothingUntilAsync(() => database.Troubles["tables"] is null);
         database.Run("INSERT INTO t VALUES (2)");
         Assert.Equal(2, IdOf((await database.ReadAsync(1))[0]));

@@ -26,6 +26,72 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     }
 
     [SkippableFact]
+    public async Task A_row_that_gets_a_new_key_or_enters_the_filter_has_its_large_values()
+    {
+        await using var database = new CapturedDatabase(servers, ("tombstones.on.delete", "false"));
+        database.Run(
+            "CREATE TABLE t (id INT PRIMARY KEY, large TEXT)", "ALTER TABLE t ALTER large SET STORAGE EXTERNAL",
+            "INSERT INTO t VALUES (1, repeat('x', 5000)), (-2, repeat('y', 5000))", "CREATE PUBLICATION dbz_publication FOR TABLE t WHERE (id > 0)");
+        await database.StartAsync();
+        await database.ReadAsync(1);
+
+        database.Run("UPDATE t SET id = 3 WHERE id = 1", "UPDATE t SET id = 2 WHERE id = -2");
+
+        Assert.Equal(
+            [null, new string('x', 5000), new string('y', 5000)],
+            (await database.ReadAsync(3)).Select(change => ((Struct?)((Struct)change.Value!)["after"])?["large"]));
+    }
+
+    [SkippableTheory]
+    [InlineData("DEFAULT", true)]
+    [InlineData("FULL", false)]
+    public async Task Records_have_no_key_if_the_server_sends_only_a_part_of_it(string identity, bool isAlert)
+    {
+        await using var database = new CapturedDatabase(servers);
+        database.Run(
+            "CREATE TABLE users (tenant INT, mail TEXT, folded TEXT GENERATED ALWAYS AS (lower(mail)) STORED, PRIMARY KEY (tenant, folded))",
+            $"ALTER TABLE users REPLICA IDENTITY {identity}; INSERT INTO users VALUES (1, 'Ann')",
+            "CREATE TABLE notes (tenant INT, id INT, PRIMARY KEY (tenant, id)); INSERT INTO notes VALUES (1, 1)",
+            $"ALTER TABLE notes REPLICA IDENTITY {identity}; CREATE PUBLICATION dbz_publication FOR TABLE users, notes (tenant)");
+        await database.StartAsync();
+        var rows = await database.ReadAsync(2);
+
+        database.Run("INSERT INTO users VALUES (1, 'Bob')", "INSERT INTO notes VALUES (1, 2)");
+
+        Assert.All(rows.Concat(await database.ReadAsync(2)), record => Assert.Null(record.Key));
+        Assert.Contains("public.notes (id), public.users (folded)", database.Notes["keys"], StringComparison.Ordinal);
+        Assert.Equal(isAlert, database.Troubles["keys"] is not null);
+    }
+
+    [SkippableFact]
+    public async Task Generated_columns_that_are_published_are_in_rows_and_keys()
+    {
+        await using var database = new CapturedDatabase(servers);
+        Skip.If(database.Query("SELECT current_setting('server_version_num')::int < 180000") == "True", "it needs PostgreSQL 18");
+        database.Run(
+            "CREATE TABLE users (mail TEXT, folded TEXT GENERATED ALWAYS AS (lower(mail)) STORED PRIMARY KEY, v TEXT GENERATED ALWAYS AS (mail))",
+            "INSERT INTO users VALUES ('Ann')", "CREATE PUBLICATION dbz_publication FOR TABLE users WITH (publish_generated_columns = stored)");
+        await database.StartAsync();
+        var row = Assert.Single(await database.ReadAsync(1));
+
+        database.Run("UPDATE users SET mail = 'ANN'");
+
+        var change = Assert.Single(await database.ReadAsync(1));
+        Assert.Equal(("Struct{folded=ann}", row.Key, row.ValueSchema), ($"{row.Key}", change.Key, change.ValueSchema));
+    }
+
+    [SkippableFact]
+    public async Task A_deferrable_key_is_named_in_the_status()
+    {
+        await using var database = new CapturedDatabase(servers);
+        database.Run("CREATE TABLE t (id INT PRIMARY KEY DEFERRABLE)", "ALTER TABLE t REPLICA IDENTITY FULL", "INSERT INTO t VALUES (1)");
+        await database.StartAsync();
+        await database.ReadAsync(1);
+
+        Assert.Contains("DEFERRABLE in public.t", database.Notes["keys"], StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
     public async Task Changes_from_before_a_type_was_dropped_are_read()
     {
         await using var database = new CapturedDatabase(servers, ("snapshot.mode", "no_data"));

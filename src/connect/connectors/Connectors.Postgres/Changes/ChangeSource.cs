@@ -11,7 +11,8 @@ namespace Milena.Connectors.Postgres;
 /// Reads a snapshot of the existing rows, if configured, and then their changes. After a failure it continues after the last record that it returned.
 /// </summary>
 /// <param name="position">Where an earlier run has left off; null for the first one.</param>
-internal sealed class ChangeSource(Server server, CaptureSettings settings, ISourceTaskContext context, Position? position) : IChangeSource
+internal sealed class ChangeSource(Server server, CaptureSettings settings, ISourceTaskContext context, SnapshotProgress progress, Position? position)
+    : IChangeSource
 {
     private readonly TableCatalog _catalog = new(server, settings);
     private readonly Envelope _envelope = new(settings);
@@ -56,7 +57,7 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
                 // Store the snapshot's position first: the slot now belongs to this snapshot, and an older offset would hide missed changes.
                 yield return SourceRecord.OfOffset(Partition, _position!.ToOffset());
                 var publication = HasChanges ? settings.Publication : null;
-                await foreach (var record in new Snapshot(settings, _catalog, _envelope, context)
+                await foreach (var record in new Snapshot(server, settings, _catalog, _envelope, context, progress)
                     .ReadAsync(connection, publication, _position!, cancellation))
                 {
                     yield return record;
@@ -78,7 +79,7 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
         }
 
         _replication = await server.OpenReplicationAsync(cancellation);
-        _stream = new ChangeStream(settings, _catalog, _envelope, _position!);
+        _stream = new ChangeStream(server, settings, _catalog, _envelope, context, progress, _position!);
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var watching = _unread.WatchAsync(reading.Token);
         try
@@ -106,7 +107,7 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
         await Slots.RunAsync(connection, statement, cancellation);
     }
 
-    public bool IsOfServer(Exception error) => error is NpgsqlException or IOException or System.Net.Sockets.SocketException or TimeoutException;
+    public bool IsOfServer(Exception error) => Server.IsOfServer(error);
 
     public ConnectException Explain(Exception error) => server.Explain(error, IsConnected);
 
@@ -225,6 +226,7 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
             _position = new Position(start, start, IsSnapshot: reads, IsComplete: !reads);
             if (reads)
             {
+                await Snapshot.WaitForWritersAsync(connection, context, cancellation);
                 await Snapshot.BeginAsync(connection, null, cancellation);
             }
         }

@@ -11,7 +11,9 @@ namespace Milena.Connectors.Postgres;
 
 /// <summary>Turns what the server sends of its log into records.</summary>
 /// <param name="from">Where to continue. If that is inside a transaction, the server sends its earlier changes again, and they are skipped.</param>
-internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalog, Envelope envelope, Position from)
+internal sealed class ChangeStream(
+    Server server, CaptureSettings settings, TableCatalog catalog, Envelope envelope, IPluginContext context, SnapshotProgress progress,
+    Position from)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<uint, CapturedTable?> _tables = [];
@@ -48,8 +50,14 @@ internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalo
     {
         var (begin, timeUs) = (0u, 0L);
         var options = new PgOutputReplicationOptions(settings.Publication, PgOutputProtocolVersion.V1);
-        await foreach (var message in connection.StartReplication(
-            new PgOutputReplicationSlot(settings.Slot), options, cancellation, new NpgsqlLogSequenceNumber(Position.Commit)))
+        await using var largeValues = new LargeValues(server, context);
+        await using var chunks = new ChunkSource(
+            server, settings, catalog, envelope, delivered: () => Math.Max(Position.Commit, (ulong)connection.LastReceivedLsn));
+        await using var incremental = new IncrementalSnapshot(settings, envelope, context, progress, chunks);
+        var start = new NpgsqlLogSequenceNumber(Position.Commit);
+        await foreach (var message in Ticks.AddAsync(
+            connection.StartReplication(new PgOutputReplicationSlot(settings.Slot), options, cancellation, start), () => incremental.Tick,
+            cancellation))
         {
             switch (message)
             {
@@ -69,6 +77,8 @@ internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalo
                     }
 
                     _resume = null;
+                    chunks.NoteCommit(begin);
+                    await largeValues.DisposeAsync();
                     SetWithinTransaction(false);
                     break;
                 case RelationMessage relation:
@@ -80,7 +90,19 @@ internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalo
                     // they are all sent again.
                     var isKnown = _resume is { } known && (known.Count is { } count ? _count <= count : (ulong)message.WalStart < known.Lsn);
                     var next = new Position(Position.Commit, (ulong)message.WalStart, begin, _count, timeUs);
-                    var records = await ReadAsync(message, new Origin("false", begin, next.Lsn, Position.Commit, timeUs), cancellation);
+                    var changes = await RowChange.ReadAsync(message, Find, cancellation);
+                    foreach (var change in isKnown ? [] : changes)
+                    {
+                        if (change.LacksValuesOfNewKey)
+                        {
+                            await largeValues.CompleteAsync(change.Relation, change.Table, change.After!, begin, cancellation);
+                        }
+
+                        incremental.Apply(change.Table, change.Before, change.After);
+                    }
+
+                    // The records of a known change are made and dropped, so that the later ones have their right places in the transaction.
+                    var records = RecordsOf(changes, new Origin("false", begin, next.Lsn, Position.Commit, timeUs));
                     if (isKnown)
                     {
                         break;
@@ -96,6 +118,18 @@ internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalo
                     Position = next;
                     break;
             }
+
+            if (!_isWithinTransaction && incremental.IsDue)
+            {
+                // Hold the position as a transaction does: a row must not bring an offset before one that the slot has confirmed.
+                SetWithinTransaction(true);
+                await foreach (var record in incremental.ContinueAsync(Position.ToOffset(), cancellation))
+                {
+                    yield return record;
+                }
+
+                SetWithinTransaction(false);
+            }
         }
     }
 
@@ -107,60 +141,13 @@ internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalo
         }
     }
 
-    private async Task<IReadOnlyList<SourceRecord>> ReadAsync(PgOutputReplicationMessage message, Origin origin, CancellationToken cancellation)
+    private List<SourceRecord> RecordsOf(IReadOnlyList<RowChange> changes, Origin origin)
     {
         var offset = Position.ToOffset();
-        switch (message)
-        {
-            case InsertMessage insert when Find(insert.Relation, "c") is { } table:
-                return _transaction.Insert(table, await ReadAsync(insert.NewRow, cancellation), SourceOf(table), offset);
-            case UpdateMessage update when Find(update.Relation, "u") is { } table:
-                // The server sends the old row first: in full, or only its key if that has changed.
-                var whole = update is FullUpdateMessage full ? await ReadAsync(full.OldRow, cancellation) : null;
-                var old = update is IndexUpdateMessage index ? await ReadAsync(index.Key, cancellation) : whole;
-                var values = await ReadAsync(update.NewRow, cancellation);
-                for (var i = 0; i < values.Length; i++)
-                {
-                    // A large unchanged value appears only in the old row, even if it belongs to the key.
-                    values[i] = ReferenceEquals(values[i], CapturedTable.Unavailable) && old?[i] is { } known ? known : values[i];
-                }
-
-                return _transaction.Update(table, old, whole, values, SourceOf(table), offset);
-            case KeyDeleteMessage delete when Find(delete.Relation, "d") is { } table:
-                return _transaction.Delete(table, await ReadAsync(delete.Key, cancellation), SourceOf(table), offset);
-            case FullDeleteMessage delete when Find(delete.Relation, "d") is { } table:
-                return _transaction.Delete(table, await ReadAsync(delete.OldRow, cancellation), SourceOf(table), offset);
-            case TruncateMessage truncate:
-                return
-                [
-                    .. truncate.Relations.Select(relation => Find(relation, "t")).OfType<CapturedTable>()
-                        .SelectMany(table => _transaction.Truncate(table, SourceOf(table), offset))
-                ];
-            default:
-                return [];
-        }
-
-        Struct SourceOf(CapturedTable table) => origin.ToSource(envelope, settings.Database, table);
+        return [.. changes.SelectMany(change => change.ToRecords(_transaction, origin.ToSource(envelope, settings.Database, change.Table), offset))];
     }
 
     /// <returns>Null for a table or a change that is left out.</returns>
     private CapturedTable? Find(RelationMessage relation, string operation) =>
         settings.Skips(operation) ? null : _tables.GetValueOrDefault(relation.RelationId);
-
-    private static async Task<string?[]> ReadAsync(ReplicationTuple row, CancellationToken cancellation)
-    {
-        var values = new string?[row.NumColumns];
-        var column = 0;
-        await foreach (var value in row.WithCancellation(cancellation))
-        {
-            values[column++] = value.Kind switch
-            {
-                TupleDataKind.Null => null,
-                TupleDataKind.UnchangedToastedValue => CapturedTable.Unavailable,
-                _ => await value.Get<string>(cancellation),
-            };
-        }
-
-        return values;
-    }
 }

@@ -105,7 +105,7 @@ internal static class Slots
                 await RunAsync(connection, $"CREATE PUBLICATION {publication}{through}", cancellation);
                 break;
             case "filtered":
-                var tables = (await catalog.ListAsync(connection, null, cancellation)).Select(table => (table.Schema, table.Name)).ToHashSet();
+                var tables = (await catalog.ListAsync(connection, null, cancellation)).ToHashSet();
                 if (tables.Count == 0)
                 {
                     throw new ConnectException(
@@ -114,7 +114,7 @@ internal static class Slots
 
                 if (!isThere || !tables.SetEquals(await PublishedAsync(connection, settings.Publication, cancellation)))
                 {
-                    var names = string.Join(", ", tables.Select(table => $"{Quote(table.Schema)}.{Quote(table.Name)}"));
+                    var names = string.Join(", ", tables.Select(table => $"ONLY {Quote(table.Schema)}.{Quote(table.Name)}"));
                     await RunAsync(
                         connection,
                         isThere

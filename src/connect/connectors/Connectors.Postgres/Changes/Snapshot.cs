@@ -6,9 +6,22 @@ using Npgsql;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>Reads a consistent snapshot of the existing rows.</summary>
-internal sealed class Snapshot(CaptureSettings settings, TableCatalog catalog, Envelope envelope, ISourceTaskContext context)
+/// <remarks>
+/// A snapshot does not protect against DDL: a table that was rewritten or emptied since looks empty to it. Locks on all tables would hold up
+/// migrations, and the queries behind those, for the whole snapshot. So each table is locked only for its turn, and one that was altered by then
+/// is left to an incremental snapshot.
+/// </remarks>
+internal sealed class Snapshot(
+    Server server, CaptureSettings settings, TableCatalog catalog, Envelope envelope, ISourceTaskContext context, SnapshotProgress progress)
 {
     private const string Subject = "snapshot";
+
+    /// <summary>The names, files and columns of two tables.</summary>
+    private const string Definition = $"""
+        SELECT string_agg(concat_ws(' ', n.nspname, c.relname, c.relfilenode, a.attname, {TableCatalog.Signature}), ',' ORDER BY c.oid, a.attnum)
+        FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid
+        WHERE c.oid IN ($1::oid, $2::oid)
+        """;
 
     /// <param name="exported">
     /// The snapshot exported when the slot was created, so that its changes start directly after the rows; null for the current state.
@@ -22,14 +35,25 @@ internal sealed class Snapshot(CaptureSettings settings, TableCatalog catalog, E
         await Slots.RunAsync(connection, "SET LOCAL row_security = off", cancellation);
     }
 
+    /// <summary>Waits as the creation of a slot does. A running transaction may have written to a table before that was published.</summary>
+    public static async Task WaitForWritersAsync(NpgsqlConnection connection, IPluginContext context, CancellationToken cancellation)
+    {
+        var next = (await Visibility.ReadAsync(connection, cancellation)).Next;
+        while (await Visibility.ReadAsync(connection, cancellation) is { Oldest: var oldest } && oldest < next)
+        {
+            context.Tell(Subject, $"The snapshot begins when the transaction {(uint)oldest} has ended (backend_xid in pg_stat_activity).");
+            await Task.Delay(TimeSpan.FromMilliseconds(100), cancellation);
+        }
+    }
+
     /// <param name="connection">In the transaction of <see cref="BeginAsync"/>.</param>
-    /// <param name="publication">Null for the tables of the database.</param>
+    /// <param name="publication">Null for the tables of the database, if no changes follow.</param>
     /// <param name="position">Where the changes continue.</param>
     public async IAsyncEnumerable<SourceRecord> ReadAsync(
         NpgsqlConnection connection, string? publication, Position position, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var transaction = await FindTransactionAsync(connection, cancellation);
-        await foreach (var row in SnapshotRow.MarkAsync(ReadRowsAsync(connection, publication, cancellation), cancellation))
+        var transaction = (await Visibility.ReadAsync(connection, cancellation)).End;
+        await foreach (var row in SnapshotRow.MarkAsync(ReadTablesAsync(connection, publication, cancellation), cancellation))
         {
             var origin = new Origin(row.Mark, transaction, position.Lsn, null, Envelope.NowUs);
             yield return envelope.Change(
@@ -41,38 +65,110 @@ internal sealed class Snapshot(CaptureSettings settings, TableCatalog catalog, E
         context.Tell(Subject, null);
     }
 
-    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(
+    private async IAsyncEnumerable<SnapshotRow> ReadTablesAsync(
         NpgsqlConnection connection, string? publication, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var tables = (await catalog.ListAsync(connection, publication, cancellation))
-            .Where(table => settings.HasRows(table.Schema, table.Name)).ToList();
-        for (var i = 0; i < tables.Count; i++)
+        var tables = (await StoredTable.ListAsync(connection, settings, publication, cancellation))
+            .FindAll(table => settings.HasRows(table.Schema, table.Name));
+        progress.Reset(tables);
+
+        // Rows without a key are locked from the start, because a later read would repeat rows that have also come as changes.
+        foreach (var table in tables.Where(table => publication is not null && table.KeyOrder is null))
         {
-            context.Tell(Subject, $"Reads the rows of {tables[i].Schema}.{tables[i].Name}, table {i + 1} of {tables.Count}.");
-            var (table, columns) = await catalog.DescribeAsync(connection, tables[i], cancellation);
-            await using var command = new NpgsqlCommand(QueryOf(tables[i], columns), connection) { AllResultTypesAreUnknown = true };
-            await using var reader = await command.ExecuteReaderAsync(cancellation);
-            while (await reader.ReadAsync(cancellation))
+            await TryLockAsync(connection, table, cancellation);
+        }
+
+        await Slots.RunAsync(connection, "SAVEPOINT turn", cancellation);
+        await using var current = await server.OpenAsync(cancellation);
+        // This connection is idle while a table is read, which may take hours.
+        await Slots.RunAsync(current, "SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'idle_session_timeout'", cancellation);
+        (uint Oid, CapturedTable Table, List<Column> Columns)? described = null;
+        foreach (var (index, table) in tables.Index())
+        {
+            context.Tell(Subject, $"Reads the rows of {table}, table {index + 1} of {tables.Count}.");
+            if (await TryLockAsync(connection, table, cancellation)
+                && await FindDefinitionAsync(connection, table, cancellation) == await FindDefinitionAsync(current, table, cancellation))
             {
-                var values = new string?[columns.Count];
-                for (var column = 0; column < values.Length; column++)
+                // Partitions share a description, so that the marks of first and last rows take them for one table.
+                if (described?.Oid != table.Oid)
                 {
-                    values[column] = reader.IsDBNull(column) ? null : reader.GetString(column);
+                    var (captured, columns) = await catalog.DescribeAsync(connection, table, cancellation);
+                    described = (table.Oid, captured, columns);
                 }
 
-                yield return new SnapshotRow(table, values);
+                await foreach (var values in new RowQuery(table.From, described.Value.Columns, table.Filter).ReadAsync(connection, cancellation))
+                {
+                    yield return new SnapshotRow(described.Value.Table, values);
+                }
+
+                await ReleaseAsync(connection, cancellation);
+            }
+            else if (publication is null)
+            {
+                await ReleaseAsync(connection, cancellation);
+                await foreach (var row in ReadCurrentAsync(current, table, cancellation))
+                {
+                    yield return row;
+                }
+            }
+            else
+            {
+                progress.Forget(table);
+                await ReleaseAsync(connection, cancellation);
             }
         }
     }
 
-    /// <summary>The first transaction that the snapshot does not know.</summary>
-    private static async Task<long> FindTransactionAsync(NpgsqlConnection connection, CancellationToken cancellation)
+    /// <summary>Reads an altered table as it is now: under its new name, or the table that has taken its name.</summary>
+    private async IAsyncEnumerable<SnapshotRow> ReadCurrentAsync(
+        NpgsqlConnection connection, StoredTable altered, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand("SELECT txid_snapshot_xmax(txid_current_snapshot())", connection);
-        return (long)(await command.ExecuteScalarAsync(cancellation))!;
+        await Slots.RunAsync(connection, "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL row_security = off", cancellation);
+        foreach (var table in await StoredTable.ListAsync(connection, settings, null, cancellation))
+        {
+            var isSame = (table.Oid, table.StorageOid) == (altered.Oid, altered.StorageOid);
+            var isSuccessor = (table.Schema, table.Name, table.From) == (altered.Schema, altered.Name, altered.From);
+            if ((isSame || isSuccessor) && settings.HasRows(table.Schema, table.Name))
+            {
+                await RowQuery.LockAsync(connection, table, cancellation);
+                var (captured, columns) = await catalog.DescribeAsync(connection, table, cancellation);
+                await foreach (var values in new RowQuery(table.From, columns, table.Filter).ReadAsync(connection, cancellation))
+                {
+                    yield return new SnapshotRow(captured, values);
+                }
+            }
+        }
+
+        await Slots.RunAsync(connection, "ROLLBACK", cancellation);
     }
 
-    private static string QueryOf(PublishedTable table, IReadOnlyList<string> columns) =>
-        $"SELECT {string.Join(", ", columns.Select(Slots.Quote))} FROM "
-        + $"{Slots.Quote(table.Schema)}.{Slots.Quote(table.Name)}{(table.Filter is null ? "" : $" WHERE {table.Filter}")}";
+    /// <returns>False if no table has that name any more.</returns>
+    private static async Task<bool> TryLockAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
+    {
+        await Slots.RunAsync(connection, "SAVEPOINT locking", cancellation);
+        try
+        {
+            await RowQuery.LockAsync(connection, table, cancellation);
+            await Slots.RunAsync(connection, "RELEASE locking", cancellation);
+            return true;
+        }
+        catch (PostgresException e) when (RowQuery.IsMissing(e))
+        {
+            await Slots.RunAsync(connection, "ROLLBACK TO locking; RELEASE locking", cancellation);
+            return false;
+        }
+    }
+
+    /// <summary>Releases the lock of the table whose turn it was.</summary>
+    private static Task ReleaseAsync(NpgsqlConnection connection, CancellationToken cancellation) =>
+        Slots.RunAsync(connection, "ROLLBACK TO turn", cancellation);
+
+    private static async Task<string?> FindDefinitionAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
+    {
+        await using var command = new NpgsqlCommand(Definition, connection)
+        {
+            Parameters = { new NpgsqlParameter { Value = (long)table.Oid }, new NpgsqlParameter { Value = (long)table.StorageOid } }
+        };
+        return await command.ExecuteScalarAsync(cancellation) as string;
+    }
 }

@@ -9,17 +9,17 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
     private const string Subject = "tables";
 
     private readonly TableCatalog _catalog = new(server, settings);
+    private readonly KeyNotes _keys = new(context);
     private (string? Sentence, bool IsTrouble)? _told;
 
     /// <summary>Looks at the publication until it is cancelled, on a connection of its own, so that a slow answer holds up no change.</summary>
     public async Task WatchAsync(CancellationToken cancellation)
     {
-        var pause = TimeSpan.FromSeconds(Math.Clamp(settings.StatusEvery.TotalSeconds * 3, 1, 60));
         while (!cancellation.IsCancellationRequested)
         {
             try
             {
-                await Task.Delay(pause, cancellation);
+                await Task.Delay(settings.ListInterval, cancellation);
                 await using var connection = await server.OpenAsync(cancellation);
                 await TellAsync(connection, settings.Publication, cancellation);
             }
@@ -27,7 +27,7 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
             {
                 return;
             }
-            catch (Exception e) when (e is NpgsqlException or IOException or System.Net.Sockets.SocketException or TimeoutException)
+            catch (Exception e) when (Server.IsOfServer(e))
             {
                 // A known trouble stays until a look shows that it is over.
                 if (_told is not { IsTrouble: true })
@@ -41,8 +41,9 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
     /// <param name="publication">Null where no changes are read.</param>
     public async Task TellAsync(NpgsqlConnection connection, string? publication, CancellationToken cancellation)
     {
+        _keys.Tell(await StoredTable.ListAsync(connection, settings, publication, cancellation), hasChanges: publication is not null);
         var tables = await _catalog.ListAsync(connection, publication, cancellation);
-        var unused = settings.FindUnused(NamesOf(tables));
+        var unused = settings.FindUnused(tables);
         var isTrouble = false;
         if (publication is not null && (unused.Count > 0 || tables.Count == 0))
         {
@@ -50,7 +51,7 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
             var existing = await _catalog.ListAsync(connection, null, cancellation);
             isTrouble = tables.Count == 0
                 ? unused.Count > 0 || existing.Count > 0
-                : unused.Except(settings.FindUnused(NamesOf(existing))).Any();
+                : unused.Except(settings.FindUnused(existing)).Any();
         }
 
         var place = publication is null ? "the database" : $"the publication {publication}";
@@ -79,6 +80,4 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
             context.Tell(Subject, sentence);
         }
     }
-
-    private static List<(string, string)> NamesOf(IEnumerable<PublishedTable> tables) => [.. tables.Select(table => (table.Schema, table.Name))];
 }

@@ -6,46 +6,48 @@ using NpgsqlTypes;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>A table that the publication has.</summary>
-/// <param name="Columns">Those that the publication names; null for all.</param>
-/// <param name="Filter">The publication's row filter; null for all rows.</param>
-internal sealed record PublishedTable(string Schema, string Name, string[]? Columns, string? Filter);
-
 /// <summary>Asks the database for its tables.</summary>
 internal sealed class TableCatalog(Server server, CaptureSettings settings)
 {
-    /// <summary>Reads the newer columns through JSON, so that they are null on older servers instead of an error.</summary>
-    private const string PublishedTables = """
-        SELECT schemaname::text, tablename::text, ARRAY(SELECT jsonb_array_elements_text(to_jsonb(p) -> 'attnames')), to_jsonb(p) ->> 'rowfilter'
-        FROM pg_catalog.pg_publication_tables p WHERE pubname = $1 ORDER BY 1, 2
-        """;
+    /// <summary>Schema, name and row filter. The filter is read through JSON, so that it is null on older servers instead of an error.</summary>
+    public const string PublishedTables =
+        "SELECT schemaname, tablename, to_jsonb(p) ->> 'rowfilter' FROM pg_catalog.pg_publication_tables p WHERE pubname = $1";
 
-    private const string AllTables = """
-        SELECT n.nspname::text, c.relname::text, '{}'::text[], NULL::text FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-        WHERE c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND n.nspname <> 'information_schema' AND n.nspname NOT LIKE 'pg\_%' ORDER BY 1, 2
+    public const string AllTables = """
+        SELECT n.nspname, c.relname, NULL::text FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+        WHERE c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND n.nspname <> 'information_schema' AND n.nspname NOT LIKE 'pg\_%'
         """;
 
     /// <summary>
-    /// The columns of a table, each with its position in the key (columns that an index only includes do not count). The key is the replica identity
-    /// index, if a user has chosen one; else the primary key; else, as in Debezium, the first unique index. Generated columns are omitted, because
-    /// the server does not send them. The last value is the one for rows from before the column was added.
+    /// Joins the key <c>i</c> to a table <c>c</c>: the replica identity index, if a user has chosen one; else the primary key; else, as in
+    /// Debezium, the first unique index. Columns that an index only includes do not count.
     /// </summary>
-    private const string Columns = """
-        SELECT a.attname::text, a.atttypid, a.atttypmod, a.attnotnull, array_position(i.columns, a.attnum),
-          pg_get_expr(d.adbin, d.adrelid), format_type(coalesce(nullif(t.typbasetype, 0), t.oid), -1), (a.attmissingval::text::text[])[1]
-        FROM pg_catalog.pg_attribute a
-        JOIN pg_catalog.pg_class c ON c.oid = a.attrelid
-        JOIN pg_catalog.pg_type t ON t.oid = a.atttypid
-        LEFT JOIN pg_catalog.pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
+    public const string KeyIndex = """
         LEFT JOIN LATERAL (
-          SELECT k.columns FROM pg_catalog.pg_index x
+          SELECT k.columns, x.indimmediate AS is_immediate FROM pg_catalog.pg_index x
           JOIN pg_catalog.pg_class named ON named.oid = x.indexrelid
           CROSS JOIN LATERAL (SELECT (x.indkey::int2[])[0:x.indnkeyatts - 1] AS columns) k
           WHERE x.indrelid = c.oid AND (x.indisprimary OR x.indisreplident OR (x.indisunique AND x.indisvalid AND x.indexprs IS NULL AND x.indpred IS NULL
             AND NOT EXISTS (SELECT 1 FROM pg_catalog.pg_attribute n WHERE n.attrelid = c.oid AND n.attnum = ANY (k.columns) AND NOT n.attnotnull)))
           ORDER BY x.indisreplident DESC, x.indisprimary DESC, named.relname LIMIT 1) i ON true
+        """;
+
+    /// <summary>What decides the values of a column <c>a</c> and their order.</summary>
+    public const string Signature = "concat_ws(' ', a.attnum, a.atttypid, a.atttypmod, a.attcollation)";
+
+    /// <summary>The columns of a table. <c>attmissingval</c> is the value for rows from before the column was added.</summary>
+    private const string Columns = $"""
+        SELECT a.attname::text, a.atttypid, a.atttypmod, a.attnotnull, array_position(i.columns, a.attnum),
+          pg_get_expr(d.adbin, d.adrelid), format_type(coalesce(nullif(t.typbasetype, 0), t.oid), -1), (a.attmissingval::text::text[])[1],
+          a.attnum, a.attgenerated::text, {Signature}
+        FROM pg_catalog.pg_attribute a
+        JOIN pg_catalog.pg_class c ON c.oid = a.attrelid
+        JOIN pg_catalog.pg_type t ON t.oid = a.atttypid
+        LEFT JOIN pg_catalog.pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
+        {KeyIndex}
         WHERE c.oid = coalesce((SELECT oid FROM pg_catalog.pg_class WHERE oid = $1),
-            (SELECT r.oid FROM pg_catalog.pg_class r JOIN pg_catalog.pg_namespace s ON s.oid = r.relnamespace WHERE s.nspname = $2 AND r.relname = $3)) AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = ''
+            (SELECT r.oid FROM pg_catalog.pg_class r JOIN pg_catalog.pg_namespace s ON s.oid = r.relnamespace WHERE s.nspname = $2 AND r.relname = $3))
+          AND a.attnum > 0 AND NOT a.attisdropped
         ORDER BY a.attnum
         """;
 
@@ -57,7 +59,8 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
 
     /// <param name="publication">Null for the tables of the database.</param>
     /// <returns>Those that the lists let through.</returns>
-    public async Task<IReadOnlyList<PublishedTable>> ListAsync(NpgsqlConnection connection, string? publication, CancellationToken cancellation)
+    public async Task<IReadOnlyList<(string Schema, string Name)>> ListAsync(
+        NpgsqlConnection connection, string? publication, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(publication is null ? AllTables : PublishedTables, connection);
         if (publication is not null)
@@ -66,25 +69,24 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         }
 
         await using var reader = await command.ExecuteReaderAsync(cancellation);
-        var tables = new List<PublishedTable>();
+        var tables = new List<(string Schema, string Name)>();
         while (await reader.ReadAsync(cancellation))
         {
-            var columns = reader.GetFieldValue<string[]>(2);
-            tables.Add(
-                new PublishedTable(
-                    reader.GetString(0), reader.GetString(1), columns.Length == 0 ? null : columns, reader.IsDBNull(3) ? null : reader.GetString(3)));
+            tables.Add((reader.GetString(0), reader.GetString(1)));
         }
 
-        return [.. tables.Where(table => settings.HasTable(table.Schema, table.Name))];
+        return tables.FindAll(table => settings.HasTable(table.Schema, table.Name));
     }
 
-    /// <returns>The table, and the names of the columns whose values its rows have.</returns>
-    public async Task<(CapturedTable Table, IReadOnlyList<string> Columns)> DescribeAsync(
-        NpgsqlConnection connection, PublishedTable published, CancellationToken cancellation)
+    /// <returns>The table, and the columns whose values its rows have.</returns>
+    public async Task<(CapturedTable Table, List<Column> Columns)> DescribeAsync(
+        NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
     {
-        var columns = (await FindColumnsAsync(connection, 0, published.Schema, published.Name, cancellation))
-            .Where(column => published.Columns?.Contains(column.Name) ?? true).ToList();
-        return (await MakeAsync(connection, published.Schema, published.Name, columns, cancellation), [.. columns.Select(column => column.Name)]);
+        var all = await FindColumnsAsync(connection, table.Oid, table.Schema, table.Name, cancellation);
+        // A part of a key would give different rows the same key.
+        var hasKey = Column.KeyOf(all).TrueForAll(table.Sends);
+        var columns = all.Where(table.Sends).Select(column => hasKey ? column : column with { KeyPosition = null }).ToList();
+        return (await MakeAsync(connection, table.Schema, table.Name, columns, cancellation), columns);
     }
 
     /// <summary>Describes a table as the server sends its rows. Nullability and defaults come from the current definition.</summary>
@@ -98,7 +100,10 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
 
         await using var connection = await server.OpenAsync(cancellation);
         var today = await FindColumnsAsync(connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
-        var keys = FindKeys(relation, today);
+        var listed = await FindColumnListAsync(connection, relation.RelationId, cancellation);
+        var keys = FindKeys(
+            relation, today,
+            column => relation.Columns.All(sent => sent.ColumnName != column.Name) && (!listed?.Contains(column.Number) ?? column.Generated != ""));
         var columns = relation.Columns.Select(sent =>
         {
             var now = today.Find(column => column.Name == sent.ColumnName);
@@ -115,13 +120,20 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     /// Finds the key columns and their order. The server marks the key columns as they were when the rows changed; if it marks all or none, the
     /// current key is used. The current table also gives the order, in which a renamed column takes the remaining position.
     /// </summary>
-    private static Dictionary<string, int> FindKeys(RelationMessage relation, List<Column> today)
+    private static Dictionary<string, int> FindKeys(RelationMessage relation, List<Column> today, Predicate<Column> isLeftOut)
     {
         var sent = relation.Columns.Select(column => column.ColumnName).ToList();
         var marked = relation.ReplicaIdentity == RelationMessage.ReplicaIdentitySetting.AllColumns ? []
             : relation.Columns.Where(column => column.Flags == RelationMessage.Column.ColumnFlags.PartOfKey).Select(column => column.ColumnName)
                 .ToList();
         var known = today.Where(column => column.KeyPosition is not null).ToList();
+        // The server sends and marks only a part of this key, which would give different rows the same key.
+        if (known.Exists(isLeftOut) && marked.Count < known.Count
+            && marked.TrueForAll(name => today.Find(column => column.Name == name) is not { KeyPosition: null }))
+        {
+            return [];
+        }
+
         var keys = known.Where(column => (marked.Count > 0 ? marked : sent).Contains(column.Name))
             .ToDictionary(column => column.Name, column => column.KeyPosition!.Value);
         var left = known.Where(column => !keys.ContainsKey(column.Name)).Select(column => column.KeyPosition!.Value).ToList();
@@ -141,10 +153,9 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     }
 
     /// <param name="number">
-    /// The table's OID, which survives a rename; 0 to find it by name. A dropped table is also looked up by name, because it may
-    /// have been created again.
+    /// The table's OID, which survives a rename. A dropped table is looked up by name, because it may have been created again.
     /// </param>
-    private static async Task<List<Column>> FindColumnsAsync(
+    public static async Task<List<Column>> FindColumnsAsync(
         NpgsqlConnection connection, uint number, string schema, string table, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(Columns, connection)
@@ -169,10 +180,32 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
                 reader.GetInt32(2),
                 reader.GetBoolean(3),
                 reader.IsDBNull(4) ? null : Convert.ToInt32(reader.GetValue(4), CultureInfo.InvariantCulture),
-                constant ?? (reader.IsDBNull(7) ? null : reader.GetString(7))));
+                constant ?? (reader.IsDBNull(7) ? null : reader.GetString(7)))
+            {
+                BaseType = reader.GetString(6),
+                Number = reader.GetInt16(8),
+                Generated = reader.GetString(9),
+                Signature = reader.GetString(10),
+            });
         }
 
         return columns;
+    }
+
+    /// <returns>The numbers of the columns to which the publication limits a table; null if it does not.</returns>
+    private async Task<short[]?> FindColumnListAsync(NpgsqlConnection connection, uint table, CancellationToken cancellation)
+    {
+        if (connection.PostgreSqlVersion.Major < 15)
+        {
+            return null;
+        }
+
+        await using var command = new NpgsqlCommand(
+            "SELECT string_to_array(prattrs::text, ' ')::int2[] FROM pg_catalog.pg_publication_rel "
+            + $"JOIN pg_catalog.pg_publication p ON p.oid = prpubid WHERE pubname = $1 AND prrelid = '{table}'",
+            connection);
+        command.Parameters.Add(new NpgsqlParameter { Value = settings.Publication });
+        return await command.ExecuteScalarAsync(cancellation) as short[];
     }
 
     private async Task<CapturedTable> MakeAsync(
@@ -196,6 +229,4 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
             all.Select(one => one.Column),
             [.. all.Where(one => one.KeyPosition is not null).OrderBy(one => one.KeyPosition).Select(one => one.Column)]);
     }
-
-    private sealed record Column(string Name, uint Type, int Modifier, bool IsNeeded, int? KeyPosition, string? Default);
 }

@@ -1,0 +1,193 @@
+using System.Runtime.CompilerServices;
+using Milena.Connect.Api;
+using Milena.Connectors.Changes;
+using Npgsql;
+
+namespace Milena.Connectors.Postgres;
+
+/// <summary>PostgreSQL's side of incremental snapshots.</summary>
+/// <param name="delivered">Up to where the changes were delivered. Called between transactions.</param>
+internal sealed class ChunkSource(Server server, CaptureSettings settings, TableCatalog catalog, Envelope envelope, Func<ulong> delivered)
+    : IChunkSource, IAsyncDisposable
+{
+    /// <summary>Bounds <see cref="_commits"/> while no listing succeeds.</summary>
+    private const int MaxCommits = 1 << 22;
+    private const int VisibilityTries = 10;
+
+    /// <summary>Changes wait while a query does, so it gives way to a migration that has locked the table.</summary>
+    private const string Begin = "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL lock_timeout = 500; SET LOCAL row_security = off";
+
+    private readonly Lock _lock = new();
+
+    /// <summary>The transactions that were delivered, and that no query has seen as ended yet.</summary>
+    private readonly List<uint> _commits = [];
+
+    /// <summary>
+    /// For each table, the next transaction when it was first listed. Earlier ones must end before it is read: they may have written to it
+    /// before it was published, or have been delivered by an earlier run.
+    /// </summary>
+    private volatile Dictionary<string, long> _barriers = [];
+    private NpgsqlConnection? _connection;
+
+    public TimeSpan ListInterval => settings.ListInterval;
+
+    public void NoteCommit(uint transaction)
+    {
+        lock (_lock)
+        {
+            _commits.RemoveRange(0, _commits.Count == MaxCommits ? MaxCommits / 2 : 0);
+            _commits.Add(transaction);
+        }
+    }
+
+    public async Task<IReadOnlyList<ListedTable>> ListAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await using var connection = await server.OpenAsync(cancellation);
+            var tables = await StoredTable.ListAsync(connection, settings, settings.Publication, cancellation);
+            var visibility = await Visibility.ReadAsync(connection, cancellation);
+            SeesAllCommits(visibility);
+            _barriers = tables.Select(BarrierKeyOf).Distinct().ToDictionary(key => key, key => _barriers.GetValueOrDefault(key, visibility.Next));
+            return tables;
+        }
+        catch (Exception e) when (Server.IsOfServer(e))
+        {
+            throw Delay(e);
+        }
+    }
+
+    public async IAsyncEnumerable<SnapshotRow> ReadAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await using var rows = ReadRowsAsync(query, cancellation).GetAsyncEnumerator(cancellation);
+        var hasRows = false;
+        while (await MoveAsync(rows))
+        {
+            hasRows = true;
+            yield return rows.Current;
+        }
+
+        if (!hasRows || query.MaxRows is null)
+        {
+            // That was the end of a table, and the next one may come in a year.
+            await DisposeAsync();
+        }
+    }
+
+    public async Task<Func<bool>> FindHighWatermarkAsync(CancellationToken cancellation)
+    {
+        // The server sends only what it has flushed. A row of an asynchronous commit may therefore come just before its change.
+        await using var command = new NpgsqlCommand(
+            "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END", _connection);
+        var end = (ulong)(NpgsqlTypes.NpgsqlLogSequenceNumber)(await command.ExecuteScalarAsync(cancellation))!;
+        return () => delivered() >= end;
+    }
+
+    public Struct SourceOf(CapturedTable table) =>
+        new Origin(IncrementalSnapshot.Mark, null, delivered(), null, Envelope.NowUs).ToSource(envelope, settings.Database, table);
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_connection is { } connection)
+        {
+            _connection = null;
+            await connection.DisposeAsync();
+        }
+    }
+
+    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var stored = (StoredTable)query.Table;
+        var connection = _connection ??= await server.OpenAsync(cancellation);
+        await CheckLowWatermarkAsync(connection, stored, cancellation);
+        await Slots.RunAsync(connection, Begin, cancellation);
+        try
+        {
+            await RowQuery.LockAsync(connection, stored, cancellation);
+            var (table, columns) = await catalog.DescribeAsync(connection, stored, cancellation);
+            var key = Column.KeyOf(columns);
+            if (!await IsStillThereAsync(connection, stored, cancellation)
+                || (stored.KeyOrder ?? "") != string.Join(',', key.Select(column => column.Signature)))
+            {
+                throw new SnapshotDelayedException("the table has just been altered");
+            }
+
+            var rows = new RowQuery(stored.From, columns, stored.Filter);
+            if (query.MaxRows is { } count)
+            {
+                rows.Where(key, ">", query.After).Where(key, "<=", query.UpTo).Take(key, query.IsDescending, count);
+            }
+
+            await foreach (var values in rows.ReadAsync(connection, cancellation))
+            {
+                yield return new SnapshotRow(table, values);
+            }
+        }
+        finally
+        {
+            if (connection.State == System.Data.ConnectionState.Open && !cancellation.IsCancellationRequested)
+            {
+                await Slots.RunAsync(connection, "ROLLBACK", CancellationToken.None);
+            }
+        }
+    }
+
+    private async Task CheckLowWatermarkAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
+    {
+        if (!_barriers.TryGetValue(BarrierKeyOf(table), out var barrier))
+        {
+            throw new SnapshotDelayedException("the table has left the publication");
+        }
+
+        var visibility = await Visibility.ReadAsync(connection, cancellation);
+        if (visibility.Oldest < barrier)
+        {
+            throw new SnapshotDelayedException($"the transaction {(uint)visibility.Oldest} must end first (backend_xid in pg_stat_activity)");
+        }
+
+        if (!SeesAllCommits(visibility) && !await Visibility.WaitAsync(connection, SeesAllCommits, VisibilityTries, cancellation))
+        {
+            throw new SnapshotDelayedException("queries do not see a committed transaction yet. It may be waiting for a synchronous standby");
+        }
+    }
+
+    /// <summary>Whether the names still belong to the tables that were listed.</summary>
+    private static async Task<bool> IsStillThereAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
+    {
+        await using var command = new NpgsqlCommand($"SELECT to_regclass($1)::oid IN ('{table.Oid}', '{table.StorageOid}')", connection)
+        {
+            Parameters = { new NpgsqlParameter { Value = table.From.StartsWith("ONLY ", StringComparison.Ordinal) ? table.From[5..] : table.From } }
+        };
+        return await command.ExecuteScalarAsync(cancellation) is true;
+    }
+
+    private bool SeesAllCommits(Visibility visibility)
+    {
+        lock (_lock)
+        {
+            _commits.RemoveAll(visibility.HasEnded);
+            return _commits.Count == 0;
+        }
+    }
+
+    private async ValueTask<bool> MoveAsync(IAsyncEnumerator<SnapshotRow> rows)
+    {
+        try
+        {
+            return await rows.MoveNextAsync();
+        }
+        catch (Exception e) when (Server.IsOfServer(e))
+        {
+            await DisposeAsync();
+            throw Delay(e);
+        }
+    }
+
+    private static string BarrierKeyOf(StoredTable table) => $"{table.Id} {table}";
+
+    private static SnapshotDelayedException Delay(Exception error) =>
+        new(((error as PostgresException)?.MessageText ?? error.Message).TrimEnd('.'), error)
+        {
+            NeedsUser = !Server.IsPassing(error) && !RowQuery.IsMissing(error)
+        };
+}

@@ -1,0 +1,62 @@
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Postgres;
+
+/// <summary>Says in the status which tables have a key that their changes cannot rely on.</summary>
+internal sealed class KeyNotes(IPluginContext context)
+{
+    private const string Subject = "keys";
+    private const int MaxNamed = 10;
+
+    private string? _reported;
+
+    public void Tell(IReadOnlyList<StoredTable> tables, bool hasChanges)
+    {
+        var partial = tables.Where(table => table.UnsentKeyColumns is not null).ToList();
+        var deferrable = tables.Where(table => hasChanges && table.HasDeferrableKey && table.HasFullIdentity).ToList();
+        var lacksIdentity = hasChanges && partial.Exists(table => !table.HasFullIdentity);
+        var sentences = new List<string>();
+        if (partial.Count > 0)
+        {
+            sentences.Add(
+                "Records have no key where the server does not send all columns of the key, because they are generated or not published: "
+                + $"{Join(partial.Select(table => $"{table} ({table.UnsentKeyColumns})"))}.");
+        }
+
+        if (lacksIdentity)
+        {
+            sentences.Add(
+                "Their updates and deletes do not say which row they change. Set REPLICA IDENTITY to FULL or to an index of other columns, "
+                + "or publish the columns; generated ones need PostgreSQL 18 and publish_generated_columns = stored.");
+        }
+
+        if (deferrable.Count > 0)
+        {
+            sentences.Add(
+                $"The key is DEFERRABLE in {Join(deferrable.Select(table => $"{table}"))}. If two rows share a key within a transaction, "
+                + "the last record of that key may delete the row that remains.");
+        }
+
+        var note = string.Join(' ', sentences);
+        if (note == _reported)
+        {
+            return;
+        }
+
+        _reported = note;
+        if (lacksIdentity)
+        {
+            context.TellTrouble(Subject, note);
+        }
+        else
+        {
+            context.Tell(Subject, note.Length == 0 ? null : note);
+        }
+    }
+
+    private static string Join(IEnumerable<string> all)
+    {
+        var names = all.Distinct().ToList();
+        return string.Join(", ", names.Take(MaxNamed)) + (names.Count > MaxNamed ? $" and {names.Count - MaxNamed} more" : "");
+    }
+}

@@ -1,0 +1,99 @@
+using Milena.Connect.Api;
+using Milena.Connectors.Changes;
+using Npgsql;
+using Npgsql.Replication.PgOutput.Messages;
+
+namespace Milena.Connectors.Postgres;
+
+/// <summary>Reads the large values that the server has left out of a row with a new key. No earlier record of that key has them.</summary>
+/// <remarks>The table may be ahead of the changes. If it has other values by now, the changes that wrote them follow.</remarks>
+internal sealed class LargeValues(Server server, IPluginContext context) : IAsyncDisposable
+{
+    /// <summary>About ten seconds. The wait has an end, because a commit may be waiting for this connector as its synchronous standby.</summary>
+    private const int VisibilityTries = 1000;
+
+    private NpgsqlConnection? _connection;
+    private bool _isVisible;
+
+    /// <summary>Fills in <paramref name="values"/>. What cannot be read stays unavailable, and the status says so.</summary>
+    public async Task CompleteAsync(
+        RelationMessage relation, CapturedTable table, string?[] values, uint transaction, CancellationToken cancellation)
+    {
+        if (_connection is null)
+        {
+            _connection = await server.OpenAsync(cancellation);
+            _isVisible = await Visibility.WaitAsync(_connection, visibility => visibility.HasEnded(transaction), VisibilityTries, cancellation);
+            await Slots.RunAsync(_connection, "SET row_security = off", cancellation);
+        }
+
+        try
+        {
+            if (!_isVisible)
+            {
+                Tell(table, "queries do not see its transaction yet");
+            }
+            else if (await ReadAsync(_connection, relation, table, values, cancellation) is { } reason)
+            {
+                Tell(table, reason);
+            }
+        }
+        catch (PostgresException e) when (RowQuery.IsMissing(e))
+        {
+            throw new RetriableException($"{table.SchemaName}.{table.Name} was altered while it was read: {e.MessageText}", e);
+        }
+        catch (PostgresException e) when (!Server.IsPassing(e))
+        {
+            Tell(table, e.MessageText);
+        }
+    }
+
+    /// <summary>Call it at the end of each transaction.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (_connection is { } connection)
+        {
+            _connection = null;
+            await connection.DisposeAsync();
+        }
+    }
+
+    /// <returns>Why values stay unavailable, if they do although the row may still exist.</returns>
+    private static async Task<string?> ReadAsync(
+        NpgsqlConnection connection, RelationMessage relation, CapturedTable table, string?[] values, CancellationToken cancellation)
+    {
+        await using var command = new NpgsqlCommand(
+            $"SELECT CASE relkind WHEN 'p' THEN '' ELSE 'ONLY ' END || oid::regclass FROM pg_catalog.pg_class WHERE oid = '{relation.RelationId}'",
+            connection);
+        if (await command.ExecuteScalarAsync(cancellation) is not string from)
+        {
+            return null;
+        }
+
+        var today = await TableCatalog.FindColumnsAsync(connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
+        var (key, keyValues) = (Column.KeyOf(today), table.KeyValuesOf(values));
+        if (key.Count != keyValues.Length)
+        {
+            return "the table has another key by now";
+        }
+
+        var missing = relation.Columns.Index().Where(sent => CapturedTable.IsUnavailable(values[sent.Index]))
+            .Select(sent => (sent.Index, Column: today.Find(column => column.Name == sent.Item.ColumnName && column.Type == sent.Item.DataTypeId)))
+            .ToList();
+        var found = missing.FindAll(wanted => wanted.Column is not null);
+        var query = new RowQuery(from, [.. found.Select(wanted => wanted.Column!)]).Where(key, "=", keyValues);
+        await foreach (var row in query.ReadAsync(connection, cancellation))
+        {
+            foreach (var (wanted, value) in found.Zip(row))
+            {
+                values[wanted.Index] = value;
+            }
+        }
+
+        return found.Count < missing.Count ? "their column has been altered since" : null;
+    }
+
+    private void Tell(CapturedTable table, string reason) => context.Tell(
+        "large values",
+        $"A row of {table.SchemaName}.{table.Name} got a new key, and its record lacks large values: {reason}. "
+        + "With REPLICA IDENTITY FULL the server sends them.");
+}

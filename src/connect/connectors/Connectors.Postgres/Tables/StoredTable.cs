@@ -1,0 +1,117 @@
+using System.Globalization;
+using Milena.Connectors.Changes;
+using Npgsql;
+
+namespace Milena.Connectors.Postgres;
+
+/// <summary>A table whose rows are read with one query. Each partition is one, also if its records have the name of the partitioned table.</summary>
+/// <param name="Oid">Of the table that names the records.</param>
+/// <param name="StorageOid">Of the table that has the rows.</param>
+/// <param name="From">The table as a query names it, without the tables that inherit from it: their changes go to their own topics.</param>
+/// <param name="Filter">The condition for its rows, if there is one.</param>
+internal sealed record StoredTable(string Schema, string Name, string Id, uint Oid, uint StorageOid, string From, string? Filter)
+    : ListedTable(Schema, Name, Id)
+{
+    /// <summary>
+    /// The id has the publication's entry, which is new when a table has left and come back. A table counts as logged since its creation if the
+    /// publication had a place for it then, and it still has its first name and file: renaming or moving a table writes its row in pg_type, while
+    /// the row of a system column keeps the transaction and the command that created the table.
+    /// </summary>
+    private const string Query = $$"""
+        WITH RECURSIVE publication AS (
+          SELECT oid, xmin, puballtables, coalesce(to_jsonb(p) ->> 'pubgencols', 'n') AS generated FROM pg_catalog.pg_publication p WHERE pubname = $1),
+        schemas AS ({0}),
+        tree AS (
+          SELECT c.oid AS named, c.oid AS stored, l.filter FROM ({1}) l (schema, name, filter)
+          JOIN pg_catalog.pg_namespace n ON n.nspname = l.schema JOIN pg_catalog.pg_class c ON c.relnamespace = n.oid AND c.relname = l.name
+          UNION ALL
+          SELECT named, h.inhrelid, filter FROM tree
+          JOIN pg_catalog.pg_class c ON c.oid = stored AND c.relkind = 'p' JOIN pg_catalog.pg_inherits h ON h.inhparent = stored)
+        SELECT n.nspname::text, c.relname::text,
+          concat_ws(' ', s.oid, entry.oid, CASE WHEN s.oid <> c.oid OR NOT p.puballtables AND own.oid IS NULL THEN h.xmin END),
+          c.oid, s.oid,
+          CASE WHEN direct.is_allowed THEN format('ONLY %I.%I', sn.nspname, s.relname) ELSE format('%I.%I', n.nspname, c.relname) END,
+          nullif(concat_ws(' AND ', '(' || tree.filter || ')', CASE WHEN NOT direct.is_allowed THEN
+            concat_ws(' AND ', 'tableoid = ''' || s.oid || '''', pg_get_partition_constraintdef(s.oid)) END), ''),
+          sent.numbers, coalesce(p.generated = 's', false), key.signature, key.unsent, coalesce(NOT i.is_immediate, false), s.relreplident = 'f',
+          coalesce(s.oid = c.oid AND c.relfilenode = c.oid AND t.xmin = created.xmin AND t.cmin = created.cmin
+            AND (age(created.xmin), n.cmin::text::int8) < (age(n.xmin), created.cmin::text::int8) AND (
+            p.puballtables AND p.oid < c.oid AND age(p.xmin) >= age(created.xmin)
+            OR EXISTS (SELECT 1 FROM schemas e WHERE e.schema = n.oid AND e.oid < c.oid AND age(e.xmin) >= age(created.xmin))), false)
+        FROM tree
+        JOIN pg_catalog.pg_class c ON c.oid = named JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+        JOIN pg_catalog.pg_class s ON s.oid = stored AND s.relkind <> 'p' JOIN pg_catalog.pg_namespace sn ON sn.oid = s.relnamespace
+        JOIN pg_catalog.pg_type t ON t.oid = c.reltype
+        JOIN pg_catalog.pg_attribute created ON created.attrelid = c.oid AND created.attname = 'ctid'
+        LEFT JOIN publication p ON true
+        LEFT JOIN pg_catalog.pg_inherits h ON h.inhrelid = s.oid AND s.relispartition
+        LEFT JOIN pg_catalog.pg_publication_rel own ON own.prpubid = p.oid AND own.prrelid = c.oid
+        CROSS JOIN LATERAL (SELECT translate(replace(to_jsonb(own) ->> 'prattrs', ', ', ' '), '[]', '') AS numbers) sent
+        CROSS JOIN LATERAL (SELECT s.oid = c.oid OR has_any_column_privilege(s.oid, 'SELECT') AND has_schema_privilege(sn.oid, 'USAGE') AS is_allowed) direct
+        CROSS JOIN LATERAL (
+          SELECT min(oid::int8) AS oid FROM (
+            SELECT own.oid UNION ALL SELECT e.oid FROM schemas e WHERE e.schema = n.oid
+            UNION ALL SELECT r.oid FROM pg_partition_ancestors(c.oid) a JOIN pg_catalog.pg_publication_rel r ON r.prrelid = a.relid AND r.prpubid = p.oid
+          ) entries) entry
+        {{TableCatalog.KeyIndex}}
+        CROSS JOIN LATERAL (
+          SELECT string_agg({{TableCatalog.Signature}}, ',' ORDER BY array_position(i.columns, a.attnum)) AS signature,
+            string_agg(a.attname::text, ', ') FILTER (WHERE NOT coalesce(
+              a.attnum::text = ANY (string_to_array(sent.numbers, ' ')), a.attgenerated = '' OR a.attgenerated::text = p.generated, false)) AS unsent
+          FROM pg_catalog.pg_attribute a WHERE a.attrelid = c.oid AND a.attnum = ANY (i.columns)) key
+        ORDER BY 1, 2, 5
+        """;
+
+    private const string Schemas =
+        "SELECT e.oid, e.xmin, e.pnnspid AS schema FROM pg_catalog.pg_publication_namespace e JOIN publication p ON p.oid = e.pnpubid";
+
+    /// <summary>For servers before version 15, which cannot publish a schema.</summary>
+    private const string NoSchemas = "SELECT oid, xmin, oid AS schema FROM publication WHERE false";
+
+    /// <summary>The numbers of the columns in the publication's column list, between blanks; null without such a list.</summary>
+    public string? ColumnList { get; init; }
+
+    /// <summary>Whether the publication has stored generated columns, which it can since version 18.</summary>
+    public bool HasGeneratedColumns { get; init; }
+
+    /// <summary>The columns of the key that the server does not send, if there are any. The records then have no key.</summary>
+    public string? UnsentKeyColumns { get; init; }
+
+    public bool HasDeferrableKey { get; init; }
+
+    /// <summary>Whether updates and deletes come with the whole old row.</summary>
+    public bool HasFullIdentity { get; init; }
+
+    /// <summary>Whether the server sends a column with the changes.</summary>
+    public bool Sends(Column column) => ColumnList?.Split(' ').Contains(column.Number.ToString(CultureInfo.InvariantCulture))
+        ?? (column.Generated == "" || (column.Generated == "s" && HasGeneratedColumns));
+
+    /// <param name="publication">Null for the tables of the database.</param>
+    /// <returns>Those that the lists include.</returns>
+    public static async Task<List<StoredTable>> ListAsync(
+        NpgsqlConnection connection, CaptureSettings settings, string? publication, CancellationToken cancellation)
+    {
+        var query = Query.Replace("{0}", connection.PostgreSqlVersion.Major >= 15 ? Schemas : NoSchemas, StringComparison.Ordinal)
+            .Replace("{1}", publication is null ? TableCatalog.AllTables : TableCatalog.PublishedTables, StringComparison.Ordinal);
+        await using var command = new NpgsqlCommand(query, connection) { Parameters = { new NpgsqlParameter { Value = publication ?? "" } } };
+        await using var reader = await command.ExecuteReaderAsync(cancellation);
+        var tables = new List<StoredTable>();
+        while (await reader.ReadAsync(cancellation))
+        {
+            tables.Add(new StoredTable(Text(0)!, Text(1)!, Text(2)!, reader.GetFieldValue<uint>(3), reader.GetFieldValue<uint>(4), Text(5)!, Text(6))
+            {
+                ColumnList = Text(7),
+                HasGeneratedColumns = reader.GetBoolean(8),
+                KeyOrder = Text(10) is null ? Text(9) : null,
+                UnsentKeyColumns = Text(10),
+                HasDeferrableKey = reader.GetBoolean(11),
+                HasFullIdentity = reader.GetBoolean(12),
+                IsLoggedSinceCreation = reader.GetBoolean(13),
+            });
+        }
+
+        return tables.FindAll(table => settings.HasTable(table.Schema, table.Name));
+
+        string? Text(int column) => reader.IsDBNull(column) ? null : reader.GetString(column);
+    }
+}

@@ -1,0 +1,160 @@
+using Milena.Connect.Api;
+using Milena.Connectors.Tests.Changes;
+using Milena.Connectors.Tests.Jdbc;
+
+namespace Milena.Connectors.Tests.Postgres;
+
+[Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
+public sealed class IncrementalSnapshotTests(DatabaseServers servers)
+{
+    private const string Subject = "incremental snapshot";
+    private const string Publish = "ALTER PUBLICATION dbz_publication ADD TABLE later";
+
+    [SkippableFact]
+    public async Task A_table_that_is_added_is_read_between_changes_and_each_row_comes_once_over_kills()
+    {
+        await using var database = new CapturedDatabase(servers, ("incremental.snapshot.chunk.size", "100"), ("max.batch.size", "70"));
+        var driver = await StartAsync(
+            database, "CREATE TABLE later (id INT PRIMARY KEY, n INT)", "INSERT INTO later SELECT generate_series(1, 3000), 0");
+
+        database.Run(Publish);
+        for (var kill = 1; kill <= 3; kill++)
+        {
+            await driver.PollUntilAsync(() => RowsOf(driver).Count > kill * 500);
+            database.Run($"INSERT INTO t VALUES ({kill})", "UPDATE later SET n = n + 1 WHERE id % 10 = 0");
+            await driver.KillAsync();
+        }
+
+        await ExpectAsync(database, driver, "later");
+        var rows = RowsOf(driver).ConvertAll(row => (int)((Struct)row.Key!)["id"]!);
+        Assert.Equal(rows.Distinct().Order(), rows);
+        Assert.All(RowsOf(driver), row => Assert.Equal("incremental", ((Struct)((Struct)row.Value!)["source"]!)["snapshot"]));
+        Assert.True(driver.Records.FindIndex(record => record.Topic == "shop.public.t") < driver.Records.IndexOf(RowsOf(driver)[^1]));
+        // No record of a key is older than the one before it.
+        Assert.All(
+            driver.Records.Where(record => record.Topic == "shop.public.later").Select(record => (Struct)((Struct)record.Value!)["after"]!)
+                .GroupBy(row => row["id"], row => (int)row["n"]!),
+            versions => Assert.Equal(versions.Order(), versions));
+    }
+
+    [SkippableFact]
+    public async Task An_offset_of_an_earlier_version_counts_all_captured_tables_as_read()
+    {
+        await using var database = new CapturedDatabase(servers);
+        var driver = await StartAsync(database, "CREATE TABLE later (id INT PRIMARY KEY)", "INSERT INTO later VALUES (1)");
+        await database.RestartAsync(database.Offset!.Where(entry => entry.Key is not ("snapshot_tables" or "snapshot_scope")).ToDictionary());
+        await database.WaitForOffsetAsync(offset => offset.ContainsKey("snapshot_tables"));
+
+        database.Run(Publish);
+
+        await ExpectAsync(database, driver, "later");
+        Assert.Single(driver.Records);
+    }
+
+    [SkippableFact]
+    public async Task A_new_table_is_read_only_if_the_log_lacks_some_of_its_rows()
+    {
+        await using var database = new CapturedDatabase(servers, ("table.exclude.list", "public.staged"));
+        database.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (0)");
+        await database.StartAsync();
+        await database.ReadAsync(1);
+        var driver = new KillDriver(database, new Random(1), isExactlyOnce: true);
+
+        database.Run(
+            "CREATE TABLE created (id INT); INSERT INTO created VALUES (1)",
+            "CREATE TABLE staged (id INT PRIMARY KEY); INSERT INTO staged VALUES (1); ALTER TABLE staged RENAME TO swapped",
+            "CREATE UNLOGGED TABLE unlogged (id INT PRIMARY KEY); INSERT INTO unlogged VALUES (1); ALTER TABLE unlogged SET LOGGED");
+
+        await ExpectAsync(database, driver, "created", "swapped", "unlogged");
+        Assert.Equal(["shop.public.swapped", "shop.public.unlogged"], RowsOf(driver).Select(row => row.Topic).Order());
+    }
+
+    [SkippableFact]
+    public async Task Rows_wait_for_a_transaction_that_wrote_before_the_table_was_published_and_changes_do_not()
+    {
+        await using var database = new CapturedDatabase(servers);
+        var driver = await StartAsync(database, "CREATE TABLE later (id INT PRIMARY KEY)", "INSERT INTO later VALUES (1)");
+        using var writer = database.Open();
+        CapturedDatabase.Run(writer, "BEGIN; INSERT INTO later VALUES (2)");
+
+        database.Run(Publish);
+        await WaitForNoteAsync(database, driver, "must end first");
+        database.Run("INSERT INTO t VALUES (1)");
+        await driver.PollUntilAsync(() => driver.Records.Count > 0);
+        CapturedDatabase.Run(writer, "COMMIT");
+
+        await ExpectAsync(database, driver, "later");
+    }
+
+    [SkippableFact]
+    public async Task A_table_that_may_not_be_read_raises_an_alert_and_holds_up_nothing_else()
+    {
+        await using var database = new CapturedDatabase(servers, ("database.user", "few_rights"));
+        var driver = await StartAsync(
+            database, "CREATE ROLE few_rights LOGIN REPLICATION; GRANT SELECT ON t TO few_rights",
+            "CREATE TABLE later (id INT PRIMARY KEY); INSERT INTO later VALUES (1)",
+            "CREATE TABLE parted (id INT PRIMARY KEY) PARTITION BY RANGE (id); GRANT SELECT ON parted TO few_rights",
+            "CREATE TABLE p1 PARTITION OF parted FOR VALUES FROM (0) TO (2); CREATE TABLE p2 PARTITION OF parted DEFAULT",
+            "INSERT INTO parted VALUES (1), (2), (3); ALTER PUBLICATION dbz_publication SET (publish_via_partition_root = true)");
+
+        database.Run($"{Publish}, parted");
+        await driver.PollUntilAsync(() => Show(driver, "parted") == "1;2;3" && database.Troubles.GetValueOrDefault(Subject) is not null);
+        Assert.Equal(3, driver.Records.Count);
+        database.Run("GRANT SELECT ON later TO few_rights");
+
+        await ExpectAsync(database, driver, "later");
+    }
+
+    [SkippableFact]
+    public async Task Tables_without_a_key_with_huge_rows_and_with_a_filter_are_read()
+    {
+        await using var database = new CapturedDatabase(servers, ("incremental.snapshot.chunk.size", "4"));
+        var driver = await StartAsync(
+            database, "CREATE TABLE later AS SELECT i % 5 AS id FROM generate_series(1, 10) i",
+            "CREATE TABLE huge (id INT PRIMARY KEY, body TEXT); INSERT INTO huge SELECT i, repeat('x', 6000000) FROM generate_series(1, 5) i",
+            "CREATE TABLE few (id INT PRIMARY KEY, secret INT, n INT); INSERT INTO few SELECT i, i, i FROM generate_series(1, 9) i");
+
+        database.Run($"{Publish}, huge, few (id, n) WHERE (id < 2 OR id > 8)");
+
+        await driver.PollUntilAsync(() => driver.Records.Count >= 17 && database.Notes[Subject] is null);
+        Assert.Equal("0;0;1;1;2;2;3;3;4;4", Show(driver, "later"));
+        Assert.Equal("1,1;9,9", Show(driver, "few"));
+        Assert.Equal(Enumerable.Repeat(6_000_000, 5), driver.Topics.RowsOf("shop.public.huge").Select(row => row["body"].Length));
+    }
+
+    [SkippableFact]
+    public async Task A_table_that_left_the_publication_unseen_is_read_again()
+    {
+        await using var database = new CapturedDatabase(servers);
+        var driver = await StartAsync(database);
+
+        database.Run("ALTER PUBLICATION dbz_publication DROP TABLE t; INSERT INTO t VALUES (1); ALTER PUBLICATION dbz_publication ADD TABLE t");
+
+        await ExpectAsync(database, driver, "t");
+    }
+
+    /// <summary>Starts with the table <c>t</c> in the publication, and reads its row.</summary>
+    private static async Task<KillDriver> StartAsync(CapturedDatabase database, params string[] statements)
+    {
+        database.Run(["CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (0); CREATE PUBLICATION dbz_publication FOR TABLE t", .. statements]);
+        await database.StartAsync();
+        await database.ReadAsync(1);
+        await database.WaitForStreamingAsync();
+        return new KillDriver(database, new Random(1), isExactlyOnce: true);
+    }
+
+    private static Task ExpectAsync(CapturedDatabase database, KillDriver driver, params string[] tables)
+    {
+        var expected = tables.ToDictionary(table => table, table => database.Query($"SELECT * FROM {table} ORDER BY id"));
+        return driver.PollUntilAsync(
+            () => tables.All(table => Show(driver, table) == expected[table]) && database.Notes.GetValueOrDefault(Subject) is null);
+    }
+
+    private static Task WaitForNoteAsync(CapturedDatabase database, KillDriver driver, string part) =>
+        driver.PollUntilAsync(() => database.Notes.GetValueOrDefault(Subject)?.Contains(part, StringComparison.Ordinal) == true);
+
+    private static string Show(KillDriver driver, string table) => SnapshotMigrationTests.Show(driver, table);
+
+    private static List<SourceRecord> RowsOf(KillDriver driver) => driver.Records.FindAll(record => (record.Value as Struct)?["op"] is "r");
+}
