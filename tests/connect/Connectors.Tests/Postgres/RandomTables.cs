@@ -1,0 +1,215 @@
+using Npgsql;
+
+namespace Milena.Connectors.Tests.Postgres;
+
+/// <summary>An application that creates, changes and migrates random tables. Those whose names begin with <c>t</c> are meant to be captured.</summary>
+/// <remarks>The column <c>row_id</c> tells rows apart. DDL keeps the values, because the log has no rows for it.</remarks>
+internal sealed class RandomTables : IDisposable
+{
+    /// <summary>The key's columns, and their values for a number <c>x</c>.</summary>
+    private static readonly (string Type, string Value)[][] Keys =
+    [
+        [("INT", "x")],
+        [("TEXT COLLATE \"POSIX\"", "x || ' ä''\"\\,'")],
+        [("UUID", "md5(x::text)::uuid")],
+        [("mood", "(enum_range(NULL::moods))[x % 3 + 1]"), ("NUMERIC(8,2)", "x / -4.0")],
+        [("CHAR(4)", "(x % 7)::text"), ("TIMESTAMPTZ", "to_timestamp(x * 86400.000001 - 1e7)")],
+        [("BYTEA", "int4send(x)"), ("FLOAT8", "x / 3.0")],
+    ];
+
+    private const string Large = "repeat(md5(random()::text), 100)";
+
+    private readonly Random _random;
+    private readonly NpgsqlConnection _connection;
+    private readonly NpgsqlConnection _slow;
+    private readonly List<Table> _tables = [];
+    private bool _isSlowOpen;
+    private int _names;
+
+    public RandomTables(CapturedDatabase database, Random random)
+    {
+        _random = random;
+        _connection = database.Open();
+        _slow = database.Open();
+        CapturedDatabase.Run(_connection, $"SET lock_timeout = 20; SELECT setseed({random.Next(100)} / 100.0); CREATE SEQUENCE ids");
+        CapturedDatabase.Run(_connection, "CREATE TYPE moods AS ENUM ('sad', 'ok', 'glad'); CREATE DOMAIN mood AS moods");
+        CapturedDatabase.Run(_slow, "SET lock_timeout = 20");
+    }
+
+    /// <summary>What has run, for the message of a failure.</summary>
+    public List<string> Log { get; } = [];
+
+    /// <summary>Creates a table with rows, perhaps with partitions or a child.</summary>
+    /// <returns>Its name, which has the same number as the names of those.</returns>
+    public string Create()
+    {
+        var name = $"t{++_names}";
+        var kind = _random.Next(5);
+        var table = new Table(name, Keys[kind == 0 ? 0 : _random.Next(Keys.Length)]) { IsPartitioned = kind == 0, HasChild = kind == 1 };
+        var columns = string.Join(", ", table.KeyNames.Zip(table.Key, (column, key) => $"{column} {key.Type}"));
+        var key = $"PRIMARY KEY ({string.Join(", ", table.KeyNames)})";
+        CapturedDatabase.Run(
+            _connection,
+            $"CREATE TABLE {name} (row_id BIGINT NOT NULL DEFAULT nextval('ids'), large TEXT, n INT, twice BIGINT GENERATED ALWAYS AS (row_id * 2) STORED, "
+            + $"{columns}, {key}){(table.IsPartitioned ? " PARTITION BY RANGE (k0)" : "")}; ALTER TABLE {name} ALTER large SET STORAGE EXTERNAL");
+        _tables.Add(table);
+        if (table.IsPartitioned)
+        {
+            Try($"CREATE TABLE {name}_a PARTITION OF {name} FOR VALUES FROM (0) TO (40); "
+                + $"CREATE TABLE {name}_b PARTITION OF {name} FOR VALUES FROM (40) TO (1000)");
+        }
+        else if (table.HasChild)
+        {
+            Try($"CREATE TABLE {name}_child ({key}) INHERITS ({name}); {Insert(table, $"{name}_child", 0, 10)}");
+        }
+
+        Try(Insert(table, name, 0, _random.Next(80)));
+        return name;
+    }
+
+    /// <summary>Runs a transaction that changes rows, and may roll it back.</summary>
+    public void Write() => Try(
+        $"BEGIN; {string.Join("; ", Enumerable.Range(0, _random.Next(1, 5)).Select(_ => NextChange()))}; {(_random.Next(10) == 0 ? "ROLLBACK" : "COMMIT")}");
+
+    /// <summary>Begins a transaction that stays open over other steps, or commits it.</summary>
+    public void ToggleSlowTransaction()
+    {
+        _isSlowOpen = Try(_isSlowOpen ? "COMMIT" : $"BEGIN; {NextChange()}; {NextChange()}", _slow) && !_isSlowOpen;
+    }
+
+    public void CommitSlowTransaction()
+    {
+        if (_isSlowOpen)
+        {
+            ToggleSlowTransaction();
+        }
+    }
+
+    public void Migrate()
+    {
+        var table = _tables[_random.Next(_tables.Count)];
+        var (name, fresh) = (table.Name, $"c{++_names}");
+        switch (_random.Next(12))
+        {
+            case 0:
+                Try($"ALTER TABLE {name} ALTER {table.Number} TYPE {(_random.Next(2) == 0 ? "BIGINT" : "INT")}");
+                break;
+            case 1:
+                Try($"VACUUM FULL {name}");
+                break;
+            case 2:
+                Try($"TRUNCATE {name}; {Insert(table, name, 0, 30)}");
+                break;
+            case 3 when Try($"ALTER TABLE {name} ADD {fresh} INT NOT NULL DEFAULT {(_random.Next(2) == 0 ? "7" : "random() * 100")}"):
+                table.Added.Push(fresh);
+                break;
+            case 4 when table.Added.TryPeek(out var added) && Try($"ALTER TABLE {name} DROP {added}"):
+                table.Added.Pop();
+                break;
+            case 5 when Try($"ALTER TABLE {name} RENAME {table.Number} TO {fresh}"):
+                table.Number = fresh;
+                break;
+            case 6 when Try($"ALTER TABLE {name} RENAME {table.KeyNames[0]} TO k{fresh}"):
+                table.KeyNames[0] = $"k{fresh}";
+                break;
+            case 7 when Try($"ALTER TABLE {name} RENAME TO {name}_{_names}"):
+                table.Name = $"{name}_{_names}";
+                break;
+            case 8:
+                Try($"ALTER TABLE {name} REPLICA IDENTITY {(_random.Next(2) == 0 ? "FULL" : "DEFAULT")}");
+                break;
+            case 9 when table.IsPartitioned:
+                var (partition, first) = ($"{name}_p{_names}", _names * 1000);
+                Try($"CREATE TABLE staged (LIKE {name} INCLUDING ALL); {Insert(table, "staged", first, 20)}; ALTER TABLE staged RENAME TO {partition}; "
+                    + $"ALTER TABLE {name} ATTACH PARTITION {partition} FOR VALUES FROM ({first}) TO ({first + 1000})");
+                break;
+            case 10 when table is { IsPartitioned: false, Key: [("INT", _)] }:
+                Try($"ALTER TABLE {name} ALTER {table.KeyNames[0]} TYPE BIGINT");
+                break;
+            case 11 when _tables.Count > 3 && Try($"DROP TABLE {name} CASCADE"):
+                _tables.Remove(table);
+                break;
+        }
+    }
+
+    /// <summary>Runs a statement that may meet a lock or a key that exists, as an application would.</summary>
+    /// <returns>Whether it has run.</returns>
+    public bool Try(string statement, NpgsqlConnection? connection = null)
+    {
+        try
+        {
+            CapturedDatabase.Run(connection ?? _connection, statement);
+            Log.Add(connection is null ? statement : $"slow: {statement}");
+            return true;
+        }
+        catch (PostgresException e) when (
+            e.SqlState is PostgresErrorCodes.LockNotAvailable or PostgresErrorCodes.UniqueViolation or PostgresErrorCodes.QueryCanceled)
+        {
+            CapturedDatabase.Run(connection ?? _connection, "ROLLBACK");
+            return false;
+        }
+    }
+
+    /// <summary>The current name of a table of <see cref="Create"/>; null if it was dropped.</summary>
+    public string? FindName(string created) => _tables.Find(table => table.Name.Split('_')[0] == created)?.Name;
+
+    /// <summary>The rows of a table without the key, whose values have other forms in records.</summary>
+    public List<Dictionary<string, string>> Read(string from)
+    {
+        using var command = new NpgsqlCommand($"SELECT * FROM {from}", _connection) { AllResultTypesAreUnknown = true };
+        using var reader = command.ExecuteReader();
+        var rows = new List<Dictionary<string, string>>();
+        while (reader.Read())
+        {
+            rows.Add(Enumerable.Range(0, reader.FieldCount).Where(column => reader.GetName(column)[0] != 'k')
+                .ToDictionary(reader.GetName, column => reader.IsDBNull(column) ? "null" : reader.GetString(column)));
+        }
+
+        return rows;
+    }
+
+    public void Dispose()
+    {
+        _connection.Dispose();
+        _slow.Dispose();
+    }
+
+    private string NextChange()
+    {
+        var table = _tables[_random.Next(_tables.Count)];
+        var (name, some) = (table.Name, $"row_id % 11 = {_random.Next(11)}");
+        return _random.Next(6) switch
+        {
+            0 => Insert(table, name, _random.Next(150), _random.Next(1, 12)),
+            1 => $"DELETE FROM {name} WHERE {some}",
+            2 => $"UPDATE {name} SET large = {Large} WHERE {some}",
+            3 => $"UPDATE {name} SET ({string.Join(", ", table.KeyNames)}) = (SELECT {table.Values} FROM (SELECT {_random.Next(400)} AS x) s) "
+                + $"WHERE row_id = (SELECT min(row_id) FROM {name} WHERE {some})",
+            _ => $"UPDATE {name} SET {table.Number} = {_random.Next(1000)} WHERE row_id % 3 = {_random.Next(3)}",
+        };
+    }
+
+    private static string Insert(Table table, string into, int first, int count) =>
+        $"INSERT INTO {into} ({string.Join(", ", table.KeyNames)}, large, {table.Number}) "
+        + $"SELECT {table.Values}, CASE WHEN x % 2 = 0 THEN {Large} END, x FROM generate_series({first}, {first + count - 1}) x ON CONFLICT DO NOTHING";
+
+    private sealed class Table(string name, (string Type, string Value)[] key)
+    {
+        public string Name { get; set; } = name;
+
+        public (string Type, string Value)[] Key => key;
+
+        public string[] KeyNames { get; } = [.. key.Select((_, index) => $"k{index}")];
+
+        public string Values => string.Join(", ", key.Select(column => column.Value));
+
+        /// <summary>The current name of the column <c>n</c>.</summary>
+        public string Number { get; set; } = "n";
+
+        public Stack<string> Added { get; } = [];
+
+        public bool IsPartitioned { get; init; }
+
+        public bool HasChild { get; init; }
+    }
+}
