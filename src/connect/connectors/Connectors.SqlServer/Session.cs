@@ -13,7 +13,7 @@ internal delegate Task<ISession> OpenSession(SqlConnectionStringBuilder connecti
 /// <summary>A connection to one database. It runs one statement at a time.</summary>
 internal interface ISession : IAsyncDisposable
 {
-    /// <param name="parameters">Of type int or <see cref="Lsn"/>.</param>
+    /// <param name="parameters">Of type int, string or <see cref="Lsn"/>.</param>
     /// <returns>Each value as <see cref="Session.TextOf"/> writes it.</returns>
     IAsyncEnumerable<string?[]> ReadAsync(string statement, IReadOnlyList<(string Name, object Value)> parameters, CancellationToken cancellation);
 }

@@ -50,7 +50,8 @@ public sealed class SqlServerConnector : ChangeConnector
         {
             var settings = new SqlServerSettings(config);
             return StartAsync(
-                context, settings, offset => new ChangeSource(open, settings, context, offset is null ? null : Position.Read(offset)), cancellation);
+                context, settings, offset => new ChangeSource(open, settings, context, Progress, offset is null ? null : Position.Read(offset)),
+                cancellation);
         }
     }
 }

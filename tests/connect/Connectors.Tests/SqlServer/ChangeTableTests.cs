@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Milena.Connect.Api;
 using Milena.Connectors.SqlServer;
+using Milena.Connectors.Tests.Changes;
 using Milena.Connectors.Tests.MySql;
 
 namespace Milena.Connectors.Tests.SqlServer;
@@ -98,7 +99,7 @@ public sealed class ChangeTableTests
     [Fact]
     public async Task A_second_change_table_takes_over_with_its_columns_and_a_new_table_joins()
     {
-        await using var db = new CapturedTables();
+        await using var db = new CapturedTables(("snapshot.include.collection.list", "dbo.t"));
         await db.StartWithTableAsync();
         await db.DisposeAsync();
         db.Commit("ALTER TABLE dbo.t ADD b int NOT NULL DEFAULT 5");
@@ -115,6 +116,37 @@ public sealed class ChangeTableTests
         db.Create("late", "n int, twice AS n * 2");
         db.Commit("INSERT INTO dbo.t (id) VALUES (3)", "INSERT INTO dbo.late (n) VALUES (4)");
         Assert.Null((await db.ExpectAsync("c 3|null|5", "c 4"))[1].Key);
+    }
+
+    [Theory]
+    [InlineData("nvarchar(9)")]
+    [InlineData("varchar(9)")]
+    public async Task The_rows_of_a_table_that_is_captured_later_arrive_between_changes_and_over_kills(string type)
+    {
+        await using var db = new CapturedTables(("incremental.snapshot.chunk.size", "7"), ("max.batch.size", "5"));
+        await db.StartWithTableAsync();
+        var table = Enumerable.Range(0, 100).ToDictionary(id => id, _ => 0);
+        db.Commit($"CREATE TABLE dbo.later (tenant {type} NOT NULL, id int NOT NULL, n int, PRIMARY KEY (tenant, id))");
+        db.Commit($"INSERT INTO dbo.later (tenant, id, n) VALUES {string.Join(", ", table.Keys.Select(id => $"('x{id % 3}', {id}, 0)"))}");
+        db.Enable("later", "later");
+        var random = new Random(1);
+        var driver = new KillDriver(db, random, isExactlyOnce: false);
+
+        for (var step = 1; step <= 6; step++)
+        {
+            var (count, deleted, updated) = (driver.Records.Count, random.Next(50), random.Next(50, 100));
+            db.Commit($"DELETE FROM dbo.later WHERE id = {deleted}", $"UPDATE dbo.later SET n = {step} WHERE id = {updated}");
+            table.Remove(deleted);
+            table[updated] = step;
+            await driver.KillAsync();
+            await driver.PollUntilAsync(() => driver.Records.Count > count + 12 || !FindDifferences().Any());
+        }
+
+        await driver.PollUntilEqualAsync(FindDifferences);
+        Assert.DoesNotContain(driver.Records, record => record.Topic.EndsWith(".t", StringComparison.Ordinal));
+
+        IEnumerable<string> FindDifferences() => driver.Topics.FindDifferences(
+            $"live.{db.Name}.dbo.later", table.Select(row => new Dictionary<string, string> { ["id"] = $"{row.Key}", ["n"] = $"{row.Value}" }), "id");
     }
 
     [Fact]

@@ -125,6 +125,17 @@ internal sealed class StandIn : IDisposable
                 Query("INSERT INTO sys.indexes VALUES (@0, 1, 1); INSERT INTO sys.index_columns VALUES (@0, 1, @1, 1)", IdOf(table), id);
             }
         }
+
+        foreach (var key in definition.TableConstraints.OfType<UniqueConstraintDefinition>())
+        {
+            Query("INSERT INTO sys.indexes VALUES (@0, 1, 1)", IdOf(table));
+            foreach (var (index, column) in key.Columns.Index())
+            {
+                Query(
+                    "INSERT INTO sys.index_columns SELECT @0, 1, column_id, @1 FROM sys.columns WHERE object_id = @0 AND name = @2",
+                    IdOf(table), index + 1, column.Column.MultiPartIdentifier[0].Value);
+            }
+        }
     }
 
     private void Execute(string procedure, Dictionary<string, string> arguments, byte[] commit)
@@ -259,7 +270,7 @@ internal sealed class StandIn : IDisposable
             await Task.Yield();
             cancellation.ThrowIfCancellationRequested();
             server.Before?.Invoke(statement);
-            if (TransactSql.Parse(statement) is SetTransactionIsolationLevelStatement)
+            if (TransactSql.Parse(statement) is SetTransactionIsolationLevelStatement or SetCommandStatement)
             {
                 yield break;
             }

@@ -5,7 +5,7 @@ internal sealed class Chunk
 {
     private readonly CapturedTable _table;
     private readonly string?[]?[] _rows;
-    private readonly Dictionary<string, int> _indexes;
+    private readonly Dictionary<string, int> _indexes = [];
     private CapturedTable _compared;
 
     /// <param name="rows">At least one, in the order of their keys.</param>
@@ -13,8 +13,8 @@ internal sealed class Chunk
     {
         _table = rows[0].Table;
         _compared = _table;
-        _rows = [.. rows.Select(row => row.Values)];
-        _indexes = rows.Index().ToDictionary(row => IdentityOf(_table, row.Item.Values), row => row.Index);
+        // A query without a snapshot may meet a row twice if that moves meanwhile.
+        _rows = [.. rows.Select(row => row.Values).Where(values => _indexes.TryAdd(IdentityOf(_table, values), _indexes.Count))];
         LastKey = _table.KeyValuesOf(rows[^1].Values);
     }
 

@@ -10,7 +10,8 @@ namespace Milena.Connectors.SqlServer;
 /// Reads a snapshot of the existing rows, if configured, and then their changes. After a failure it continues after the last record that it returned.
 /// </summary>
 /// <param name="position">Where an earlier run has left off; null for the first one.</param>
-internal sealed class ChangeSource(OpenSession open, SqlServerSettings settings, ISourceTaskContext context, Position? position) : IChangeSource
+internal sealed class ChangeSource(
+    OpenSession open, SqlServerSettings settings, ISourceTaskContext context, SnapshotProgress progress, Position? position) : IChangeSource
 {
     /// <summary>How many tables without capture the status names.</summary>
     private const int MostNamed = 10;
@@ -83,6 +84,7 @@ internal sealed class ChangeSource(OpenSession open, SqlServerSettings settings,
                 }
             }
 
+            progress.Reset(ChunkSource.BegunOf(captures).Select(ChunkSource.ListedOf));
             // Store the position before the first row: after a crash, it tells from where the rows that have arrived must be followed.
             yield return SourceRecord.OfOffset(_envelope.Partition, (_position = next with { IsInSnapshot = true }).ToOffset());
             await foreach (var record in new Snapshot(session, catalog, settings, _envelope, context).ReadAsync(captures, next, cancellation))
@@ -100,7 +102,9 @@ internal sealed class ChangeSource(OpenSession open, SqlServerSettings settings,
 
         _position = (_position ?? next) with { IsInSnapshot = false };
         yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
-        _stream = new ChangeStream(session, catalog, settings, _envelope, _position, Tell);
+        await using var chunks = new ChunkSource(open, settings, _envelope, delivered: () => _stream!.Position.Commit);
+        await using var incremental = new IncrementalSnapshot(settings, _envelope, context, progress, chunks);
+        _stream = new ChangeStream(session, catalog, settings, _envelope, incremental, _position, Tell);
         await foreach (var record in _stream.ReadAsync(cancellation))
         {
             yield return record;

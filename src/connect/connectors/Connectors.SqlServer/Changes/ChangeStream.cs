@@ -11,7 +11,8 @@ namespace Milena.Connectors.SqlServer;
 /// </remarks>
 /// <param name="tell">Gets the tables at each round.</param>
 internal sealed class ChangeStream(
-    ISession session, Catalog catalog, SqlServerSettings settings, Envelope envelope, Position from, Action<Captures> tell)
+    ISession session, Catalog catalog, SqlServerSettings settings, Envelope envelope, IncrementalSnapshot incremental, Position from,
+    Action<Captures> tell)
 {
     private volatile Position? _rest;
 
@@ -31,6 +32,14 @@ internal sealed class ChangeStream(
     {
         while (true)
         {
+            if (HasBegun && Position.Within is null && incremental.IsDue)
+            {
+                await foreach (var record in incremental.ContinueAsync(Position.ToOffset(), cancellation))
+                {
+                    yield return record;
+                }
+            }
+
             // The end comes first: a change table that is missing in the later list has no rows up to it.
             var (end, zone) = await catalog.FindEndAsync(cancellation);
             if (HasBegun && end == Position.Commit && Position.Within is null)
@@ -139,6 +148,12 @@ internal sealed class ChangeStream(
         if (Position.Within is { } known && RowPlace.Order.Compare(change.Place, known) <= 0)
         {
             yield break;
+        }
+
+        if (records.Count > 0)
+        {
+            var isDelete = change.Place.Operation == RowPlace.Delete;
+            incremental.Apply(change.Table, isDelete ? change.Values : change.Old, isDelete ? null : change.Values);
         }
 
         var next = new Position(open.Commit) { Within = change.Place, Serial = open.Serial, Tables = Position.Tables };

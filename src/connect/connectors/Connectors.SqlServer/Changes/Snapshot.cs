@@ -36,10 +36,8 @@ internal sealed class Snapshot(ISession session, Catalog catalog, SqlServerSetti
             var table = instance.Table;
             context.Tell(Subject, $"Reads the rows of {table}, table {index + 1} of {newest.Count}.");
             var shape = await catalog.DescribeAsync(instance, isSnapshot: true, cancellation);
-            var query = $"SELECT {string.Join(", ", shape.Select().DefaultIfEmpty("NULL"))} "
-                + $"FROM {Session.Quote(table.Schema)}.{Session.Quote(table.Name)} AS c";
             await IsolateAsync(settings.Isolation, cancellation);
-            await foreach (var values in session.ReadAsync(query, [], cancellation))
+            await foreach (var values in session.ReadAsync(shape.SelectFrom(table), [], cancellation))
             {
                 yield return new SnapshotRow(shape.For(values), values);
             }

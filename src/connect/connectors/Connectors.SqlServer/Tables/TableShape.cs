@@ -22,6 +22,7 @@ internal sealed class TableShape
     public TableShape(SqlServerSettings settings, SourceTable table, IReadOnlyList<Column> columns, IReadOnlyList<string> keys)
     {
         (Columns, _types) = (columns, new ColumnTypes(settings));
+        Key = [.. keys.Select(key => columns.Single(column => column.Name == key))];
         var captured = columns.Select((one, at) => new CapturedColumn(one.Name, at, _types.Of(one.Type), one.IsOptional, one.Default)).ToList();
         _table = Capture(captured);
         _withNulls = new(() => Capture(captured.Select(column => keys.Contains(column.Name) ? column : column with { IsOptional = true })));
@@ -31,6 +32,13 @@ internal sealed class TableShape
     }
 
     public IReadOnlyList<Column> Columns { get; }
+
+    /// <summary>The columns of the primary key, in its order.</summary>
+    public IReadOnlyList<Column> Key { get; }
+
+    /// <summary>The query for all rows of the table itself, which has the alias <c>c</c>.</summary>
+    public string SelectFrom(SourceTable table) =>
+        $"SELECT {string.Join(", ", Select().DefaultIfEmpty("NULL"))} FROM {Session.Quote(table.Schema)}.{Session.Quote(table.Name)} AS c";
 
     /// <summary>The expressions for all columns, of a table with the alias <c>c</c>.</summary>
     public IEnumerable<string> Select() =>

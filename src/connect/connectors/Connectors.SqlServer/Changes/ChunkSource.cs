@@ -1,0 +1,175 @@
+using System.Runtime.CompilerServices;
+using Microsoft.Data.SqlClient;
+using Milena.Connect.Api;
+using Milena.Connectors.Changes;
+using Milena.Connectors.Jdbc;
+
+namespace Milena.Connectors.SqlServer;
+
+/// <summary>SQL Server's side of incremental snapshots.</summary>
+/// <remarks>
+/// The capture job copies only what is committed, so a query sees all delivered changes. The high watermark is the last commit that the job has
+/// copied. As in the first snapshot, a row may therefore already contain a change that follows it.
+/// </remarks>
+/// <param name="delivered">The last commit whose changes were delivered.</param>
+internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, Envelope envelope, Func<Lsn> delivered)
+    : IChunkSource, IAsyncDisposable
+{
+    private const int LockTimeoutError = 1222;
+
+    /// <summary>By change table and version, so that a listing describes only what is new or altered.</summary>
+    private Dictionary<(int Id, string Version), string?> _keyOrders = [];
+    private ISession? _session;
+
+    public TimeSpan ListInterval => TimeSpan.FromSeconds(Math.Clamp(settings.PollEvery.TotalSeconds * 60, 1, 60));
+
+    /// <summary>The newest change table of each table for which the capture job has begun.</summary>
+    public static IEnumerable<CaptureInstance> BegunOf(Captures captures) =>
+        captures.Instances.Where(instance => instance.Start is not null).GroupBy(instance => instance.Table.Id, (_, ofTable) => ofTable.Last());
+
+    public static ListedTable ListedOf(CaptureInstance instance) => new(instance.Table.Schema, instance.Table.Name, $"{instance.Table.Id}");
+
+    public async Task<IReadOnlyList<ListedTable>> ListAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await using var session = await open(settings.Connection, cancellation);
+            var catalog = new Catalog(session, settings);
+            var tables = new List<ListedTable>();
+            var orders = new Dictionary<(int, string), string?>();
+            foreach (var instance in BegunOf(await catalog.ListAsync(cancellation)))
+            {
+                if (!_keyOrders.TryGetValue((instance.Id, instance.Version), out var order))
+                {
+                    order = KeyOrderOf(await catalog.DescribeAsync(instance, isSnapshot: true, cancellation));
+                }
+
+                orders[(instance.Id, instance.Version)] = order;
+                tables.Add(ListedOf(instance) with { KeyOrder = order });
+            }
+
+            _keyOrders = orders;
+            return tables;
+        }
+        catch (Exception e) when (e is SqlException or RetriableException)
+        {
+            throw Delay(e);
+        }
+    }
+
+    public async IAsyncEnumerable<SnapshotRow> ReadAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await using var rows = ReadRowsAsync(query, cancellation).GetAsyncEnumerator(cancellation);
+        while (await MoveAsync(rows))
+        {
+            yield return rows.Current;
+        }
+    }
+
+    public async Task<Func<bool>> FindHighWatermarkAsync(CancellationToken cancellation)
+    {
+        var (end, _) = await new Catalog(_session!, settings).FindEndAsync(cancellation);
+        return () => end <= delivered();
+    }
+
+    public Struct SourceOf(CapturedTable table) =>
+        new Origin(IncrementalSnapshot.Mark, Envelope.NowUs, delivered()).ToSource(envelope, settings, table);
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_session is { } session)
+        {
+            _session = null;
+            await session.DisposeAsync();
+        }
+    }
+
+    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        if (_session is null)
+        {
+            _session = await open(settings.Connection, cancellation);
+            // Changes wait while a query does, so it gives way to a writer that holds its locks for long.
+            await _session.ReadAsync("SET LOCK_TIMEOUT 2000", [], cancellation).CountAsync(cancellation);
+            await _session.ReadAsync($"SET TRANSACTION ISOLATION LEVEL {settings.Isolation}", [], cancellation).CountAsync(cancellation);
+        }
+
+        var catalog = new Catalog(_session, settings);
+        var instance = BegunOf(await catalog.ListAsync(cancellation)).FirstOrDefault(found => ListedOf(found) == query.Table with { KeyOrder = null })
+            ?? throw new SnapshotDelayedException("the table is not captured any more");
+        var shape = await catalog.DescribeAsync(instance, isSnapshot: true, cancellation);
+        if (KeyOrderOf(shape) != query.Table.KeyOrder)
+        {
+            throw new SnapshotDelayedException("the table has just been altered");
+        }
+
+        var parameters = new List<(string, object)>();
+        var statement = shape.SelectFrom(instance.Table) + RangeOf(query, shape.Key, parameters);
+        await foreach (var values in _session.ReadAsync(statement, parameters, cancellation))
+        {
+            yield return new SnapshotRow(shape.For(values), values);
+        }
+    }
+
+    private static string RangeOf(ChunkQuery query, IReadOnlyList<Column> key, List<(string, object)> parameters)
+    {
+        if (query.MaxRows is not { } count)
+        {
+            return "";
+        }
+
+        var names = key.Select(column => $"c.{Session.Quote(column.Name)}").ToList();
+        var conditions = new[] { Compare(query.After, ">", ">"), Compare(query.UpTo, "<", "<=") }.OfType<string>().DefaultIfEmpty("1 = 1").ToList();
+        parameters.Add(("@rows", count));
+        return $" WHERE {string.Join(" AND ", conditions)} ORDER BY {string.Join(", ", names.Select(name => query.IsDescending ? $"{name} DESC" : name))}"
+            + " OFFSET 0 ROWS FETCH NEXT @rows ROWS ONLY";
+
+        // Transact-SQL cannot compare rows. This form begins with a range of the first column, which an index can seek.
+        string? Compare(string?[]? values, string strict, string last)
+        {
+            string? condition = null;
+            for (var i = (values?.Length ?? 0) - 1; i >= 0; i--)
+            {
+                var value = ValueOf(key[i].Type, $"@key{parameters.Count}");
+                parameters.Add(($"@key{parameters.Count}", values![i]!));
+                condition = condition is null
+                    ? $"{names[i]} {last} {value}"
+                    : $"{names[i]} {strict}= {value} AND ({names[i]} {strict} {value} OR {condition})";
+            }
+
+            return condition;
+        }
+    }
+
+    /// <summary>The expression that makes a value of a type from a text.</summary>
+    /// <returns>Null for types whose texts do not give their order for certain. Comparing a varchar with Unicode, for one, changes it.</returns>
+    private static string? ValueOf(ServerType type, string parameter) => type.Name switch
+    {
+        "bit" or "tinyint" or "smallint" or "int" or "bigint" => $"CAST({parameter} AS {type.Name})",
+        "decimal" or "numeric" => $"CAST({parameter} AS {type.Name}({type.Precision}, {type.Scale}))",
+        "nchar" or "nvarchar" or "uniqueidentifier" or "date" or "datetime2" => parameter,
+        _ => null,
+    };
+
+    private static string? KeyOrderOf(TableShape shape) => shape.Key.Count > 0 && shape.Key.All(column => ValueOf(column.Type, "") is not null)
+        ? string.Join(',', shape.Key.Select(column => $"{column.Name} {column.Type.Name} {column.Type.Scale}"))
+        : null;
+
+    private async ValueTask<bool> MoveAsync(IAsyncEnumerator<SnapshotRow> rows)
+    {
+        try
+        {
+            return await rows.MoveNextAsync();
+        }
+        catch (Exception e) when (e is SqlException or RetriableException)
+        {
+            await DisposeAsync();
+            throw Delay(e);
+        }
+    }
+
+    private static SnapshotDelayedException Delay(Exception error) => new(error.Message.TrimEnd('.'), error)
+    {
+        NeedsUser = error is SqlException { Number: not (LockTimeoutError or SqlServerErrors.InvalidObjectName) } && !SqlServerErrors.IsPassing(error)
+    };
+}
