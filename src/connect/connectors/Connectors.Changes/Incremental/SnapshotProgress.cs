@@ -74,9 +74,17 @@ internal sealed class SnapshotProgress
         }
     }
 
-    /// <summary>Leaves a table that counts as read to an incremental snapshot.</summary>
+    /// <summary>Counts a table as read, because the log shows that it has just been created.</summary>
+    public void Include(ListedTable table)
+    {
+        _read.Add(HashOf(table));
+        Current = Current! with { Tables = JoinTables() };
+    }
+
+    /// <summary>Leaves a table that counts as read, or was read in part, to an incremental snapshot from its start.</summary>
     public void Forget(ListedTable table)
     {
+        Current = FindLastKey(table) is null ? Current : new Stored(Current!.Tables, Current.Scope);
         if (_read.Remove(HashOf(table)))
         {
             Current = Current! with { Tables = JoinTables(), Scope = null };
@@ -131,6 +139,8 @@ internal sealed class SnapshotProgress
     /// <param name="ChunkAfter">The last key that was read of <paramref name="ChunkTable"/>, as a JSON array.</param>
     public sealed record Stored(string Tables, string? Scope, string? ChunkTable = null, string? ChunkAfter = null)
     {
+        public bool Has(ListedTable table) => Tables.Contains(HashOf(table), StringComparison.Ordinal);
+
         public IReadOnlyDictionary<string, object?> AddTo(IReadOnlyDictionary<string, object?> position)
         {
             var offset = new Dictionary<string, object?>(position) { [TablesKey] = Tables, [ScopeKey] = Scope };

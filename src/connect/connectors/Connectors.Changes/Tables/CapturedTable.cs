@@ -115,7 +115,7 @@ internal sealed class CapturedTable
 
     private object? ValueOf(CapturedColumn column, string? text)
     {
-        if (text is null || (ReferenceEquals(text, Unavailable) && column.Type.Unavailable is null))
+        if (text is null || column.Type.IsNull?.Invoke(text) == true || (ReferenceEquals(text, Unavailable) && column.Type.Unavailable is null))
         {
             return column.IsOptional ? null : column.Type.Missing;
         }
