@@ -102,11 +102,16 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
     }
 
     /// <summary>Polls once. The records have not arrived yet, and include those that carry only an offset.</summary>
-    public async Task<IReadOnlyList<SourceRecord>> TakeAsync()
+    /// <param name="idle">Ends the wait for a first record.</param>
+    public async Task<IReadOnlyList<SourceRecord>> TakeAsync(CancellationToken idle = default)
     {
         try
         {
-            return await _task!.PollAsync(default);
+            return await _task!.PollAsync(idle);
+        }
+        catch (OperationCanceledException e) when (e.CancellationToken == idle)
+        {
+            return [];
         }
         catch (RetriableException e)
         {

@@ -17,7 +17,7 @@ internal sealed class KillDriver(Capture capture, Random random, bool isExactlyO
     /// <summary>Polls once, and all records arrive.</summary>
     public async Task<IReadOnlyList<SourceRecord>> PollAsync()
     {
-        var records = await capture.TakeAsync();
+        var records = await TakeAsync();
         Deliver(records);
         await capture.ArriveAsync(records);
         if (records.LastOrDefault(record => record.IsOffsetAlone) is { } stored)
@@ -31,7 +31,7 @@ internal sealed class KillDriver(Capture capture, Random random, bool isExactlyO
     /// <summary>Polls once, lets only some of the records arrive, and starts a new task with the capture's current settings.</summary>
     public async Task KillAsync()
     {
-        var records = await capture.TakeAsync();
+        var records = await TakeAsync();
         Deliver([.. records.Take(random.Next(records.Count + 1))]);
         var offset = isExactlyOnce ? _offsets[^1] : _offsets[random.Next(_offsets.Count)];
         _offsets.Clear();
@@ -46,6 +46,13 @@ internal sealed class KillDriver(Capture capture, Random random, bool isExactlyO
     /// <summary>Polls until the topics equal the tables. The timeout's message has the first differences.</summary>
     public Task PollUntilEqualAsync(Func<IEnumerable<string>> findDifferences) =>
         PollLoop.RunAsync(PollAsync, _ => !findDifferences().Any(), () => capture.Notes.Values.Concat(findDifferences().Take(5)));
+
+    /// <summary>An idle task would wait much longer, and a test with many steps would spend its time there.</summary>
+    private async Task<IReadOnlyList<SourceRecord>> TakeAsync()
+    {
+        using var idle = new CancellationTokenSource(TimeSpan.FromMilliseconds(100));
+        return await capture.TakeAsync(idle.Token);
+    }
 
     private void Deliver(IReadOnlyList<SourceRecord> records)
     {

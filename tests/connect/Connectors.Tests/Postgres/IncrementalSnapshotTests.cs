@@ -134,6 +134,31 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         await ExpectAsync(database, driver, "t");
     }
 
+    [SkippableFact]
+    public async Task Tables_whose_rows_DDL_has_replaced_are_read_again_after_their_older_changes()
+    {
+        await using var database = new CapturedDatabase(servers, ("table.exclude.list", "public.staged"), ("max.batch.size", "1"));
+        database.Run(
+            "CREATE TABLE altered (id INT PRIMARY KEY, n INT); INSERT INTO altered VALUES (1, 1)",
+            "CREATE TABLE swapped (LIKE altered INCLUDING ALL); CREATE TABLE staged (LIKE altered INCLUDING ALL)",
+            "CREATE TABLE packed (LIKE altered INCLUDING ALL); INSERT INTO packed VALUES (1, 1)",
+            "CREATE TABLE wider (LIKE altered INCLUDING ALL); INSERT INTO wider VALUES (1, 1)");
+        await database.StartAsync();
+        await database.ReadAsync(3);
+        await database.DisposeAsync();
+        database.Run(
+            "INSERT INTO swapped VALUES (1, 0); INSERT INTO staged VALUES (1, -1)",
+            "DO $$ BEGIN FOR i IN 1..300 LOOP UPDATE altered SET n = i; UPDATE swapped SET n = i; COMMIT; END LOOP; END $$",
+            "ALTER TABLE altered ALTER n TYPE INT USING n * 10", "DROP TABLE swapped; ALTER TABLE staged RENAME TO swapped",
+            "VACUUM FULL packed", "ALTER TABLE wider ADD note TEXT");
+
+        await database.StartAsync();
+
+        var driver = new KillDriver(database, new Random(1), isExactlyOnce: true);
+        await ExpectAsync(database, driver, "altered", "swapped");
+        Assert.Equal(["shop.public.altered", "shop.public.swapped"], RowsOf(driver).Select(row => row.Topic).Order());
+    }
+
     /// <summary>Starts with the table <c>t</c> in the publication, and reads its row.</summary>
     private static async Task<KillDriver> StartAsync(CapturedDatabase database, params string[] statements)
     {

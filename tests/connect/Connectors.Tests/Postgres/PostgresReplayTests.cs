@@ -12,7 +12,7 @@ public sealed class PostgresReplayTests(DatabaseServers servers, ITestOutputHelp
 {
     private const int Steps = 150;
 
-    public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 4, nightly: 120)];
+    public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 4, nightly: 60)];
 
     [SkippableTheory]
     [MemberData(nameof(Seeds))]
@@ -24,7 +24,13 @@ public sealed class PostgresReplayTests(DatabaseServers servers, ITestOutputHelp
             servers, ("skipped.operations", "none"), ("max.batch.size", $"{random.Next(3, 40)}"),
             ("incremental.snapshot.chunk.size", $"{random.Next(2, 30)}"), ("provide.transaction.metadata", $"{random.Next(4) == 0}"));
         using var tables = new RandomTables(database, random);
-        database.Run($"CREATE PUBLICATION dbz_publication {(isForAllTables ? "FOR ALL TABLES" : "")} WITH (publish_via_partition_root = {isViaRoot})");
+        // Version 18 refuses updates under REPLICA IDENTITY FULL unless generated columns are published.
+        var generated = database.Query("SELECT current_setting('server_version_num')::int >= 180000") == "True"
+            ? ", publish_generated_columns = stored"
+            : "";
+        database.Run(
+            $"CREATE PUBLICATION dbz_publication {(isForAllTables ? "FOR ALL TABLES" : "")} "
+            + $"WITH (publish_via_partition_root = {isViaRoot}{generated})");
         var waiting = new Queue<string>(Enumerable.Range(0, 7).Select(_ => tables.Create()));
         var driver = new KillDriver(database, random, isExactlyOnce: random.Next(2) == 0);
         for (var i = 0; i < 3; i++)

@@ -3,7 +3,7 @@ using Npgsql;
 namespace Milena.Connectors.Tests.Postgres;
 
 /// <summary>An application that creates, changes and migrates random tables. Those whose names begin with <c>t</c> are meant to be captured.</summary>
-/// <remarks>The column <c>row_id</c> tells rows apart. DDL keeps the values, because the log has no rows for it.</remarks>
+/// <remarks>The column <c>row_id</c> tells rows apart.</remarks>
 internal sealed class RandomTables : IDisposable
 {
     /// <summary>The key's columns, and their values for a number <c>x</c>.</summary>
@@ -92,7 +92,7 @@ internal sealed class RandomTables : IDisposable
         switch (_random.Next(12))
         {
             case 0:
-                Try($"ALTER TABLE {name} ALTER {table.Number} TYPE {(_random.Next(2) == 0 ? "BIGINT" : "INT")}");
+                Try($"ALTER TABLE {name} ALTER {table.Number} TYPE {(_random.Next(2) == 0 ? "BIGINT" : "INT")} USING {table.Number} + {_random.Next(2)}");
                 break;
             case 1:
                 Try($"VACUUM FULL {name}");
@@ -123,7 +123,7 @@ internal sealed class RandomTables : IDisposable
                 Try($"CREATE TABLE staged (LIKE {name} INCLUDING ALL); {Insert(table, "staged", first, 20)}; ALTER TABLE staged RENAME TO {partition}; "
                     + $"ALTER TABLE {name} ATTACH PARTITION {partition} FOR VALUES FROM ({first}) TO ({first + 1000})");
                 break;
-            case 10 when table is { IsPartitioned: false, Key: [("INT", _)] }:
+            case 10 when table is { IsPartitioned: false, HasChild: false, Key: [("INT", _)] }:
                 Try($"ALTER TABLE {name} ALTER {table.KeyNames[0]} TYPE BIGINT");
                 break;
             case 11 when _tables.Count > 3 && Try($"DROP TABLE {name} CASCADE"):

@@ -15,6 +15,12 @@ internal record ListedTable(string Schema, string Name, string Id)
     /// <summary>Whether the log has had all its rows, under this name, since it was created. If the lists included it then, it is not read.</summary>
     public bool IsLoggedSinceCreation { get; init; }
 
+    /// <summary>
+    /// Versions of the table's file and of its columns' definitions. If both change, DDL has rewritten the rows, for which the log has no
+    /// changes, and the table is read again.
+    /// </summary>
+    public (string Storage, string Columns) Version { get; init; } = ("", "");
+
     public sealed override string ToString() => $"{Schema}.{Name}";
 }
 

@@ -48,7 +48,7 @@ internal sealed class IncrementalSnapshot(
     /// <summary>Takes note of a change that is delivered. Without both rows, the table was emptied.</summary>
     /// <param name="before">The old row, or at least its key; null for an insert, and for an update that keeps the key.</param>
     /// <param name="after">Null for a delete.</param>
-    public void Apply(CapturedTable table, string?[]? before, string?[]? after) => _window?.Chunk.Apply(table, before, after);
+    public void Apply(CapturedTable table, string?[]? before, string?[]? after) => _window?.Chunk?.Apply(table, before, after);
 
     /// <summary>Does what is due. Call it between transactions.</summary>
     /// <param name="offset">The position of the changes. No later one may be stored until the sequence has ended.</param>
@@ -155,7 +155,11 @@ internal sealed class IncrementalSnapshot(
                 return;
             }
 
+            // Let the changes catch up first. Those from before a rewrite, or of an earlier table with this name, must not replace rows.
             _end = (table, last.Table.KeyValuesOf(last.Values));
+            _window = new Window(table, null, await source.FindHighWatermarkAsync(cancellation));
+            Report(table);
+            return;
         }
 
         var rows = new List<SnapshotRow>();
@@ -179,13 +183,13 @@ internal sealed class IncrementalSnapshot(
         // The server sends all rows of a query, also those after an early end. So ask for about as many as fit.
         _chunkRows = (int)Math.Clamp(MaxChunkLength * rows.Count / Math.Max(length, 1), 1, settings.ChunkRows);
         _retryDelay = FirstRetryDelay;
-        context.Tell(Subject, $"Reads the rows of {table} between the changes. Tables that follow: {_pending.Count - 1}.");
+        Report(table);
         _window = new Window(table, new Chunk(rows), await source.FindHighWatermarkAsync(cancellation));
     }
 
     private IEnumerable<SnapshotRow> Close(Window window)
     {
-        if (window.Chunk.IsStale)
+        if (window.Chunk is null or { IsStale: true })
         {
             yield break;
         }
@@ -233,6 +237,9 @@ internal sealed class IncrementalSnapshot(
         }
     }
 
+    private void Report(ListedTable table) =>
+        context.Tell(Subject, $"Reads the rows of {table} between the changes. Tables that follow: {_pending.Count - 1}.");
+
     private void Tell(string sentence, SnapshotDelayedException delay)
     {
         if (delay.NeedsUser)
@@ -247,6 +254,7 @@ internal sealed class IncrementalSnapshot(
 
     private static long After(TimeSpan delay) => Environment.TickCount64 + (long)delay.TotalMilliseconds;
 
+    /// <param name="Chunk">Null before the first chunk of a table.</param>
     /// <param name="IsClosed">Whether the changes have reached the high watermark.</param>
-    private sealed record Window(ListedTable Table, Chunk Chunk, Func<bool> IsClosed);
+    private sealed record Window(ListedTable Table, Chunk? Chunk, Func<bool> IsClosed);
 }

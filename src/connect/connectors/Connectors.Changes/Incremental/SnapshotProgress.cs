@@ -20,9 +20,13 @@ internal sealed class SnapshotProgress
     private const int HashBytes = 6;
     private const int HashLength = 8;
 
+    /// <summary>A table's entry is its hash, and half a hash for each part of its version.</summary>
+    private const int EntryLength = 2 * HashLength;
+    private const int PartLength = HashLength / 2;
+
     private readonly ChangeSettings _settings;
     private readonly string _scope;
-    private HashSet<string> _read = [];
+    private Dictionary<string, string> _read = [];
 
     /// <param name="offset">Null for the first run.</param>
     /// <exception cref="ConnectException">The offset is not valid.</exception>
@@ -33,7 +37,10 @@ internal sealed class SnapshotProgress
         if (settings.HasIncrementalSnapshots && offset is not null && Read(offset) is { } stored)
         {
             Current = stored;
-            _read = [.. stored.Tables.Chunk(HashLength).Select(hash => new string(hash))];
+            foreach (var entry in stored.Tables.Chunk(EntryLength).Select(letters => new string(letters)))
+            {
+                _read[entry[..HashLength]] = entry[HashLength..];
+            }
         }
     }
 
@@ -51,7 +58,7 @@ internal sealed class SnapshotProgress
         var after = offset.GetValueOrDefault(ChunkAfterKey)?.ToString();
         try
         {
-            return tables is string hashes && hashes.Length % HashLength == 0 && (after is null || ParseKey(after) is { Length: > 0 })
+            return tables is string hashes && hashes.Length % EntryLength == 0 && (after is null || ParseKey(after) is { Length: > 0 })
                 ? new Stored(hashes, offset.GetValueOrDefault(ScopeKey) as string, offset.GetValueOrDefault(ChunkTableKey) as string, after)
                 : throw Invalid(null);
         }
@@ -69,7 +76,7 @@ internal sealed class SnapshotProgress
     {
         if (_settings.HasIncrementalSnapshots)
         {
-            _read = [.. tables.Where(HasRows).Select(HashOf)];
+            _read = tables.Where(HasRows).ToDictionary(HashOf, VersionOf);
             Current = new Stored(JoinTables(), _scope);
         }
     }
@@ -77,7 +84,7 @@ internal sealed class SnapshotProgress
     /// <summary>Counts a table as read, because the log shows that it has just been created.</summary>
     public void Include(ListedTable table)
     {
-        _read.Add(HashOf(table));
+        _read[HashOf(table)] = VersionOf(table);
         Current = Current! with { Tables = JoinTables() };
     }
 
@@ -101,8 +108,8 @@ internal sealed class SnapshotProgress
         }
 
         var isSameScope = Current!.Scope == _scope;
-        var byState = listed.Where(HasRows).ToLookup(table => _read.Contains(HashOf(table)) || (isSameScope && table.IsLoggedSinceCreation));
-        _read = [.. byState[true].Select(HashOf)];
+        var byState = listed.Where(HasRows).ToLookup(table => IsRead(table) || (isSameScope && table.IsLoggedSinceCreation));
+        _read = byState[true].ToDictionary(HashOf, VersionOf);
         var pending = byState[false].OrderBy(table => FindLastKey(table) is null).ToList();
         var next = new Stored(JoinTables(), isSameScope || pending.Count == 0 ? _scope : null);
         next = pending is [var first, ..] && FindLastKey(first) is not null ? Current with { Tables = next.Tables, Scope = next.Scope } : next;
@@ -119,19 +126,29 @@ internal sealed class SnapshotProgress
 
     public void Complete(ListedTable table)
     {
-        _read.Add(HashOf(table));
+        _read[HashOf(table)] = VersionOf(table);
         Current = new Stored(JoinTables(), Current!.Scope);
     }
 
     private bool HasRows(ListedTable table) => _settings.HasRows(table.Schema, table.Name);
 
-    private string JoinTables() => string.Concat(_read.Order(StringComparer.Ordinal));
+    /// <remarks>A table without a key is not read again after a rewrite, because its rows would not replace the old ones.</remarks>
+    private bool IsRead(ListedTable table)
+    {
+        var now = VersionOf(table);
+        return _read.TryGetValue(HashOf(table), out var then)
+            && (table.KeyOrder is null || then[..PartLength] == now[..PartLength] || then[PartLength..] == now[PartLength..]);
+    }
+
+    private string JoinTables() => string.Concat(_read.Select(entry => entry.Key + entry.Value).Order(StringComparer.Ordinal));
+
+    private static string VersionOf(ListedTable table) => HashOf(table.Version.Storage)[..PartLength] + HashOf(table.Version.Columns)[..PartLength];
 
     private static string?[]? ParseKey(string json) => JsonSerializer.Deserialize<string?[]>(json);
 
     private static string HashOf(ListedTable table) => HashOf($"{table.Schema}\0{table.Name}\0{table.Id}");
 
-    private static string ChunkHashOf(ListedTable table) => HashOf($"{table.Schema}\0{table.Name}\0{table.Id}\0{table.KeyOrder}");
+    private static string ChunkHashOf(ListedTable table) => HashOf($"{HashOf(table)}\0{table.KeyOrder}\0{table.Version.Storage}");
 
     private static string HashOf(string text) => Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, HashBytes));
 

@@ -46,6 +46,12 @@ internal sealed class ChunkSource(Server server, CaptureSettings settings, Table
         {
             await using var connection = await server.OpenAsync(cancellation);
             var tables = await StoredTable.ListAsync(connection, settings, settings.Publication, cancellation);
+            if (!tables.TrueForAll(table => _barriers.ContainsKey(BarrierKeyOf(table))))
+            {
+                // A table that is published during the query is listed without its entry. With that id it would be read twice.
+                tables = await StoredTable.ListAsync(connection, settings, settings.Publication, cancellation);
+            }
+
             var visibility = await Visibility.ReadAsync(connection, cancellation);
             SeesAllCommits(visibility);
             _barriers = tables.Select(BarrierKeyOf).Distinct().ToDictionary(key => key, key => _barriers.GetValueOrDefault(key, visibility.Next));

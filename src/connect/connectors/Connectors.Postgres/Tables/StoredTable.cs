@@ -37,7 +37,9 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
           coalesce(s.oid = c.oid AND c.relfilenode = c.oid AND t.xmin = created.xmin AND t.cmin = created.cmin
             AND (age(created.xmin), n.cmin::text::int8) < (age(n.xmin), created.cmin::text::int8) AND (
             p.puballtables AND p.oid < c.oid AND age(p.xmin) >= age(created.xmin)
-            OR EXISTS (SELECT 1 FROM schemas e WHERE e.schema = n.oid AND e.oid < c.oid AND age(e.xmin) >= age(created.xmin))), false)
+            OR EXISTS (SELECT 1 FROM schemas e WHERE e.schema = n.oid AND e.oid < c.oid AND age(e.xmin) >= age(created.xmin))), false),
+          s.relfilenode::text,
+          (SELECT concat(count(*), ' ', sum(a.xmin::text::int8)) FROM pg_catalog.pg_attribute a WHERE a.attrelid = s.oid)
         FROM tree
         JOIN pg_catalog.pg_class c ON c.oid = named JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
         JOIN pg_catalog.pg_class s ON s.oid = stored AND s.relkind <> 'p' JOIN pg_catalog.pg_namespace sn ON sn.oid = s.relnamespace
@@ -107,6 +109,7 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
                 HasDeferrableKey = reader.GetBoolean(11),
                 HasFullIdentity = reader.GetBoolean(12),
                 IsLoggedSinceCreation = reader.GetBoolean(13),
+                Version = (Text(14)!, Text(15)!),
             });
         }
 
