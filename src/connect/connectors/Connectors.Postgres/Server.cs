@@ -13,10 +13,10 @@ internal sealed class Server(ConfigValues config, TimeSpan statusEvery)
 {
     /// <summary>
     /// The session options. Timeouts are off, as in pg_dump: those set for applications would abort every long snapshot, while
-    /// the slot holds the log.
+    /// the slot holds the log. Compiling a query of the catalog would take much longer than running it.
     /// </summary>
     private const string Options = "-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 "
-        + "-c DateStyle=ISO -c IntervalStyle=iso_8601 -c TimeZone=UTC -c bytea_output=hex -c extra_float_digits=3 -c lc_monetary=C";
+        + "-c DateStyle=ISO -c IntervalStyle=iso_8601 -c TimeZone=UTC -c bytea_output=hex -c extra_float_digits=3 -c lc_monetary=C -c jit=off";
 
     private readonly string _connectionString = new NpgsqlConnectionStringBuilder
     {

@@ -78,7 +78,8 @@ internal sealed class TopicReplay
     private string FindRow(Dictionary<string, Dictionary<string, string>> rows, Struct? before)
     {
         var old = before is null ? null : FieldsOf(before);
-        var found = rows.FirstOrDefault(row => old is not null && row.Value.All(field => old.GetValueOrDefault(field.Key, field.Value) == field.Value));
+        var found = rows.FirstOrDefault(
+            row => old is not null && row.Value.All(field => old.GetValueOrDefault(field.Key, field.Value) == field.Value));
         return found.Key ?? $"#{++_rowsWithoutKey}";
     }
 

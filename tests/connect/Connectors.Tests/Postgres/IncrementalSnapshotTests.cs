@@ -162,7 +162,8 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     /// <summary>Starts with the table <c>t</c> in the publication, and reads its row.</summary>
     private static async Task<KillDriver> StartAsync(CapturedDatabase database, params string[] statements)
     {
-        database.Run(["CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (0); CREATE PUBLICATION dbz_publication FOR TABLE t", .. statements]);
+        database.Run("CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (0); CREATE PUBLICATION dbz_publication FOR TABLE t");
+        database.Run(statements);
         await database.StartAsync();
         await database.ReadAsync(1);
         await database.WaitForStreamingAsync();

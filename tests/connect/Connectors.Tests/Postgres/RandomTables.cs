@@ -2,7 +2,7 @@ using Npgsql;
 
 namespace Milena.Connectors.Tests.Postgres;
 
-/// <summary>An application that creates, changes and migrates random tables. Those whose names begin with <c>t</c> are meant to be captured.</summary>
+/// <summary>An application that creates, changes and migrates random tables.</summary>
 /// <remarks>The column <c>row_id</c> tells rows apart.</remarks>
 internal sealed class RandomTables : IDisposable
 {
@@ -50,7 +50,8 @@ internal sealed class RandomTables : IDisposable
         var key = $"PRIMARY KEY ({string.Join(", ", table.KeyNames)})";
         CapturedDatabase.Run(
             _connection,
-            $"CREATE TABLE {name} (row_id BIGINT NOT NULL DEFAULT nextval('ids'), large TEXT, n INT, twice BIGINT GENERATED ALWAYS AS (row_id * 2) STORED, "
+            $"CREATE TABLE {name} (row_id BIGINT NOT NULL DEFAULT nextval('ids'), large TEXT, n INT, "
+            + "twice BIGINT GENERATED ALWAYS AS (row_id * 2) STORED, "
             + $"{columns}, {key}){(table.IsPartitioned ? " PARTITION BY RANGE (k0)" : "")}; ALTER TABLE {name} ALTER large SET STORAGE EXTERNAL");
         _tables.Add(table);
         if (table.IsPartitioned)
@@ -69,7 +70,8 @@ internal sealed class RandomTables : IDisposable
 
     /// <summary>Runs a transaction that changes rows, and may roll it back.</summary>
     public void Write() => Try(
-        $"BEGIN; {string.Join("; ", Enumerable.Range(0, _random.Next(1, 5)).Select(_ => NextChange()))}; {(_random.Next(10) == 0 ? "ROLLBACK" : "COMMIT")}");
+        $"BEGIN; {string.Join("; ", Enumerable.Range(0, _random.Next(1, 5)).Select(_ => NextChange()))}; "
+        + $"{(_random.Next(10) == 0 ? "ROLLBACK" : "COMMIT")}");
 
     /// <summary>Begins a transaction that stays open over other steps, or commits it.</summary>
     public void ToggleSlowTransaction()
@@ -92,7 +94,8 @@ internal sealed class RandomTables : IDisposable
         switch (_random.Next(12))
         {
             case 0:
-                Try($"ALTER TABLE {name} ALTER {table.Number} TYPE {(_random.Next(2) == 0 ? "BIGINT" : "INT")} USING {table.Number} + {_random.Next(2)}");
+                Try($"ALTER TABLE {name} ALTER {table.Number} TYPE {(_random.Next(2) == 0 ? "BIGINT" : "INT")} "
+                    + $"USING {table.Number} + {_random.Next(2)}");
                 break;
             case 1:
                 Try($"VACUUM FULL {name}");
@@ -120,7 +123,8 @@ internal sealed class RandomTables : IDisposable
                 break;
             case 9 when table.IsPartitioned:
                 var (partition, first) = ($"{name}_p{_names}", _names * 1000);
-                Try($"CREATE TABLE staged (LIKE {name} INCLUDING ALL); {Insert(table, "staged", first, 20)}; ALTER TABLE staged RENAME TO {partition}; "
+                Try($"CREATE TABLE staged (LIKE {name} INCLUDING ALL); {Insert(table, "staged", first, 20)}; "
+                    + $"ALTER TABLE staged RENAME TO {partition}; "
                     + $"ALTER TABLE {name} ATTACH PARTITION {partition} FOR VALUES FROM ({first}) TO ({first + 1000})");
                 break;
             case 10 when table is { IsPartitioned: false, HasChild: false, Key: [("INT", _)] }:
@@ -191,7 +195,8 @@ internal sealed class RandomTables : IDisposable
 
     private static string Insert(Table table, string into, int first, int count) =>
         $"INSERT INTO {into} ({string.Join(", ", table.KeyNames)}, large, {table.Number}) "
-        + $"SELECT {table.Values}, CASE WHEN x % 2 = 0 THEN {Large} END, x FROM generate_series({first}, {first + count - 1}) x ON CONFLICT DO NOTHING";
+        + $"SELECT {table.Values}, CASE WHEN x % 2 = 0 THEN {Large} END, x "
+        + $"FROM generate_series({first}, {first + count - 1}) x ON CONFLICT DO NOTHING";
 
     private sealed class Table(string name, (string Type, string Value)[] key)
     {

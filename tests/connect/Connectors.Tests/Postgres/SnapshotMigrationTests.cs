@@ -31,7 +31,8 @@ public sealed class SnapshotMigrationTests(DatabaseServers servers)
             "CREATE TABLE a AS SELECT generate_series(1, 5) AS id",
             "CREATE TABLE parted (id INT PRIMARY KEY, n INT) PARTITION BY HASH (id)",
             "CREATE TABLE part PARTITION OF parted FOR VALUES WITH (MODULUS 1, REMAINDER 0); INSERT INTO parted VALUES (1, 3)",
-            string.Concat(Enumerable.Range(0, 8).Select(i => $"CREATE TABLE t{i} (id INT PRIMARY KEY, n INT); INSERT INTO t{i} VALUES (1, 3), (2, 4);")));
+            string.Concat(
+                Enumerable.Range(0, 8).Select(i => $"CREATE TABLE t{i} (id INT PRIMARY KEY, n INT); INSERT INTO t{i} VALUES (1, 3), (2, 4);")));
         await database.StartAsync();
         await database.ReadAsync(1);
 

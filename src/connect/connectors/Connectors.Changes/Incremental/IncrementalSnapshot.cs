@@ -3,10 +3,11 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Changes;
 
-/// <summary>Reads the rows of tables that are captured later than the others, in chunks between the changes. It lives as long as one stream.</summary>
+/// <summary>Reads the rows of tables that are captured later than the others, in chunks between the changes.</summary>
 /// <remarks>
 /// A chunk is read between two transactions, at its low watermark. It waits until the changes have reached its high watermark, the end of the log
-/// after the read, and those of its rows that no change has replaced follow there. The stream calls all methods, one at a time.
+/// after the read, and those of its rows that no change has replaced follow there. It lives as long as one stream, which calls
+/// its methods one at a time.
 /// </remarks>
 internal sealed class IncrementalSnapshot(
     ChangeSettings settings, Envelope envelope, IPluginContext context, SnapshotProgress progress, IChunkSource source) : IAsyncDisposable

@@ -42,7 +42,8 @@ internal sealed record RowChange(
             case TruncateMessage truncate:
                 return
                 [
-                    .. truncate.Relations.Select(relation => find(relation, "t") is { } table ? new RowChange(relation, table, "t", null, null) : null)
+                    .. truncate.Relations
+                        .Select(relation => find(relation, "t") is { } table ? new RowChange(relation, table, "t", null, null) : null)
                         .OfType<RowChange>()
                 ];
             default:

@@ -19,7 +19,8 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
     /// </summary>
     private const string Query = $$"""
         WITH RECURSIVE publication AS (
-          SELECT oid, xmin, puballtables, coalesce(to_jsonb(p) ->> 'pubgencols', 'n') AS generated FROM pg_catalog.pg_publication p WHERE pubname = $1),
+          SELECT oid, xmin, puballtables, coalesce(to_jsonb(p) ->> 'pubgencols', 'n') AS generated
+          FROM pg_catalog.pg_publication p WHERE pubname = $1),
         schemas AS ({0}),
         tree AS (
           SELECT c.oid AS named, c.oid AS stored, l.filter FROM ({1}) l (schema, name, filter)
@@ -49,11 +50,13 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
         LEFT JOIN pg_catalog.pg_inherits h ON h.inhrelid = s.oid AND s.relispartition
         LEFT JOIN pg_catalog.pg_publication_rel own ON own.prpubid = p.oid AND own.prrelid = c.oid
         CROSS JOIN LATERAL (SELECT translate(replace(to_jsonb(own) ->> 'prattrs', ', ', ' '), '[]', '') AS numbers) sent
-        CROSS JOIN LATERAL (SELECT s.oid = c.oid OR has_any_column_privilege(s.oid, 'SELECT') AND has_schema_privilege(sn.oid, 'USAGE') AS is_allowed) direct
+        CROSS JOIN LATERAL (
+          SELECT s.oid = c.oid OR has_any_column_privilege(s.oid, 'SELECT') AND has_schema_privilege(sn.oid, 'USAGE') AS is_allowed) direct
         CROSS JOIN LATERAL (
           SELECT min(oid::int8) AS oid FROM (
             SELECT own.oid UNION ALL SELECT e.oid FROM schemas e WHERE e.schema = n.oid
-            UNION ALL SELECT r.oid FROM pg_partition_ancestors(c.oid) a JOIN pg_catalog.pg_publication_rel r ON r.prrelid = a.relid AND r.prpubid = p.oid
+            UNION ALL SELECT r.oid FROM pg_partition_ancestors(c.oid) a
+            JOIN pg_catalog.pg_publication_rel r ON r.prrelid = a.relid AND r.prpubid = p.oid
           ) entries) entry
         {{TableCatalog.KeyIndex}}
         CROSS JOIN LATERAL (

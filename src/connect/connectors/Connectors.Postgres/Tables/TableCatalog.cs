@@ -46,7 +46,8 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         LEFT JOIN pg_catalog.pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
         {KeyIndex}
         WHERE c.oid = coalesce((SELECT oid FROM pg_catalog.pg_class WHERE oid = $1),
-            (SELECT r.oid FROM pg_catalog.pg_class r JOIN pg_catalog.pg_namespace s ON s.oid = r.relnamespace WHERE s.nspname = $2 AND r.relname = $3))
+            (SELECT r.oid FROM pg_catalog.pg_class r JOIN pg_catalog.pg_namespace s ON s.oid = r.relnamespace
+              WHERE s.nspname = $2 AND r.relname = $3))
           AND a.attnum > 0 AND NOT a.attisdropped
         ORDER BY a.attnum
         """;

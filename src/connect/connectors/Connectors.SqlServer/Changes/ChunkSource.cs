@@ -121,8 +121,8 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         var names = key.Select(column => $"c.{Session.Quote(column.Name)}").ToList();
         var conditions = new[] { Compare(query.After, ">", ">"), Compare(query.UpTo, "<", "<=") }.OfType<string>().DefaultIfEmpty("1 = 1").ToList();
         parameters.Add(("@rows", count));
-        return $" WHERE {string.Join(" AND ", conditions)} ORDER BY {string.Join(", ", names.Select(name => query.IsDescending ? $"{name} DESC" : name))}"
-            + " OFFSET 0 ROWS FETCH NEXT @rows ROWS ONLY";
+        var order = string.Join(", ", names.Select(name => query.IsDescending ? $"{name} DESC" : name));
+        return $" WHERE {string.Join(" AND ", conditions)} ORDER BY {order} OFFSET 0 ROWS FETCH NEXT @rows ROWS ONLY";
 
         // Transact-SQL cannot compare rows. This form begins with a range of the first column, which an index can seek.
         string? Compare(string?[]? values, string strict, string last)
