@@ -46,6 +46,21 @@ public sealed class SnapshotMigrationTests(DatabaseServers servers)
     }
 
     [SkippableFact]
+    public async Task The_changes_after_a_repeated_snapshot_do_not_undo_a_migration()
+    {
+        await using var database = new CapturedDatabase(servers, ("max.batch.size", "1"));
+        database.Run("CREATE TABLE t (id INT PRIMARY KEY, n INT)", "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)");
+        await database.StartAsync();
+        await database.ReadAsync(1);
+        await database.DisposeAsync();
+        database.Run("UPDATE t SET n = 5 WHERE id = 1", "ALTER TABLE t ALTER n TYPE BIGINT USING n * 10");
+
+        await database.StartAsync();
+
+        Assert.Equal("5 50 20 30", string.Join(' ', (await database.ReadAsync(4)).Select(row => ((Struct)((Struct)row.Value!)["after"]!)["n"])));
+    }
+
+    [SkippableFact]
     public async Task The_rows_of_a_child_go_only_to_its_own_topic()
     {
         await using var database = new CapturedDatabase(servers, ("publication.autocreate.mode", "filtered"), ("table.exclude.list", "public.other"));

@@ -23,6 +23,9 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
 
     /// <summary>Where changes continue after a repeated snapshot; null to continue directly after the snapshot.</summary>
     private Position? _behind;
+
+    /// <summary>Whether the snapshot is followed by all changes since an earlier offset.</summary>
+    private bool _isRepeated;
     private bool _hasSnapshot;
     private Position? _rest;
     private ulong _confirmed;
@@ -54,11 +57,11 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
         {
             if (await PrepareAsync(connection, cancellation))
             {
+                var snapshot = new Snapshot(server, settings, _catalog, _envelope, context, progress);
+                var tables = await snapshot.ListAsync(connection, HasChanges ? settings.Publication : null, _isRepeated, cancellation);
                 // Store the snapshot's position first: the slot now belongs to this snapshot, and an older offset would hide missed changes.
                 yield return SourceRecord.OfOffset(Partition, _position!.ToOffset());
-                var publication = HasChanges ? settings.Publication : null;
-                await foreach (var record in new Snapshot(server, settings, _catalog, _envelope, context, progress)
-                    .ReadAsync(connection, publication, _position!, cancellation))
+                await foreach (var record in snapshot.ReadAsync(connection, tables, HasChanges, _position!, cancellation))
                 {
                     yield return record;
                 }
@@ -144,6 +147,7 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
     private async Task<bool> PrepareAsync(NpgsqlConnection connection, CancellationToken cancellation)
     {
         _behind = null;
+        _isRepeated = false;
         var end = await Slots.FindEndOfLogAsync(connection, cancellation);
         if (!HasChanges)
         {
@@ -222,6 +226,7 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
         {
             // Replay the changes since the earlier position after the snapshot, so that rows deleted meanwhile are also deleted in the topics.
             _behind = IsBeginning || missed is not null ? null : _position;
+            _isRepeated = missed is null;
             var start = _behind?.Commit ?? slot.Confirmed;
             _position = new Position(start, start, IsSnapshot: reads, IsComplete: !reads);
             if (reads)

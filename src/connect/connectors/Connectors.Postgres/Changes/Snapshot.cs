@@ -46,14 +46,34 @@ internal sealed class Snapshot(
         }
     }
 
+    /// <summary>Finds the tables to read, and notes them in the progress.</summary>
     /// <param name="connection">In the transaction of <see cref="BeginAsync"/>.</param>
     /// <param name="publication">Null for the tables of the database, if no changes follow.</param>
+    /// <param name="isRepeated">
+    /// Whether the changes since an earlier run's offset follow. They would overwrite rows that DDL has brought since, so tables that are new or
+    /// rewritten are left to an incremental snapshot.
+    /// </param>
+    public async Task<List<StoredTable>> ListAsync(NpgsqlConnection connection, string? publication, bool isRepeated, CancellationToken cancellation)
+    {
+        var tables = (await StoredTable.ListAsync(connection, settings, publication, cancellation))
+            .FindAll(table => settings.HasRows(table.Schema, table.Name));
+        if (isRepeated)
+        {
+            return [.. tables.Except(progress.Update(tables).Cast<StoredTable>())];
+        }
+
+        progress.Reset(tables);
+        return tables;
+    }
+
+    /// <param name="hasChanges">Whether changes follow, and with them incremental snapshots.</param>
     /// <param name="position">Where the changes continue.</param>
     public async IAsyncEnumerable<SourceRecord> ReadAsync(
-        NpgsqlConnection connection, string? publication, Position position, [EnumeratorCancellation] CancellationToken cancellation)
+        NpgsqlConnection connection, List<StoredTable> tables, bool hasChanges, Position position,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         var transaction = (await Visibility.ReadAsync(connection, cancellation)).End;
-        await foreach (var row in SnapshotRow.MarkAsync(ReadTablesAsync(connection, publication, cancellation), cancellation))
+        await foreach (var row in SnapshotRow.MarkAsync(ReadTablesAsync(connection, tables, hasChanges, cancellation), cancellation))
         {
             var origin = new Origin(row.Mark, transaction, position.Lsn, null, Envelope.NowUs);
             yield return envelope.Change(
@@ -66,14 +86,10 @@ internal sealed class Snapshot(
     }
 
     private async IAsyncEnumerable<SnapshotRow> ReadTablesAsync(
-        NpgsqlConnection connection, string? publication, [EnumeratorCancellation] CancellationToken cancellation)
+        NpgsqlConnection connection, List<StoredTable> tables, bool hasChanges, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var tables = (await StoredTable.ListAsync(connection, settings, publication, cancellation))
-            .FindAll(table => settings.HasRows(table.Schema, table.Name));
-        progress.Reset(tables);
-
         // Rows without a key are locked from the start, because a later read would repeat rows that have also come as changes.
-        foreach (var table in tables.Where(table => publication is not null && table.KeyOrder is null))
+        foreach (var table in tables.Where(table => hasChanges && table.KeyOrder is null))
         {
             await TryLockAsync(connection, table, cancellation);
         }
@@ -103,7 +119,7 @@ internal sealed class Snapshot(
 
                 await ReleaseAsync(connection, cancellation);
             }
-            else if (publication is null)
+            else if (!hasChanges)
             {
                 await ReleaseAsync(connection, cancellation);
                 await foreach (var row in ReadCurrentAsync(current, table, cancellation))
