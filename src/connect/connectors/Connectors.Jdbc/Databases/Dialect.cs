@@ -225,6 +225,9 @@ internal abstract class Dialect
     /// <summary>The SQL expression for a column's time, comparable with a parameter from <see cref="SetTime"/>.</summary>
     public virtual string TimeIn(Column column) => Select(column);
 
+    /// <summary>The SQL condition for rows in which a column has no time that could be a position.</summary>
+    public virtual string HasNoTime(Column column) => $"{TimeIn(column)} IS NULL";
+
     public virtual void SetTime(DbParameter parameter, WideTime time, string columnType) =>
         parameter.Value = DateTime.SpecifyKind(time.Clamped, DateTimeKind.Unspecified);
 

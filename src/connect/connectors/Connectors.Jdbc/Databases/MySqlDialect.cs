@@ -231,11 +231,16 @@ internal sealed class MySqlDialect : Dialect
     public override WideTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) switch
     {
         MySqlDateTime { Month: 0 } or MySqlDateTime { Day: 0 } or (short)0 or 0 => null,
+        // ALLOW_INVALID_DATES lets the server keep a 30 February. The calendar repeats every 400 years, and .NET has no year 0.
+        MySqlDateTime time when time.Day > DateTime.DaysInMonth((time.Year % 400) + 400, time.Month) => null,
         MySqlDateTime time =>
             WideTime.OfDate(time.Year, time.Month, time.Day) + new TimeSpan(0, time.Hour, time.Minute, time.Second, 0, time.Microsecond),
         var year and (short or int) => WideTime.OfDate(Convert.ToInt32(year, CultureInfo.InvariantCulture), 1, 1),
         _ => base.ReadTime(reader, ordinal),
     };
+
+    /// <remarks>A zero date counts as none.</remarks>
+    public override string HasNoTime(Column column) => $"TO_DAYS({TimeIn(column)}) IS NULL";
 
     /// <remarks>If the columns mix DATETIME and TIMESTAMP, they are compared in the server's local time, which a DATETIME usually holds.</remarks>
     public override IReadOnlyList<Column> Align(IReadOnlyList<Column> times) => times.All(column => IsMoment(column.Type))

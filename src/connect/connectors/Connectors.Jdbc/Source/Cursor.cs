@@ -25,6 +25,15 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
     /// <summary>Whether a position identifies a single row, so that a query can continue right after it.</summary>
     public bool IsExact => Counter is not null;
 
+    /// <summary>
+    /// Set if rows may have no time. Then a catch-up query before the query by time reads the rows that the latter cannot find: with a counter, the
+    /// new rows whose time is null or behind the position; in bulk mode, all rows without a time.
+    /// </summary>
+    public Cursor? CatchUp { get; private init; }
+
+    /// <summary>Whether the counter has a position of its own, apart from that of the time.</summary>
+    public bool CountsApart => CatchUp is { IsExact: true };
+
     /// <param name="choice">A message for the user about the automatically chosen mode, or about nullable columns; null if there is none.</param>
     /// <exception cref="ConfigException">The table has no such column.</exception>
     public static Cursor Choose(SourceSettings settings, Dialect dialect, string table, IReadOnlyList<Column> columns, out string? choice)
@@ -43,11 +52,14 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
 
         (choice, times) = (null, dialect.Align(times));
         var mode = settings.Mode;
+        var needsCatchUp = mode is null && timeNames.Count == 0 && times is [{ IsNullable: true }];
         if (mode is null)
         {
             // If the user named columns, only those decide the mode.
             var hasCounter = counterName is not null || (timeNames.Count == 0 && counter is not null);
             var hasTimes = timeNames.Count > 0 || (counterName is null && times.Count > 0);
+            // Without a counter, a new row with an old time would never be found. Only a column that the database sets is trusted then.
+            hasTimes &= !needsCatchUp || hasCounter || times[0].IsTouched;
             mode = (hasCounter, hasTimes) switch
             {
                 (true, true) => ReadMode.TimestampIncrementing,
@@ -55,14 +67,20 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
                 (false, true) => ReadMode.Timestamp,
                 _ => ReadMode.Bulk,
             };
+            var unseen = $"Deleted rows are not found, nor are changes that leave {Names(times)} as it is or give it an old time.";
             choice = mode switch
             {
                 ReadMode.TimestampIncrementing =>
-                    $"New and changed rows of {table} are found by {Names(times)} and {counter!.Name} (mode=timestamp+incrementing).",
-                ReadMode.Incrementing => $"New rows of {table} are found by {counter!.Name} (mode=incrementing); changes of old rows are not.",
-                ReadMode.Timestamp => $"New and changed rows of {table} are found by {Names(times)} (mode=timestamp).",
-                _ => null,
+                    $"New and changed rows of {table} are found by {Names(times)} and {counter!.Name} (mode=timestamp+incrementing). {unseen}",
+                ReadMode.Incrementing => $"New rows of {table} are found by {counter!.Name} (mode=incrementing); changed and deleted rows are not.",
+                ReadMode.Timestamp => $"New and changed rows of {table} are found by {Names(times)} (mode=timestamp). {unseen}",
+                _ => $"{table} has no column that tells new rows, so it is read whole {settings.BulkIntervalText} (mode=bulk). "
+                    + "Deleted rows are not found.",
             };
+            if (!hasTimes && times.Count > 0)
+            {
+                choice += $" If every change sets {times[0].Name}, name it in {SourceConfig.Times}.";
+            }
         }
 
         switch (mode)
@@ -81,8 +99,16 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             ReadMode.Timestamp => new Cursor(ReadMode.Timestamp, key, times),
             _ => new Cursor(ReadMode.TimestampIncrementing, counter, times),
         };
+        if (needsCatchUp && cursor.Times.Count > 0)
+        {
+            cursor = cursor with { CatchUp = mode == ReadMode.Timestamp ? Bulk : new Cursor(ReadMode.Incrementing, counter, []) };
+            choice += mode == ReadMode.Timestamp
+                ? $" Rows without a value in {Names(times)} are all read {settings.BulkIntervalText}."
+                : $" Rows without a value in {Names(times)} are read once, when they are new.";
+        }
+
         if ((cursor.Mode != ReadMode.Timestamp && cursor.Counter!.IsNullable)
-            || (cursor.Times.Count > 0 && cursor.Times.All(column => column.IsNullable)))
+            || (!needsCatchUp && cursor.Times.Count > 0 && cursor.Times.All(column => column.IsNullable)))
         {
             var columnsWithNulls = Names([.. cursor.Times, .. cursor.Mode == ReadMode.Timestamp ? [] : new[] { cursor.Counter! }]);
             var problem = $"Rows of {table} without a value in {columnsWithNulls} are never read.";
@@ -115,7 +141,6 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             // Some applications leave this column null until the first update. Fall back on the creation time for such rows.
             return !changed.IsNullable ? [changed]
                 : all.FirstOrDefault(column => !column.IsNullable && NamesOfBirth.Contains(Plain(column.Name))) is { } born ? [changed, born]
-                : settings.Mode is null ? []
                 : [changed];
         }
     }

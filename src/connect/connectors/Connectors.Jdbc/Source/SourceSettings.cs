@@ -1,3 +1,4 @@
+using System.Globalization;
 using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
@@ -33,6 +34,14 @@ internal sealed record SourceSettings(
     public const string Plain = "plain";
 
     public static readonly TimeSpan UsualPoll = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// The poll interval where bulk reads were chosen automatically. It is long by default, so that whole tables are not copied every few seconds.
+    /// </summary>
+    public TimeSpan BulkInterval => PollEvery ?? TimeSpan.FromHours(1);
+
+    public string BulkIntervalText =>
+        PollEvery is { } interval ? string.Create(CultureInfo.InvariantCulture, $"every {interval.TotalSeconds} s") : "once an hour";
 
     public static bool IsPlain(ConfigValues config) => Plain.Equals(config.Find(SourceConfig.Types), StringComparison.OrdinalIgnoreCase);
 

@@ -21,6 +21,7 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
     private const string IncarnationKey = "milena_table";
     private const string RowKey = "milena_row";
     private const string ShiftKey = "milena_shift_ms";
+    private const string TieBreakerKey = "milena_tie_breaker";
 
     public static readonly TablePosition Start = new(null, null);
 
@@ -37,6 +38,12 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
 
     /// <summary>How much earlier than <see cref="Time"/> the offset's timestamp is: see <see cref="ServerClock"/>. Null where unknown.</summary>
     public TimeSpan? Shift { get; init; }
+
+    /// <summary>
+    /// The counter of the row at <see cref="Time"/>, if a <see cref="Cursor.CatchUp"/> has taken <see cref="Counter"/> for itself. Each row up to
+    /// <see cref="Counter"/> was then read, or is ahead of this time and tie-breaker.
+    /// </summary>
+    public long? TieBreaker { get; init; }
 
     /// <exception cref="ConnectException">A field of the offset is not a number.</exception>
     public static TablePosition From(IReadOnlyDictionary<string, object?>? offset)
@@ -60,6 +67,7 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
             Incarnation = offset.GetValueOrDefault(IncarnationKey) as string,
             Row = NumberOf(offset, RowKey),
             Shift = shift,
+            TieBreaker = NumberOf(offset, TieBreakerKey),
         };
     }
 
@@ -79,6 +87,11 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
             {
                 offset[ShiftKey] = (long)shift.TotalMilliseconds;
             }
+        }
+
+        if (TieBreaker is { } tieBreaker)
+        {
+            offset[TieBreakerKey] = tieBreaker;
         }
 
         if (Incarnation is not null)

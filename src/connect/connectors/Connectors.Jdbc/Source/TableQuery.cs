@@ -8,16 +8,31 @@ namespace Milena.Connectors.Jdbc;
 internal static class TableQuery
 {
     /// <param name="from">The table or subquery for the FROM clause.</param>
+    /// <param name="isCatchUp">Whether to build the query of the cursor's <see cref="Cursor.CatchUp"/>.</param>
     /// <param name="limit">Null for all rows.</param>
     public static async Task<DbCommand> CreateAsync(
         DbConnection connection, Dialect dialect, SourceSettings settings, string from, IReadOnlyList<Column> columns, Cursor cursor,
-        TablePosition position, int? limit, CancellationToken cancellation)
+        bool isCatchUp, TablePosition position, int? limit, CancellationToken cancellation)
     {
         var command = connection.CreateCommand();
         var parameters = new Parameters(dialect, command);
         var text = new StringBuilder($"SELECT {string.Join(", ", columns.Select(dialect.Select))} FROM {from}");
         var counter = cursor.Counter is null ? null : dialect.Quote(cursor.Counter.Name);
-        if (cursor.Times.Count > 0)
+        if (isCatchUp)
+        {
+            text.Append($" WHERE ({dialect.HasNoTime(cursor.Times[0])}");
+            if (!cursor.CountsApart)
+            {
+                text.Append(')');
+            }
+            else
+            {
+                text.Append(position is { Time: { } last, Counter: not null } ? $" OR NOT {After(dialect.TimeIn(cursor.Times[0]), last)})" : ")");
+                text.Append(position.Counter is { } first ? $" AND {counter} > {parameters.Add(first)}" : "");
+                text.Append($" AND {counter} IS NOT NULL ORDER BY {counter}");
+            }
+        }
+        else if (cursor.Times.Count > 0)
         {
             var time = cursor.Times.Count == 1
                 ? dialect.TimeIn(cursor.Times[0])
@@ -31,14 +46,11 @@ internal static class TableQuery
                 ? Add(read)
                 : dialect.Now(type, settings.Delay, settings.Clock.Zone, isEarly);
             text.Append($" WHERE {time} < {now}");
-            if (position.Time is { } last)
-            {
-                var shown = dialect.Classify(TypeName.Parse(type)).Kind == ColumnKind.Moment ? last : settings.Clock.FromUtc(last);
-                text.Append(cursor.Mode == ReadMode.TimestampIncrementing || (counter is not null && position.Counter is not null)
-                    ? $" AND ({time} > {Add(shown)} OR ({time} = {Add(shown)} AND {counter} > {parameters.Add(position.Counter ?? -1)}))"
-                    : $" AND {time} > {Add(shown)}");
-            }
+            text.Append(position.Time is { } last ? $" AND {After(time, last)}" : "");
+            text.Append(cursor.CatchUp is null ? "" : $" AND NOT ({dialect.HasNoTime(cursor.Times[0])})");
 
+            // Newer rows wait for the next catch-up. Otherwise it would find them behind the position, and read them a second time.
+            text.Append(!cursor.CountsApart ? "" : position.Counter is { } end ? $" AND {counter} <= {parameters.Add(end)}" : " AND 1 = 0");
             text.Append($" ORDER BY {time}{(counter is null ? "" : ", " + counter)}");
         }
         else if (counter is not null)
@@ -52,17 +64,28 @@ internal static class TableQuery
         dialect.Expect(command, columns);
         return command;
 
+        string After(string time, WideTime last)
+        {
+            var shown = dialect.Classify(TypeName.Parse(cursor.Times[0].Type)).Kind == ColumnKind.Moment ? last : settings.Clock.FromUtc(last);
+            var tieBreaker = cursor.CountsApart ? position.TieBreaker : position.Counter;
+            return cursor.Mode == ReadMode.TimestampIncrementing || (counter is not null && tieBreaker is not null)
+                ? $"({time} > {Add(shown)} OR ({time} = {Add(shown)} AND {counter} > {parameters.Add(tieBreaker ?? -1)}))"
+                : $"({time} > {Add(shown)})";
+        }
+
         string Add(WideTime value) => parameters.Add(parameter => dialect.SetTime(parameter, value, cursor.Times[0].Type));
     }
 
-    /// <summary>Builds the query for the row with the highest counter up to a value. If there is none, it returns the table's last row.</summary>
+    /// <summary>Builds the query for the row with the highest counter up to a value. Without such a row or a value, it returns the last row.</summary>
     public static DbCommand CreateLookup(
-        DbConnection connection, Dialect dialect, string from, IReadOnlyList<Column> columns, Column counter, long value)
+        DbConnection connection, Dialect dialect, string from, IReadOnlyList<Column> columns, Column counter, long? value)
     {
         var command = connection.CreateCommand();
         var (names, name) = (string.Join(", ", columns.Select(dialect.Select)), dialect.Quote(counter.Name));
-        var last = new Parameters(dialect, command).Add(value);
-        var wanted = $"COALESCE((SELECT MAX({name}) FROM {from} WHERE {name} <= {last}), (SELECT MAX({name}) FROM {from}))";
+        var highest = $"SELECT MAX({name}) FROM {from}";
+        var wanted = value is { } last
+            ? $"COALESCE(({highest} WHERE {name} <= {new Parameters(dialect, command).Add(last)}), ({highest}))"
+            : $"({highest})";
         command.CommandText = $"SELECT {names} FROM {from} WHERE {name} = {wanted}";
         dialect.Expect(command, columns);
         return command;

@@ -15,11 +15,6 @@ internal sealed class TableReader(
     /// </summary>
     private const string Gone = "gone";
 
-    /// <summary>
-    /// The poll interval if bulk mode was chosen automatically and no interval is set, so that whole tables are not copied every few seconds.
-    /// </summary>
-    private static readonly TimeSpan PauseOfChosenBulk = TimeSpan.FromHours(1);
-
     private readonly Dialect _dialect = database.Dialect;
     private TablePosition _position = start;
     private Cursor? _cursor;
@@ -36,6 +31,14 @@ internal sealed class TableReader(
     private int _countOfPage;
     private RowPrint _print;
     private bool _isMissing;
+
+    /// <summary>Whether the running query is that of a <see cref="Cursor.CatchUp"/>.</summary>
+    private bool _isCatchUp;
+    private bool _isCatchUpNext = true;
+    private long _catchUpDueAt;
+
+    /// <summary>The table's last row before the running catch-up began.</summary>
+    private (long Counter, long Print)? _catchUpEnd;
 
     /// <summary>
     /// The last row read, if the cursor has no counter. It is held back until the next row shows whether more rows have the same timestamp.
@@ -162,15 +165,8 @@ internal sealed class TableReader(
         }
 
         var cursor = Cursor.Choose(settings, _dialect, Name, columns, out var choice);
-        _cursor = cursor;
-        if (cursor.Mode == ReadMode.Bulk && settings.Mode is null)
-        {
-            choice = string.Create(
-                CultureInfo.InvariantCulture,
-                $"{Name} has no column that tells new rows, so it is read whole "
-                + $"{(settings.PollEvery is { } pause ? $"every {pause.TotalSeconds} s" : "once an hour")} (mode=bulk).");
-        }
-
+        _isCatchUp = cursor.CatchUp is not null && _isCatchUpNext && Environment.TickCount64 >= _catchUpDueAt;
+        _cursor = _isCatchUp ? cursor.CatchUp! : cursor;
         if (choice != _choice)
         {
             context.Tell($"mode of {Name}", _choice = choice);
@@ -188,19 +184,30 @@ internal sealed class TableReader(
 
         _columns = [.. columns.Select((column, index) => new ColumnReader(_dialect, column, index, settings))];
         _print = new RowPrint(columns);
-        if (cursor.Mode != ReadMode.Incrementing)
+        if (!cursor.CountsApart && _position.TieBreaker is { } tieBreaker)
+        {
+            // The settings or the table have changed since the offset was stored.
+            _position = _position with { Counter = cursor.Times.Count > 0 ? tieBreaker : _position.Counter, TieBreaker = null };
+        }
+
+        if (_cursor.Mode == ReadMode.Incrementing)
+        {
+            if (!await TryFollowTableAsync(connection, columns, cursor.Counter!, cancellation))
+            {
+                return null;
+            }
+
+            _catchUpEnd = _isCatchUp ? await FindRowAsync(connection, columns, cursor.Counter!, null, cancellation) : null;
+        }
+        else if (!cursor.CountsApart)
         {
             // Timestamps keep increasing when a table is recreated, so there is no need to detect that.
             _position = _position with { Incarnation = null, Row = null };
         }
-        else if (!await TryFollowTableAsync(connection, columns, cursor.Counter!, cancellation))
-        {
-            return null;
-        }
 
-        var limit = _dialect.ReadsInPages && cursor.IsExact ? settings.BatchRows : (int?)null;
+        var limit = _dialect.ReadsInPages && _cursor.IsExact ? settings.BatchRows : (int?)null;
         _selected = [.. columns, .. cursor.Times.Where(time => time.Formula is not null)];
-        _command = await TableQuery.CreateAsync(connection, _dialect, settings, From, _selected, cursor, _position, limit, cancellation);
+        _command = await TableQuery.CreateAsync(connection, _dialect, settings, From, _selected, cursor, _isCatchUp, _position, limit, cancellation);
         var schema = Schema.OfStruct(table?.Name, [.. _columns.Select(column => column.Field)]);
         if (!schema.Equals(_schema))
         {
@@ -270,14 +277,13 @@ internal sealed class TableReader(
     /// <summary>Finds the row that was read last, or the nearest one before it.</summary>
     /// <returns>Null where the table is empty, or no row was read yet.</returns>
     private async Task<(long Counter, long Print)?> FindLastRowAsync(
-        DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
-    {
-        if (_position.Counter is not { } last)
-        {
-            return null;
-        }
+        DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation) =>
+        _position.Counter is null ? null : await FindRowAsync(connection, columns, counter, _position.Counter, cancellation);
 
-        await using var command = TableQuery.CreateLookup(connection, _dialect, From, columns, counter, last);
+    private async Task<(long Counter, long Print)?> FindRowAsync(
+        DbConnection connection, IReadOnlyList<Column> columns, Column counter, long? upTo, CancellationToken cancellation)
+    {
+        await using var command = TableQuery.CreateLookup(connection, _dialect, From, columns, counter, upTo);
         await using var rows = await command.ExecuteReaderAsync(cancellation);
         if (!await rows.ReadAsync(cancellation))
         {
@@ -315,6 +321,8 @@ internal sealed class TableReader(
             // MySQL's 0000-00-00 sorts first and cannot be stored as a position, so such rows are read again after a restart.
             var counter = Convert.ToInt64(row.GetValue(_counterAt), CultureInfo.InvariantCulture);
             _position = hasTimes && time is null ? _position
+                : _cursor.CountsApart ? _position with { Time = time, TieBreaker = counter }
+                : _isCatchUp ? _position with { Counter = counter, Row = print.Value }
                 : _position with { Time = time, Counter = counter, Row = isPrinted ? print.Value : null };
             records.Add(Record(value));
             return;
@@ -339,15 +347,28 @@ internal sealed class TableReader(
         }
 
         var isPageFull = _dialect.ReadsInPages && _cursor!.IsExact && _countOfPage == settings.BatchRows;
-        var pause = settings.PollEvery ?? (_cursor!.Mode == ReadMode.Bulk && settings.Mode is null ? PauseOfChosenBulk : SourceSettings.UsualPoll);
-        DueAt = Environment.TickCount64 + (isPageFull ? 0 : (long)pause.TotalMilliseconds);
+        var isChosenBulk = _cursor!.Mode == ReadMode.Bulk && settings.Mode is null;
+        var pauseMs = (long)(isChosenBulk ? settings.BulkInterval : settings.PollEvery ?? SourceSettings.UsualPoll).TotalMilliseconds;
+        DueAt = Environment.TickCount64 + (isPageFull || _isCatchUp ? 0 : pauseMs);
+        _isCatchUpNext = isPageFull ? _isCatchUp : !_isCatchUp;
+        if (_isCatchUp && isChosenBulk)
+        {
+            _catchUpDueAt = Environment.TickCount64 + pauseMs;
+        }
+        else if (_isCatchUp && !isPageFull && _catchUpEnd is var (counter, print) && !(_position.Counter >= counter)
+            && (settings.Suffix.Length == 0 || _countOfPage == 0))
+        {
+            // The query by time finds the rows that were left out. A suffix may have limited the rows, so then only an empty result proves that.
+            _position = _position with { Counter = counter, Row = print };
+        }
+
         await _rows!.DisposeAsync();
         await _command!.DisposeAsync();
         (_rows, _command) = (null, null);
     }
 
-    private SourceRecord Record(Struct value) =>
-        new(partition, _cursor!.Mode == ReadMode.Bulk ? new Dictionary<string, object?>() : _position.ToOffset(), topic, _schema, value);
+    private SourceRecord Record(Struct value) => new(
+        partition, _cursor!.Mode == ReadMode.Bulk && !_isCatchUp ? new Dictionary<string, object?>() : _position.ToOffset(), topic, _schema, value);
 
     /// <summary>The row's first timestamp column that is not null, in UTC.</summary>
     private WideTime? TimeOf(DbDataReader row)

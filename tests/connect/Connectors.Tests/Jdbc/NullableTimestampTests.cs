@@ -1,0 +1,114 @@
+using Milena.Connect.Api;
+using Milena.Support;
+
+namespace Milena.Connectors.Tests.Jdbc;
+
+/// <summary>The source's own choice of mode for tables whose time column may be null.</summary>
+[Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
+public sealed class NullableTimestampTests(DatabaseServers servers)
+{
+    private const string OnUpdate = "updated_at TIMESTAMP NULL DEFAULT CURRENT_TIMESTAMP ON UPDATE CURRENT_TIMESTAMP";
+
+    public static TheoryData<string, int> Seeds
+    {
+        get
+        {
+            var seeds = new TheoryData<string, int>();
+            foreach (var kind in new[] { "mariadb", "mysql", "postgresql", "sqlite", "duckdb", "firebird" })
+            {
+                Enumerable.Range(1, TestProfile.IsNightly ? 5 : 1).ToList().ForEach(seed => seeds.Add(kind, seed));
+            }
+
+            return seeds;
+        }
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Seeds))]
+    public async Task Each_new_row_and_each_update_arrives_once_over_restarts(string kind, int seed)
+    {
+        var (database, random) = (servers.Create(kind), new Random(seed));
+        database.Run($"CREATE TABLE sales (id {database.Counter}, n INT, updated_at {database.Time})");
+        // Otherwise the source's open query would lock out this test's writes.
+        database.Run(kind == "sqlite" ? ["PRAGMA journal_mode = WAL"] : []);
+        await using var source = await new TestSource(database.Url, ("batch.max.rows", "3"), ("poll.interval.ms", "1")).StartAsync();
+        var (rows, version) = (0, 0);
+        for (var round = 1; round <= 8; round++)
+        {
+            var now = $"'2020-01-01 00:00:{round:00}'";
+            string[] times = ["NULL", now, now, "'2001-01-01 00:00:00'", database.IsMySql ? "0" : "NULL"];
+            var updated = Enumerable.Range(1, rows).Where(_ => random.Next(4) == 0).ToList();
+            var (first, inserted) = (version + 1, random.Next(1, 8));
+            database.RunTogether(
+            [
+                .. updated.Select(id => $"UPDATE sales SET n = {++version}, updated_at = {now} WHERE id = {id}"),
+                .. Enumerable.Range(0, inserted)
+                    .Select(_ => $"INSERT INTO sales (n, updated_at) VALUES ({++version}, {times[random.Next(times.Length)]})"),
+            ]);
+            rows += inserted;
+
+            var versions = new List<int>();
+            while (versions.Count <= version - first)
+            {
+                versions.AddRange(Versions(await source.ReadAsync(1)));
+                if (random.Next(3) == 0)
+                {
+                    await source.RestartAsync();
+                }
+            }
+
+            Assert.Equal(Enumerable.Range(first, version - first + 1), versions.Order());
+        }
+    }
+
+    [SkippableFact]
+    public async Task An_offset_with_only_a_counter_goes_on_and_gets_the_updates_of_its_rows()
+    {
+        var database = servers.Create("mariadb");
+        database.Run(
+            $"CREATE TABLE sales (id {database.Counter}, n INT, {OnUpdate})",
+            "INSERT INTO sales VALUES (1, 1, NULL), (2, 2, '2020-01-02'), (3, 3, NULL), (4, 4, '2020-01-01')");
+        await using var source = new TestSource(database.Url);
+        source.Offsets[TestSource.KeyOf(new Dictionary<string, object?> { ["table"] = "sales" })] =
+            new Dictionary<string, object?> { ["incrementing"] = 2L };
+        await source.StartAsync();
+        Assert.Equal([3, 4, 2], Versions(await source.ReadAsync(3)));
+
+        database.Run("UPDATE sales SET n = 5 WHERE id = 1");
+
+        Assert.Equal([5], Versions(await source.ReadAsync(1)));
+        Assert.Contains(source.Told.Values, note => note.Contains("without a value in updated_at are read once", StringComparison.Ordinal));
+    }
+
+    [SkippableFact]
+    public async Task Without_a_counter_a_time_that_the_database_sets_is_followed_and_rows_without_one_are_read_in_bulk()
+    {
+        var database = servers.Create("mariadb");
+        database.Run(
+            $"CREATE TABLE sales (code CHAR(1) PRIMARY KEY, n INT, {OnUpdate})", "INSERT INTO sales VALUES ('a', 1, NULL), ('b', 2, '2020-01-01')");
+        await using var source = await new TestSource(database.Url, ("poll.interval.ms", "3600000")).StartAsync();
+        Assert.Equal([1, 2], Versions(await source.ReadAsync(2)));
+
+        database.Run("INSERT INTO sales VALUES ('c', 3, '2020-01-02')");
+        await source.RestartAsync();
+
+        Assert.Equal([1, 3], Versions(await source.ReadAsync(2)));
+    }
+
+    [Fact]
+    public async Task A_time_column_that_is_not_followed_is_named_in_the_status()
+    {
+        var database = servers.Create("sqlite");
+        database.Run("CREATE TABLE sales (n INT, updated_at TIMESTAMP)", "INSERT INTO sales VALUES (1, NULL)");
+        await using var source = await new TestSource(database.Url).StartAsync();
+
+        await source.ReadAsync(1);
+
+        Assert.Matches("mode=bulk.*If every change sets updated_at, name it in timestamp.column.name", source.Told["mode of sales"]);
+    }
+
+    private static IEnumerable<int> Versions(IEnumerable<SourceRecord> records) =>
+        records.Select(record => (Struct)record.Value!)
+            .Select(row => Convert.ToInt32(row[row.Schema.Fields[1].Name], System.Globalization.CultureInfo.InvariantCulture));
+}
