@@ -182,13 +182,11 @@ public sealed class BinlogTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("mariadb", "SET binlog_row_image = MINIMAL;UPDATE t SET a = 'b'", "binlog_row_image=FULL")]
     [InlineData("mariadb", "SET binlog_format = STATEMENT;UPDATE t SET a = 'b'", "binlog_format=ROW")]
-    [InlineData("mariadb", "XA START 'x';UPDATE t SET a = 'b';XA END 'x';XA PREPARE 'x';XA ROLLBACK 'x'", "XA transaction")]
     [InlineData("mariadb", "ALTER TABLE t ADD SYSTEM VERSIONING;UPDATE t SET a = 'b'", "system-versioned")]
     [InlineData("mariadb", "SET sql_log_bin = 0;ALTER TABLE t ADD n INT;SET sql_log_bin = 1;UPDATE t SET a = 'b'", "they differ")]
     [InlineData("mariadb", "ALTER TABLE t ADD e ENUM('😀');UPDATE t SET e = 1", "does not show label 1")]
     [InlineData("mysql", "SET binlog_row_image = MINIMAL;UPDATE t SET a = 'b'", "binlog_row_image=FULL")]
     [InlineData("mysql", "SET binlog_format = STATEMENT;UPDATE t SET a = 'b'", "binlog_format=ROW")]
-    [InlineData("mysql", "XA START 'x';UPDATE t SET a = 'b';XA END 'x';XA PREPARE 'x';XA ROLLBACK 'x'", "XA transaction")]
     [InlineData("mysql", "ALTER TABLE t ADD j JSON;SET binlog_row_value_options = PARTIAL_JSON;UPDATE t SET a = 'b'", "parts of JSON")]
     public async Task Changes_that_the_log_does_not_have_in_full_stop_the_task_by_name(string kind, string statements, string named)
     {

@@ -61,11 +61,13 @@ public sealed class MySqlFailureTests
     }
 
     [SkippableTheory]
-    [InlineData("mariadb", "--binlog-checksum=CRC32", false)]
-    [InlineData("mariadb", "--binlog-checksum=CRC32", true)]
-    [InlineData("mysql", "--gtid-mode=ON", false)]
-    [InlineData("mysql", "--gtid-mode=OFF", true)]
-    public async Task A_reset_log_is_noticed_when_it_has_passed_the_offset(string kind, string option, bool rotates)
+    [InlineData("mariadb", "--binlog-checksum=CRC32", false, "")]
+    [InlineData("mariadb", "--binlog-checksum=CRC32", true, "")]
+    [InlineData("mariadb", "--binlog-checksum=CRC32", false, " TO 100")]
+    [InlineData("mysql", "--gtid-mode=ON", false, "")]
+    [InlineData("mysql", "--gtid-mode=ON", false, " TO 100")]
+    [InlineData("mysql", "--gtid-mode=OFF", true, "")]
+    public async Task A_reset_log_is_noticed_when_it_has_passed_the_offset(string kind, string option, bool rotates, string to)
     {
         Skip.IfNot(TestProfile.IsNightly, Nightly);
         using var server = new MySqlServer(kind, option);
@@ -77,11 +79,11 @@ public sealed class MySqlFailureTests
         // The server keeps the time of a file in seconds.
         var now = db.Query("SELECT UNIX_TIMESTAMP()");
         Wait.Until(() => db.Query("SELECT UNIX_TIMESTAMP()") != now, () => "the next second");
-        db.Run(db.IsMariaDb ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS", "DELETE FROM t");
+        db.Run((db.IsMariaDb ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS") + to, "DELETE FROM t");
         db.Run([.. Enumerable.Range(2, 9).Select(id => $"INSERT INTO t VALUES ({id}, 'new')")]);
 
         await db.StartAsync();
-        Assert.StartsWith("Changes are missed: the server's log was reset", await db.FailAsync());
+        Assert.Matches("^Changes are missed: .*log was reset", await db.FailAsync());
 
         db.Set(("snapshot.mode", "when_needed"));
         await db.RestartAsync();
@@ -89,6 +91,25 @@ public sealed class MySqlFailureTests
         db.Run("INSERT INTO t VALUES (11, 'b')");
         await db.RestartAsync();
         await db.ExpectAsync("c 11|b");
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb", "RESET MASTER")]
+    [InlineData("mariadb", "RESET MASTER TO 100")]
+    [InlineData("mysql", "RESET BINARY LOGS AND GTIDS")]
+    [InlineData("mysql", "RESET BINARY LOGS AND GTIDS TO 100")]
+    public async Task A_log_that_is_reset_while_it_is_read_is_noticed(string kind, string reset)
+    {
+        Skip.IfNot(TestProfile.IsNightly, Nightly);
+        using var server = new MySqlServer(kind);
+        await using var db = new CapturedServer(server.Create("shop"));
+        await db.StartWithTableAsync();
+        db.Run("INSERT INTO t VALUES (1, 'a')");
+        await db.ExpectAsync("c 1|a");
+
+        db.Run([reset, .. Enumerable.Range(2, 9).Select(id => $"INSERT INTO t VALUES ({id}, 'new')")]);
+
+        Assert.StartsWith("Changes are missed", await db.FailAsync());
     }
 
     [SkippableFact]

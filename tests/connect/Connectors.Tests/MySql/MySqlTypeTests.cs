@@ -26,6 +26,8 @@ public sealed class MySqlTypeTests(DatabaseServers servers)
         ("DECIMAL(10,2) ZEROFILL", "0.5", "0.50"), ("DECIMAL(18,0)", "1000000000", "1000000000"),
         ("BIT(10)", "b'1000000001'", "0102"), ("BIT(64)", "0x8000000000000001", "0100000000000080"),
         ("DATE", "'1000-01-01'", "-354285"), ("DATE", "'0000-00-00'", "null"), ("DATE NOT NULL", "'2020-00-15'", "0"),
+        ("DATE", "'2025-02-30'", "null"), ("DATETIME(3)", "'1900-02-29 10:00:00'", "null"), ("DATE NOT NULL", "'2025-04-31'", "0"),
+        ("DATE", "'2000-02-29'", "11016"), ("DATE", "'0000-11-23'", "-719201"),
         ("TIME", "'-838:59:59'", "-3020399000000"), ("TIME(1)", "'-00:00:00.1'", "-100000"), ("TIME(3)", "'-01:00:01.123'", "-3601123000"),
         ("TIME(6)", "'100:00:00.000001'", "360000000001"), ("TIME(6)", "'-00:00:01.000001'", "-1000001"),
         ("DATETIME", "'1969-12-31 23:59:59'", "-1000"), ("DATETIME(3)", "'1970-01-01 00:00:00.123'", "123"),
@@ -78,9 +80,12 @@ public sealed class MySqlTypeTests(DatabaseServers servers)
             ((Struct)record.Value).Validate();
         });
         Assert.Equal(read.ValueSchema!.FieldOf("after")!.Schema.Fields, logged.ValueSchema!.FieldOf("after")!.Schema.Fields);
+        Assert.Contains($"{db.Name}.t.c{samples.FindIndex(sample => sample.Sql == "'2025-02-30'")}", db.Notes["dates"]);
 
         void Insert(int id) =>
-            db.Run("SET time_zone = '+02:00'", $"INSERT INTO t VALUES ({id}, {string.Join(", ", samples.Select(one => one.Sql))})");
+            db.Run(
+                "SET time_zone = '+02:00', sql_mode = 'ALLOW_INVALID_DATES'",
+                $"INSERT INTO t VALUES ({id}, {string.Join(", ", samples.Select(one => one.Sql))})");
     }
 
     [SkippableTheory]

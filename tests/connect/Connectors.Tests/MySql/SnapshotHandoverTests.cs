@@ -7,6 +7,12 @@ namespace Milena.Connectors.Tests.MySql;
 [Trait("Set", "Full")]
 public sealed class SnapshotHandoverTests(DatabaseServers servers)
 {
+    private const string Expressions = "(id INT NOT NULL, j JSON, UNIQUE ((id + 1)), INDEX ((CAST(j->'$.n' AS UNSIGNED ARRAY))), "
+        + "INDEX ((CAST(j->'$.s' AS CHAR(9) ARRAY))), INDEX ((CAST(j->'$.n' AS DECIMAL(5,2) ARRAY))), "
+        + "INDEX ((CAST(j->'$.t' AS DATETIME(3) ARRAY)), (HEX(id)))); ALTER TABLE t ADD z VARCHAR(5) CHARSET latin1";
+
+    private const string ExpressionRow = """VALUES (1, '{"n": [1, 2], "s": ["a"]}', 'é')""";
+
     public static TheoryData<string> Kinds => ["mariadb", "mysql"];
 
     [SkippableTheory]
@@ -121,9 +127,15 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
     [InlineData("FULL", "(a BIT(3), b BIT(11), y YEAR(2), u INT UNSIGNED, c CHAR(5) CHARSET utf32) ENGINE=MyISAM", "VALUES (5, 999, 24, 4e9, 'a ')")]
     [InlineData("NO_LOG", "(id INT PRIMARY KEY, a INT); CREATE TABLE T (x INT, y INT PRIMARY KEY, z INT)", "VALUES (1, 2)")]
     [InlineData("FULL", "(id INT, v DECIMAL(4,1) AS (id / 3) VIRTUAL, w TEXT AS (REPEAT('x', id)) VIRTUAL) ENGINE = Aria", "(id) VALUES (2)")]
-    public async Task A_row_and_its_key_are_the_same_in_the_snapshot_and_in_the_log(string metadata, string table, string row)
+    [InlineData("NO_LOG", "(id TEXT NOT NULL, n INT, b BLOB, UNIQUE (id), UNIQUE (b, n)); ALTER TABLE t ADD z INT", "VALUES ('a', 1, 'b', 2)")]
+    [InlineData("NO_LOG", "(id INT PRIMARY KEY, DB_ROW_HASH_1 INT UNIQUE) ENGINE = MEMORY", "VALUES (1, 2)")]
+    [InlineData("FULL", "(a TEXT UNIQUE, DB_ROW_HASH_1 BIGINT)", "VALUES ('a', 2)")]
+    [InlineData("FULL", Expressions, ExpressionRow, "mysql")]
+    [InlineData("MINIMAL", Expressions, ExpressionRow, "mysql")]
+    public async Task A_row_and_its_key_are_the_same_in_the_snapshot_and_in_the_log(
+        string metadata, string table, string row, string kind = "mariadb")
     {
-        await using var db = new CapturedServer(servers.Create("mariadb"), metadata, ("tombstones.on.delete", "false"));
+        await using var db = new CapturedServer(servers.Create(kind), metadata, ("tombstones.on.delete", "false"));
         db.Run([.. $"CREATE TABLE t {table}".Split(';'), $"INSERT INTO t {row}"]);
         await db.StartAsync();
         var read = Assert.Single(await db.ReadAsync(1));

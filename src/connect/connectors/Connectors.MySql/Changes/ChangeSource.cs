@@ -11,6 +11,7 @@ namespace Milena.Connectors.MySql;
 internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourceTaskContext context, Position? position) : IChangeSource
 {
     private readonly Envelope _envelope = new(settings);
+    private readonly CaptureWarnings _warnings = new(context);
     private Position? _position = position;
     private ChangeStream? _stream;
     private Position? _rest;
@@ -54,19 +55,21 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
     {
         await using var session = await server.OpenAsync(cancellation);
         var state = await ServerState.ReadAsync(session, cancellation);
-        var tables = await new TableCatalog(session, settings, state.IsMariaDb).ListAsync(cancellation);
+        var catalog = new TableCatalog(session, settings, state.IsMariaDb);
+        var tables = await catalog.ListAsync(cancellation);
         TellNotes(state, tables);
         if (HasChanges)
         {
             await state.CheckAsync(session, tables, cancellation);
+            _warnings.WarnOfCascades(state.LogsCascades ? [] : await catalog.FindCascadingAsync(tables, cancellation));
         }
 
-        var history = new TableHistory(server, session, state, settings, await CharacterSets.LoadAsync(session, cancellation));
+        var history = new TableHistory(server, session, state, settings, await CharacterSets.LoadAsync(session, cancellation), _warnings);
         var isBeginning = _position is null or { IsInSnapshot: true };
         if (settings.Snapshot is not ("no_data" or "schema_only") && (isBeginning || (settings.Snapshot == "always" && !_hasSnapshot)))
         {
             await using var reading = await server.OpenAsync(cancellation);
-            var snapshot = new Snapshot(server, reading, state, settings, _envelope, context);
+            var snapshot = new Snapshot(server, reading, state, settings, _envelope, context, _warnings);
             var next = await snapshot.BeginAsync(HasChanges, cancellation);
             var at = next.Point;
             if (HasChanges)
@@ -114,8 +117,9 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
 
         _position = await CompleteAsync(session, state, _position!, cancellation);
         yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
-        _stream = new ChangeStream(settings, state, history, _envelope, _position);
-        await foreach (var record in _stream.ReadAsync(ReadLog(state, _position, settings.ServerId, cancellation), cancellation))
+        _stream = new ChangeStream(settings, state, history, new StoredPrograms(session), _warnings, _envelope, _position);
+        var events = new XaTransactions(server, session).ResolveAsync(ReadLog(state, _position, settings.ServerId, cancellation), cancellation);
+        await foreach (var record in _stream.ReadAsync(events, cancellation))
         {
             yield return record;
         }
@@ -140,13 +144,18 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
     {
         if (from.FileCreated is { } created && from.LogOf == state.Identity)
         {
-            // A file that is gone was purged, unless the log has not even reached its name.
-            var isReset = await LogReader.FindCreatedAsync(server, from.Point.File, cancellation) is { } found
-                ? found != created
-                : (await state.FindEndAsync(session, cancellation)).Point.IsBefore(from.Point);
-            if (isReset)
+            var found = await LogReader.FindCreatedAsync(server, from.Point.File, cancellation);
+            if (found is null ? (await state.FindEndAsync(session, cancellation)).Point.IsBefore(from.Point) : found != created)
             {
                 return $"the server's log was reset after {from.Point} was read";
+            }
+
+            // The file is gone. If it was only purged, and nothing in it was unread, the log begins exactly behind the offset's GTIDs.
+            if (found is null && from.Gtids is not null && await state.FindPurgedGtidsAsync(session, cancellation) is var purged
+                && (purged.Length == 0 || purged != GtidSet.Parse(from.Gtids, state.IsMariaDb).ToString()))
+            {
+                return $"the server cannot send its log from the offset, because the log was reset or purged after {from.Point} was read. "
+                    + $"It begins behind the GTIDs '{purged}', and the offset has '{from.Gtids}'";
             }
         }
 

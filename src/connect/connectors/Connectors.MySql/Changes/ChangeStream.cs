@@ -6,13 +6,16 @@ namespace Milena.Connectors.MySql;
 
 /// <summary>Turns the events of the log into records.</summary>
 /// <param name="from">Where to continue. If a part of the next transaction was read, the server sends it again, and it is skipped.</param>
-internal sealed class ChangeStream(MySqlSettings settings, ServerState state, TableHistory history, Envelope envelope, Position from)
+internal sealed class ChangeStream(
+    MySqlSettings settings, ServerState state, TableHistory history, StoredPrograms programs, CaptureWarnings warnings, Envelope envelope,
+    Position from)
 {
     /// <summary>The tables of the transaction, by their ids; null for those that are not read.</summary>
     private readonly Dictionary<long, LoggedTable?> _tables = [];
     private readonly Position _resume = from;
     private GtidSet? _gtids = from.Gtids is null ? null : GtidSet.Parse(from.Gtids, state.IsMariaDb);
     private LoggedTransaction? _open;
+    private LogPoint? _fileStart;
     private long? _fileCreated;
     private volatile Position? _rest;
 
@@ -41,7 +44,8 @@ internal sealed class ChangeStream(MySqlSettings settings, ServerState state, Ta
                     yield return record;
                 }
 
-                isEnd = statement.Kind is StatementKind.Commit or StatementKind.Rollback || !_open!.HasBegun;
+                isEnd = statement.Kind is StatementKind.Commit or StatementKind.Rollback or StatementKind.CommitXa or StatementKind.RollbackXa
+                    || !_open!.HasBegun;
             }
             else if (RowsEvent.OperationOf(one.Type) is not null)
             {
@@ -73,7 +77,7 @@ internal sealed class ChangeStream(MySqlSettings settings, ServerState state, Ta
     {
         switch (one.Type)
         {
-            case EventType.Gtid or EventType.AnonymousGtid or EventType.MariaDbGtid:
+            case var _ when one.IsGtid:
                 Open(one);
                 break;
             case EventType.TableMap:
@@ -82,6 +86,13 @@ internal sealed class ChangeStream(MySqlSettings settings, ServerState state, Ta
                 _tables[id] = await history.FindAsync(map, one.End, cancellation);
                 break;
             case EventType.FormatDescription:
+                // After a reset, MariaDB goes on with the new log, whatever it has not yet sent of the old one.
+                if (_fileStart is { } previous && !previous.IsBefore(one.End with { Position = 0 }))
+                {
+                    throw new MissedChangesException($"the server's log was reset after {Position.Point} was read");
+                }
+
+                _fileStart = one.End with { Position = 0 };
                 _fileCreated = one.Time;
                 if (_open is null && one.End.File != Position.Point.File)
                 {
@@ -112,14 +123,23 @@ internal sealed class ChangeStream(MySqlSettings settings, ServerState state, Ta
         // An offset of Debezium may point behind the event with the GTID.
         var open = _open ?? Open(one);
         open.Note(statement, one.End);
+        if (statement.Kind is StatementKind.Definition or StatementKind.Other)
+        {
+            programs.Invalidate();
+        }
+
+        if (statement.Kind == StatementKind.Definition)
+        {
+            await history.NoteAsync(statement, cancellation);
+        }
+
+        if (statement.ReplacesRows)
+        {
+            await CheckLoggedStatementAsync(statement, one.End, cancellation);
+        }
+
         switch (statement.Kind)
         {
-            case StatementKind.Definition:
-                await history.NoteAsync(statement, cancellation);
-                break;
-            case StatementKind.Rows when history.Names.Where(statement.Touches).ToList() is [var table, ..]:
-                throw new MissedChangesException(
-                    $"the log has a statement on {table} in place of its rows before {one.End}. Every session needs binlog_format=ROW");
             case StatementKind.Truncate when !settings.Skips("t") && state.NameOf(statement.Tables[0]) is var name && settings.Has(name):
                 var emptied = await history.CaptureAsync(name, cancellation);
                 open.Count(name);
@@ -129,6 +149,25 @@ internal sealed class ChangeStream(MySqlSettings settings, ServerState state, Ta
                 }
 
                 break;
+            case var kind when (kind == StatementKind.Truncate || statement.RewritesRows)
+                && history.Names.Where(statement.Touches).ToList() is [_, ..] tables:
+                warnings.WarnOfChangesWithoutRecords(tables, one.End);
+                break;
+        }
+    }
+
+    private async Task CheckLoggedStatementAsync(Statement statement, LogPoint end, CancellationToken cancellation)
+    {
+        if (await programs.FindReachedAsync(statement, history.Names, cancellation) is { } reached)
+        {
+            throw new MissedChangesException(
+                $"the log has a statement on {reached} in place of its rows before {end}. Every session needs binlog_format=ROW");
+        }
+
+        // Hosted servers log their heartbeats in this way. The server's own tables cannot have triggers.
+        if (!statement.Tables.Any(table => table.Database == "mysql"))
+        {
+            warnings.WarnOfLoggedStatement(end);
         }
     }
 
@@ -142,12 +181,6 @@ internal sealed class ChangeStream(MySqlSettings settings, ServerState state, Ta
         if (table is null)
         {
             yield break;
-        }
-
-        if (open.IsXa)
-        {
-            throw new MissedChangesException(
-                $"an XA transaction changes {table.Name} before {rows.Event.End}. That is not supported: the log has its rows before its outcome");
         }
 
         var reader = rows.Open(table);

@@ -18,9 +18,9 @@ internal sealed class LoggedTransaction
         TimeUs = first.Time * 1_000_000;
         if (first.Type == EventType.MariaDbGtid)
         {
-            const int Standalone = 1, PreparedXa = 64;
-            var (sequence, domain, flags) = (body.Little(8), body.Little(4), body.Byte());
-            (Gtid, HasBegun, IsXa) = ($"{domain}-{first.ServerId}-{sequence}", (flags & Standalone) == 0, (flags & PreparedXa) != 0);
+            var (sequence, domain) = (body.Little(8), body.Little(4));
+            Gtid = $"{domain}-{first.ServerId}-{sequence}";
+            HasBegun = !first.HasMariaDbFlag(MariaDbGtidFlags.Standalone) || first.HasMariaDbFlag(MariaDbGtidFlags.CompletedXa);
         }
         else if (!first.IsStatement)
         {
@@ -45,8 +45,6 @@ internal sealed class LoggedTransaction
 
     /// <summary>Whether it lasts until a commit. Otherwise it is one statement.</summary>
     public bool HasBegun { get; private set; }
-
-    public bool IsXa { get; private set; }
 
     public long? Thread { get; private set; }
 
@@ -75,7 +73,7 @@ internal sealed class LoggedTransaction
         switch (statement.Kind)
         {
             case StatementKind.Begin or StatementKind.BeginXa:
-                (HasBegun, IsXa) = (true, statement.Kind == StatementKind.BeginXa);
+                HasBegun = true;
                 break;
             case StatementKind.Savepoint:
                 _savepoints[statement.LastName] = _count;

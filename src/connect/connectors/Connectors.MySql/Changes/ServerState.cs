@@ -23,6 +23,9 @@ internal sealed class ServerState
 
     public bool LogsColumns => Has("binlog_row_metadata", "FULL");
 
+    /// <summary>MySQL logs what foreign keys change since 9.6, unless it leaves them to InnoDB.</summary>
+    public bool LogsCascades => Has("innodb_native_foreign_keys", "OFF");
+
     /// <summary>Names the server, because a place in a file means nothing on another.</summary>
     public string Identity => _variables.GetValueOrDefault("server_uuid") ?? _variables["server_id"];
 
@@ -31,7 +34,7 @@ internal sealed class ServerState
         var rows = await session.QueryAsync(
             "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'log_bin', 'binlog_format', 'binlog_row_image', 'binlog_row_metadata', "
             + "'binlog_row_value_options', 'gtid_mode', 'server_id', 'server_uuid', 'log_slave_updates', 'log_replica_updates', "
-            + "'lower_case_table_names')",
+            + "'lower_case_table_names', 'innodb_native_foreign_keys')",
             cancellation);
         return new ServerState(rows.ToDictionary(row => row[0]!, row => row[1] ?? ""));
     }
@@ -90,6 +93,15 @@ internal sealed class ServerState
                     $"SELECT BINLOG_GTID_POS({Session.Literal(position.Point.File)}, {position.Point.Position})", cancellation))[0][0]
             }
             : position;
+
+    /// <summary>The transactions before the oldest file of the log.</summary>
+    public async Task<string> FindPurgedGtidsAsync(Session session, CancellationToken cancellation)
+    {
+        var query = IsMariaDb
+            ? $"SELECT BINLOG_GTID_POS({Session.Literal((await session.QueryAsync("SHOW BINARY LOGS", cancellation))[0][0]!)}, 4)"
+            : "SELECT @@global.gtid_purged";
+        return GtidSet.Parse((await session.QueryAsync(query, cancellation))[0][0] ?? "", IsMariaDb).ToString()!;
+    }
 
     /// <returns>Why the log of this server does not continue at a position; null if nothing says so.</returns>
     public async Task<string?> FindGapAsync(Session session, Position position, CancellationToken cancellation)

@@ -8,9 +8,11 @@ namespace Milena.Connectors.MySql;
 /// <summary>Reads the existing rows as of one place in the log.</summary>
 /// <param name="session">For the snapshot alone.</param>
 internal sealed class Snapshot(
-    Server server, Session session, ServerState state, MySqlSettings settings, Envelope envelope, ISourceTaskContext context)
+    Server server, Session session, ServerState state, MySqlSettings settings, Envelope envelope, ISourceTaskContext context,
+    CaptureWarnings warnings)
 {
     private const string Subject = "snapshot";
+    private const string Begin = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY";
 
     private readonly TableCatalog _catalog = new(session, settings, state.IsMariaDb);
     private readonly ColumnTypes _types = new(settings);
@@ -26,7 +28,6 @@ internal sealed class Snapshot(
     /// <returns>Where the changes after these rows begin.</returns>
     public async Task<Position> BeginAsync(bool hasChanges, CancellationToken cancellation)
     {
-        const string Begin = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY";
         await session.QueryAsync("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ", cancellation);
         // A limit that is set for applications would abort every long snapshot.
         await session.QueryAsync(state.IsMariaDb ? "SET max_statement_time = 0" : "SET max_execution_time = 0", cancellation);
@@ -40,10 +41,7 @@ internal sealed class Snapshot(
 
         if (state.IsMariaDb)
         {
-            await CheckNoneIsPreparedAsync(session, cancellation);
-            await session.QueryAsync(Begin, cancellation);
-            await CheckNoneIsPreparedAsync(session, cancellation);
-            var place = await state.FindSnapshotAsync(session, cancellation);
+            var place = await BeginWithoutXaAsync(cancellation);
             _scanned = place.Point;
             return place;
         }
@@ -60,7 +58,6 @@ internal sealed class Snapshot(
         }
 
         var position = await state.FindEndAsync(guard, cancellation);
-        await CheckNoneIsPreparedAsync(guard, cancellation);
         await session.QueryAsync(Begin, cancellation);
         _scanned = position.Point;
         return position;
@@ -81,20 +78,23 @@ internal sealed class Snapshot(
         context.Tell(Subject, null);
     }
 
-    /// <summary>The rows of a prepared transaction stand in the log before the snapshot's place, and yet the snapshot does not see them.</summary>
-    private static async Task CheckNoneIsPreparedAsync(Session asking, CancellationToken cancellation)
+    /// <summary>
+    /// MariaDB logs the commit of an XA transaction before it shows the rows. A snapshot that begins in between would lack them, and so would the
+    /// changes after its place.
+    /// </summary>
+    private async Task<Position> BeginWithoutXaAsync(CancellationToken cancellation)
     {
-        try
+        var before = await state.FindEndAsync(session, cancellation);
+        if ((await session.QueryAsync("XA RECOVER", cancellation)).Count > 0)
         {
-            if ((await asking.QueryAsync("XA RECOVER", cancellation)).Count > 0)
-            {
-                throw new RetriableException("The snapshot waits, because an XA transaction is prepared and has not ended. XA RECOVER lists it.");
-            }
+            throw new RetriableException("The snapshot waits, because an XA transaction is prepared and has not ended. XA RECOVER lists it.");
         }
-        catch (ServerException e) when (e.Code is ServerException.XaRefused or ServerException.RightMissing)
-        {
-            // MySQL answers only users with XA_RECOVER_ADMIN, which servers without XA transactions should not have to grant.
-        }
+
+        await session.QueryAsync(Begin, cancellation);
+        var place = await state.FindSnapshotAsync(session, cancellation);
+        var commits = new List<(LogPoint End, Statement Statement)>();
+        await LogReader.ScanAsync(server, before.Point, place.Point, StatementKind.CommitXa, commits, cancellation);
+        return commits.Count == 0 ? place : throw new RetriableException("The snapshot begins again, because an XA transaction has just committed.");
     }
 
     /// <summary>
@@ -105,7 +105,8 @@ internal sealed class Snapshot(
     {
         if (_scanned is { } from)
         {
-            _scanned = await LogReader.ScanAsync(server, from, (await state.FindEndAsync(session, cancellation)).Point, _since, cancellation);
+            var end = await state.FindEndAsync(session, cancellation);
+            _scanned = await LogReader.ScanAsync(server, from, end.Point, StatementKind.Definition, _since, cancellation);
             if (_since.Exists(one => one.Statement.Renames && one.Statement.Touches(name)))
             {
                 throw new RetriableException($"{name} was renamed or swapped during the snapshot. All rows are read again.");
@@ -141,7 +142,8 @@ internal sealed class Snapshot(
             var (table, columns) = (_types.Capture(name, definition, settings.SourceSchema), definition.Columns);
             await foreach (var values in session.ReadAsync(
                 $"SELECT {string.Join(", ", columns.Select(Select))} FROM {name.Quoted}",
-                (i, bytes) => columns[i].IsBytes ? Convert.ToHexString(bytes.Span) : columns[i].WithoutZeroDate(Encoding.UTF8.GetString(bytes.Span)),
+                (i, bytes) => columns[i].IsBytes ? Convert.ToHexString(bytes.Span)
+                    : warnings.WithoutInvalidDate(name, columns[i], Encoding.UTF8.GetString(bytes.Span)),
                 cancellation))
             {
                 yield return new SnapshotRow(table, values);

@@ -48,6 +48,14 @@ internal enum EventType : byte
     CompressedDeleteRows = 168,
 }
 
+[Flags]
+internal enum MariaDbGtidFlags
+{
+    Standalone = 1,
+    PreparedXa = 64,
+    CompletedXa = 128,
+}
+
 /// <summary>An event of the binary log.</summary>
 /// <param name="Time">Seconds since 1970.</param>
 /// <param name="ServerId">The server on which the change was made.</param>
@@ -57,6 +65,12 @@ internal enum EventType : byte
 internal sealed record LogEvent(EventType Type, long Time, long ServerId, long Start, LogPoint End, bool IsIgnorable, ReadOnlyMemory<byte> Body)
 {
     public bool IsStatement => Type is EventType.Query or EventType.CompressedQuery or EventType.ExecuteLoad;
+
+    /// <summary>Whether it begins a transaction.</summary>
+    public bool IsGtid => Type is EventType.Gtid or EventType.AnonymousGtid or EventType.MariaDbGtid;
+
+    /// <summary>The flags follow the sequence number and the domain.</summary>
+    public bool HasMariaDbFlag(MariaDbGtidFlags flag) => Type == EventType.MariaDbGtid && ((MariaDbGtidFlags)Body.Span[12]).HasFlag(flag);
 
     /// <summary>MariaDB's compressed data: a byte whose low three bits tell how many bytes the length has, the length, and the data.</summary>
     /// <param name="isColumn">In a column, the first byte may also say "not compressed", or "without zlib's wrapper".</param>

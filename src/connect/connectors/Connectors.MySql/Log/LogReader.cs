@@ -82,11 +82,12 @@ internal static class LogReader
         }
     }
 
-    /// <summary>Finds the statements that change tables in a part of the log.</summary>
+    /// <summary>Finds the statements of one kind in a part of the log.</summary>
     /// <param name="found">Gets each of them with its end.</param>
     /// <returns>How far the log was read, which may be beyond <paramref name="to"/>.</returns>
     public static async Task<LogPoint> ScanAsync(
-        Server server, LogPoint from, LogPoint to, List<(LogPoint End, Statement Statement)> found, CancellationToken cancellation)
+        Server server, LogPoint from, LogPoint to, StatementKind kind, List<(LogPoint End, Statement Statement)> found,
+        CancellationToken cancellation)
     {
         if (!from.IsBefore(to))
         {
@@ -95,7 +96,7 @@ internal static class LogReader
 
         await foreach (var one in ReadAsync(server, from, null, 0, cancellation))
         {
-            if (one.IsStatement && Statement.Read(one) is { Kind: StatementKind.Definition } statement)
+            if (one.IsStatement && Statement.Read(one) is { } statement && statement.Kind == kind)
             {
                 found.Add((one.End, statement));
             }

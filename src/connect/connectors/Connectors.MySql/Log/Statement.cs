@@ -8,6 +8,9 @@ internal enum StatementKind
     Other,
     Begin,
     BeginXa,
+    EndXa,
+    CommitXa,
+    RollbackXa,
     Commit,
     Rollback,
     Savepoint,
@@ -24,12 +27,15 @@ internal enum StatementKind
 /// <summary>A statement in the log. It is read only as far as to tell what it does, and to which tables.</summary>
 internal sealed partial class Statement
 {
+    private readonly string _text;
     private readonly string _database;
     private readonly List<Token> _tokens;
+    private List<TableName>? _allNames;
 
     /// <param name="database">The session's current database.</param>
     public Statement(string text, string database, bool hasBackslashEscapes = true)
     {
+        _text = text;
         _database = database;
         _tokens =
         [
@@ -57,6 +63,22 @@ internal sealed partial class Statement
     /// <summary>Whether it may give the name of a table to other rows.</summary>
     public bool Renames => Kind == StatementKind.Definition && Word(0) != "DROP" && Tables.Count > 1;
 
+    /// <summary>Whether a definition may remove, add or convert rows, or change their keys. The log has no rows for that.</summary>
+    public bool RewritesRows => Kind == StatementKind.Definition && Word(0) switch
+    {
+        "ALTER" => Renames || Has("IGNORE") || Has("MODIFY") || Has("CHANGE") || Has("CONVERT") || Has("PRIMARY") || Has("TRUNCATE")
+            || Has("DROP", "PARTITION") || Has("DISCARD") || Has("IMPORT"),
+        "CREATE" => Has("REPLACE", "TABLE"),
+        _ => Word(1) != "INDEX" || _tokens.Exists(token => token.Text.Equals("PRIMARY", StringComparison.OrdinalIgnoreCase)),
+    };
+
+    /// <summary>Whether it stands in the log in place of its rows. With rows in the log, <c>CREATE TABLE</c> is logged without its query.</summary>
+    public bool ReplacesRows => Kind == StatementKind.Rows
+        || (Kind == StatementKind.Definition && Word(0) == "CREATE" && (Has("SELECT") || Has("VALUES", "(") || Has("VALUES", "ROW")));
+
+    /// <summary>The id in a statement of an XA transaction. Servers write it in one form, after two words.</summary>
+    public string Xid => _text.Split(' ', 3)[^1];
+
     public long Thread { get; private init; }
 
     /// <summary>The name of a savepoint.</summary>
@@ -82,7 +104,13 @@ internal sealed partial class Statement
 
     /// <summary>Case is ignored, as some servers do. A name that is not UTF-8 may be any name outside of ASCII.</summary>
     public bool Touches(TableName table) =>
-        Tables.Any(one => MayBe(one.Database, table.Database) && (one.Name == "*" || MayBe(one.Name, table.Name)));
+        Tables.Any(name => MayBe(name.Database, table.Database) && (name.Name == "*" || MayBe(name.Name, table.Name)));
+
+    /// <summary>Whether any of its words may be the name of this table or routine.</summary>
+    public bool Mentions(TableName name) => AllNames.Exists(written => MayBe(written.Database, name.Database) && MayBe(written.Name, name.Name));
+
+    private List<TableName> AllNames =>
+        _allNames ??= [.. Enumerable.Range(1, Math.Max(_tokens.Count - 1, 0)).Where(i => Word(i - 1) != ".").Select(NameAt).Distinct()];
 
     private static bool MayBe(string written, string name) =>
         written.Equals(name, StringComparison.OrdinalIgnoreCase) || (written.Contains('\uFFFD', StringComparison.Ordinal) && !Ascii.IsValid(name));
@@ -95,26 +123,36 @@ internal sealed partial class Statement
         {
             ("BEGIN", _) => (StatementKind.Begin, []),
             ("XA", "START") => (StatementKind.BeginXa, []),
-            ("COMMIT", _) or ("XA", "COMMIT" or "ROLLBACK") => (StatementKind.Commit, []),
+            ("XA", "END") => (StatementKind.EndXa, []),
+            ("XA", "COMMIT") => (StatementKind.CommitXa, []),
+            ("XA", "ROLLBACK") => (StatementKind.RollbackXa, []),
+            ("COMMIT", _) => (StatementKind.Commit, []),
             ("ROLLBACK", "TO") => (StatementKind.RollbackToSavepoint, []),
             ("ROLLBACK", _) => (StatementKind.Rollback, []),
             ("SAVEPOINT", _) => (StatementKind.Savepoint, []),
             ("TRUNCATE", _) => (StatementKind.Truncate, [NameAt(Skip(1, "TABLE"))]),
             ("INSERT" or "REPLACE", _) => (StatementKind.Rows, [NameAt(Skip(1, "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "IGNORE", "INTO"))]),
-            ("UPDATE" or "DELETE" or "LOAD" or "WITH" or "SELECT", _) =>
-                (StatementKind.Rows, [.. Enumerable.Range(1, _tokens.Count - 1).Where(i => Word(i - 1) != ".").Select(NameAt).Distinct()]),
+            ("UPDATE" or "DELETE" or "LOAD" or "WITH" or "SELECT", _) => (StatementKind.Rows, AllNames),
+            ("ANALYZE", not ("TABLE" or "TABLES" or "LOCAL" or "NO_WRITE_TO_BINLOG")) => (StatementKind.Rows, AllNames),
             ("ALTER", "TABLE") when Word(_tokens.Count - 1) == "KEYS" && _tokens.Count <= first + 5 => (StatementKind.Other, []),
-            ("ALTER", "TABLE") => (StatementKind.Definition, [NameAt(first), .. NamesAfter("RENAME", "TO", "AS", "=")]),
+            // A second TABLE names the other side of an exchange or conversion of a partition.
+            ("ALTER", "TABLE") =>
+                (StatementKind.Definition, [NameAt(first), .. NamesAfter("RENAME", "TO", "AS", "="), .. NamesAfter("TABLE").Skip(1)]),
             ("CREATE", "TABLE") => (StatementKind.Definition, [NameAt(first)]),
             ("DROP" or "RENAME", "TABLE" or "TABLES") => (StatementKind.Definition, [NameAt(first), .. NamesAfter(","), .. NamesAfter("TO")]),
             ("DROP", "INDEX") => (StatementKind.Definition, [.. NamesAfter("ON")]),
-            ("CREATE", "INDEX") when Word(what - 1) == "UNIQUE" => (StatementKind.Definition, [.. NamesAfter("ON")]),
+            // A unique index may become the key, and an index on an expression adds a hidden column.
+            ("CREATE", "INDEX") when Word(what - 1) == "UNIQUE" || Has("(", "(") || Has(",", "(") =>
+                (StatementKind.Definition, [.. NamesAfter("ON")]),
             ("DROP", "DATABASE" or "SCHEMA") => (StatementKind.Definition, [new TableName(Text(first), "*")]),
             _ => (StatementKind.Other, []),
         };
     }
 
     private string Word(int index) => index < _tokens.Count ? _tokens[index].Word : "";
+
+    private bool Has(string word, string? next = null) =>
+        Enumerable.Range(0, _tokens.Count).Any(i => Word(i) == word && (next is null || Word(i + 1) == next));
 
     private string Text(int index) => index < _tokens.Count ? _tokens[index].Text : "";
 

@@ -146,11 +146,19 @@ internal sealed class TableMap
         254 => ReadFixed(details.Byte(), details.Byte()),
         242 => new(ColumnKind.Vector, details.Byte()),
         245 => new(ColumnKind.Json, details.Byte()),
+        20 => ReadArray(details),
         255 => new(ColumnKind.Geometry, details.Byte()),
         7 or 11 or 12 => throw new ConnectException(
             $"{table} stores times in the format from before MySQL 5.6, whose size the log does not tell. ALTER TABLE {table} FORCE converts them."),
         _ => throw new ConnectException($"{table} has a column of the type {type}, which is not supported."),
     };
+
+    /// <summary>The hidden column of MySQL's multi-valued index is stored as JSON. The type of its elements follows, with their details.</summary>
+    private static StoredColumn ReadArray(ByteReader details)
+    {
+        details.Take(details.Byte() switch { 15 => 3, 246 => 2, 17 or 18 or 19 => 1, _ => 0 });
+        return new(ColumnKind.Json, 4);
+    }
 
     /// <summary>ENUM, SET and CHAR share one type. The first byte tells them apart, and two of its bits extend the length, inverted.</summary>
     private static StoredColumn ReadFixed(byte type, byte size)

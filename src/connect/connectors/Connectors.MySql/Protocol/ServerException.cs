@@ -8,7 +8,6 @@ internal sealed class ServerException(int code, string message) : Exception($"{m
     public const int UnknownTable = 1146;
     public const int RightMissing = 1227;
     public const int AccessDenied = 1045;
-    public const int XaRefused = 1401;
 
     private const int LogUnreadable = 1236;
 

@@ -1,3 +1,5 @@
+using Milena.Connect.Api;
+
 namespace Milena.Connectors.MySql;
 
 /// <summary>
@@ -77,13 +79,17 @@ internal sealed record Column(string Name, ColumnKind Kind, bool IsOptional)
         _ => Kind == stored.Kind,
     };
 
-    /// <summary>Null for a date with a zero as month or day, which is no day of the calendar. Other values stay.</summary>
-    public string? WithoutZeroDate(string? text) =>
-        Kind is ColumnKind.Date or ColumnKind.DateTime or ColumnKind.Timestamp && text is { Length: >= 10 }
-            && (text.AsSpan(5, 2) is "00" || text.AsSpan(8, 2) is "00")
-            ? null
-            : text;
+    /// <summary>Whether a value is no day of the calendar. Depending on its SQL mode, the server keeps a month or day 0, or a 30 February.</summary>
+    public bool IsInvalidDate(string text) =>
+        Kind is ColumnKind.Date or ColumnKind.DateTime or ColumnKind.Timestamp && text.Length >= 10
+        && (text.AsSpan(5, 2) is "00" || text.AsSpan(8, 2) is "00" || (text.AsSpan(8, 2) is "29" or "30" or "31" && !IsDay(text[..10])));
+
+    private static bool IsDay(string date) => WideTime.TryParse(date, out _, out _);
 }
 
 /// <param name="Key">The indexes of the key's columns, in its order.</param>
-internal sealed record TableDefinition(IReadOnlyList<Column> Columns, IReadOnlyList<int> Key);
+internal sealed record TableDefinition(IReadOnlyList<Column> Columns, IReadOnlyList<int> Key)
+{
+    /// <summary>How many more columns the log may have at the end of a row. The server adds them for indexes, and its catalog hides them.</summary>
+    public int MaxHiddenColumns { get; init; }
+}

@@ -7,7 +7,8 @@ namespace Milena.Connectors.MySql;
 /// <summary>Reads the rows of one table from the log.</summary>
 /// <param name="columns">One for each of <paramref name="stored"/>, without those at the end that the server has added for itself.</param>
 internal sealed class LoggedTable(
-    TableName name, CapturedTable captured, IReadOnlyList<StoredColumn> stored, IReadOnlyList<Column> columns, CharacterSets sets)
+    TableName name, CapturedTable captured, IReadOnlyList<StoredColumn> stored, IReadOnlyList<Column> columns, CharacterSets sets,
+    CaptureWarnings warnings)
 {
     public TableName Name => name;
 
@@ -24,9 +25,16 @@ internal sealed class LoggedTable(
             if ((nulls.Span[i / 8] & (1 << (i % 8))) == 0)
             {
                 var column = i < columns.Count ? columns[i] : new Column("", stored[i].Kind, IsOptional: true) { Scale = stored[i].Scale };
-                values[i] = column.Kind < ColumnKind.Binary
-                    ? column.WithoutZeroDate(Read(reader, stored[i].Size, column))
-                    : await DecodeAsync(reader.Take(reader.Little(stored[i].Size)), stored[i], column, cancellation);
+                if (column.Kind < ColumnKind.Binary)
+                {
+                    var text = Read(reader, stored[i].Size, column);
+                    values[i] = i < columns.Count ? warnings.WithoutInvalidDate(name, column, text) : null;
+                }
+                else
+                {
+                    var bytes = reader.Take(reader.Little(stored[i].Size));
+                    values[i] = i < columns.Count ? await DecodeAsync(bytes, stored[i], column, cancellation) : null;
+                }
             }
         }
 

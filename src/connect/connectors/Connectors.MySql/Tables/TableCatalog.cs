@@ -41,13 +41,54 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
             + "COALESCE(NUMERIC_SCALE, 0), CHARACTER_SET_NAME, COLUMN_DEFAULT, EXTRA, COLUMN_KEY "
             + $"FROM information_schema.COLUMNS {where} ORDER BY ORDINAL_POSITION",
             cancellation);
-        // Table, not unique, name, place in the index, column. Unlike the catalog, it keeps the server's order of the indexes.
-        var indexes = (await session.QueryAsync($"SHOW INDEX FROM {table.Quoted}", cancellation)).Where(row => row[1] == "0");
+        // 1 not unique, 2 name, 3 place in the index, 4 column, 10 type. Unlike the catalog, it keeps the server's order of the indexes.
+        var parts = await session.QueryAsync($"SHOW INDEX FROM {table.Quoted}", cancellation);
+        var indexes = parts.Where(row => row[1] == "0");
         // Without a primary key, the server marks the columns of the first unique index that can take its place.
         var marked = rows.Where(row => row[9] == "PRI").Select(row => row[0]).ToHashSet();
         var key = indexes.GroupBy(row => row[2], row => row[4]).OrderBy(index => index.Key != "PRIMARY").FirstOrDefault(marked.SetEquals);
         return new TableDefinition(
-            [.. rows.Select(row => ColumnOf(table, row))], [.. key?.Select(name => rows.FindIndex(row => row[0] == name)) ?? []]);
+            [.. rows.Select(row => ColumnOf(table, row))], [.. key?.Select(name => rows.FindIndex(row => row[0] == name)) ?? []])
+        {
+            // MariaDB adds a hash for each long unique key, and MySQL the value of each expression in an index.
+            MaxHiddenColumns = isMariaDb ? indexes.Count(row => row[3] == "1" && row[10] == "HASH") : parts.Count(row => row[4] is null),
+        };
+    }
+
+    /// <summary>Those of the tables whose rows a foreign key deletes or changes.</summary>
+    public async Task<List<TableName>> FindCascadingAsync(IReadOnlyCollection<TableName> tables, CancellationToken cancellation)
+    {
+        var cascading = new List<TableName>();
+        foreach (var database in tables.Select(table => table.Database).Distinct())
+        {
+            // MariaDB shows the rules of foreign keys in its catalog only to users who may write.
+            var children = await session.QueryAsync(
+                "SELECT DISTINCT TABLE_NAME FROM information_schema.KEY_COLUMN_USAGE "
+                + $"WHERE TABLE_SCHEMA = {Session.Literal(database)} AND REFERENCED_TABLE_NAME IS NOT NULL",
+                cancellation);
+            foreach (var child in children.Select(row => new TableName(database, row[0]!)).Where(settings.Has))
+            {
+                if (await CascadesAsync(child, cancellation))
+                {
+                    cascading.Add(child);
+                }
+            }
+        }
+
+        return cascading;
+    }
+
+    private async Task<bool> CascadesAsync(TableName table, CancellationToken cancellation)
+    {
+        try
+        {
+            return Cascade().IsMatch((await session.QueryAsync($"SHOW CREATE TABLE {table.Quoted}", cancellation))[0][1]!);
+        }
+        catch (ServerException e) when (e.Code is ServerException.TableDenied)
+        {
+            // The user may read only some columns, so the rule is unknown.
+            return true;
+        }
     }
 
     private Column ColumnOf(TableName table, string?[] row)
@@ -63,7 +104,8 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
             Labels = [.. Quoted().Matches(declared).Select(match => Unquote(match.Value))],
             HasUnsureLabels = row[6] is "utf8mb4" or "utf16" or "utf16le" or "utf32" or "gb18030",
         };
-        return column with { Default = row[7] is { } written ? column.WithoutZeroDate(DefaultOf(column, written, row[8] ?? "")) : null };
+        var value = row[7] is { } written ? DefaultOf(column, written, row[8] ?? "") : null;
+        return column with { Default = value is null || column.IsInvalidDate(value) ? null : value };
     }
 
     /// <summary>MariaDB writes a default as SQL does. MySQL writes the bare value, and marks expressions.</summary>
@@ -97,4 +139,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
 
     [GeneratedRegex(@"''|\\.", RegexOptions.Singleline)]
     private static partial Regex Escape();
+
+    [GeneratedRegex(" ON (DELETE|UPDATE) (CASCADE|SET NULL)")]
+    private static partial Regex Cascade();
 }

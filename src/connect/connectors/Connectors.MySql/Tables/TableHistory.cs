@@ -6,7 +6,8 @@ namespace Milena.Connectors.MySql;
 /// Knows which columns a table had at a place in the log. The log says so itself with <c>binlog_row_metadata=FULL</c>. Otherwise the server's catalog
 /// is used, but only if no statement has changed the table between that place and the moment at which the catalog was read.
 /// </summary>
-internal sealed class TableHistory(Server server, Session session, ServerState state, MySqlSettings settings, CharacterSets sets)
+internal sealed class TableHistory(
+    Server server, Session session, ServerState state, MySqlSettings settings, CharacterSets sets, CaptureWarnings warnings)
 {
     public const string Advice = "With binlog_row_metadata=FULL on the server, the log itself describes the rows that are written from then on";
 
@@ -66,7 +67,8 @@ internal sealed class TableHistory(Server server, Session session, ServerState s
         var definition = logged.HasNames
             ? Complete(await logged.DefineAsync(sets, state.IsMariaDb, cancellation), logged, known.Definition)
             : await CheckAsync(name, logged, known.Definition, at, known.AsOf, cancellation);
-        var table = new LoggedTable(name, _types.Capture(name, definition, settings.SourceSchema), logged.Stored, definition.Columns, sets);
+        var captured = _types.Capture(name, definition, settings.SourceSchema);
+        var table = new LoggedTable(name, captured, logged.Stored, definition.Columns, sets, warnings);
         _last[name] = (bytes, table);
         return table;
     }
@@ -120,7 +122,8 @@ internal sealed class TableHistory(Server server, Session session, ServerState s
         var reason = _ahead.FindIndex(one => !asOf.IsBefore(one.End) && one.Statement.Touches(name)) is var index and >= 0
                 ? $"the table was changed later, before {_ahead[index].End}"
             : today is null ? "the table is gone, or the user may not read it"
-            : today.Columns.Count != map.Stored.Count || today.Columns.Where((column, i) => !column.Fits(map.Stored[i])).Any()
+            : map.Stored.Count < today.Columns.Count || map.Stored.Count > today.Columns.Count + today.MaxHiddenColumns
+                || today.Columns.Where((column, i) => !column.Fits(map.Stored[i])).Any()
                 ? "they differ from those that the server shows to the user"
             : null;
         return reason is null ? today! : throw new MissedChangesException($"the columns of {name} at {at} cannot be known: {reason}. {Advice}");
@@ -131,6 +134,6 @@ internal sealed class TableHistory(Server server, Session session, ServerState s
     {
         _ahead.RemoveAll(one => !from.IsBefore(one.End));
         from = _scanned is { } scanned && from.IsBefore(scanned) ? scanned : from;
-        _scanned = await LogReader.ScanAsync(server, from, to, _ahead, cancellation);
+        _scanned = await LogReader.ScanAsync(server, from, to, StatementKind.Definition, _ahead, cancellation);
     }
 }

@@ -1,0 +1,56 @@
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.MySql;
+
+/// <summary>Says in the status where the topics may differ from the tables, although the task goes on.</summary>
+internal sealed class CaptureWarnings(ISourceTaskContext context)
+{
+    private const int MaxNames = 10;
+
+    private readonly List<string> _dateColumns = [];
+    private readonly List<string> _changedTables = [];
+
+    /// <returns>Null for a date that is no day of the calendar. Other values stay.</returns>
+    public string? WithoutInvalidDate(TableName table, Column column, string text)
+    {
+        if (!column.IsInvalidDate(text))
+        {
+            return text;
+        }
+
+        // The date that is all zeros is MySQL's way to write "none", so nothing is lost with it.
+        if (!text.StartsWith("0000-00-00", StringComparison.Ordinal) && !_dateColumns.Contains($"{table}.{column.Name}"))
+        {
+            context.Tell(
+                "dates",
+                $"Dates that the calendar lacks, such as {text[..10]}, arrive as null, or as 1970-01-01 in a column that is NOT NULL. "
+                + $"Keys that differ only in such dates become equal. Columns: {Add(_dateColumns, [$"{table}.{column.Name}"])}.");
+        }
+
+        return null;
+    }
+
+    public void WarnOfChangesWithoutRecords(IEnumerable<TableName> tables, LogPoint end) => context.Tell(
+        "definitions",
+        $"Statements such as DROP, RENAME, TRUNCATE or ALTER may have removed, added or converted rows without records, last before {end}. "
+        + $"Tables: {Add(_changedTables, tables.Select(table => table.ToString()))}.");
+
+    public void WarnOfLoggedStatement(LogPoint end) => context.Tell(
+        "statements",
+        $"A session logs statements in place of rows, last before {end}. Changes are missed if they reach a captured table through a trigger "
+        + "that the user may not see, or through a trigger, view or function that was changed since. Every session needs binlog_format=ROW.");
+
+    public void WarnOfCascades(IReadOnlyList<TableName> tables) => context.Tell(
+        "cascades",
+        tables.Count == 0
+            ? null
+            : "The server does not log the changes that foreign keys make by CASCADE or SET NULL, so they have no records. "
+                + $"Tables: {Add([], tables.Select(table => table.ToString()))}.");
+
+    /// <returns>The newest names.</returns>
+    private static string Add(List<string> names, IEnumerable<string> added)
+    {
+        names.AddRange([.. added.Except(names)]);
+        return string.Join(", ", names.TakeLast(MaxNames)) + (names.Count > MaxNames ? $" and {names.Count - MaxNames} more" : "");
+    }
+}
