@@ -21,7 +21,7 @@ public abstract class BinlogConnector(string name) : ChangeConnector(MySqlConfig
         {
             var (settings, server) = (new MySqlSettings(config, connector), new Server(config));
             return StartAsync(
-                context, settings, offset => new ChangeSource(server, settings, context, offset is null ? null : Position.Read(offset)),
+                context, settings, offset => new ChangeSource(server, settings, context, Progress, offset is null ? null : Position.Read(offset)),
                 cancellation);
         }
     }

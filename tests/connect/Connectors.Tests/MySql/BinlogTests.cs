@@ -96,7 +96,8 @@ public sealed class BinlogTests(DatabaseServers servers)
         db.Run("CREATE TABLE fresh (n INT, id INT, b VARCHAR(500), PRIMARY KEY (id, n))", "RENAME TABLE t TO gone, fresh TO t");
         db.Run("INSERT INTO t VALUES (9, 3, 'c')");
 
-        var swapped = Assert.Single(await db.ExpectAsync("c 9|3|c"));
+        // The name has other rows now, so they are read too.
+        var swapped = (await db.ExpectAsync("c 9|3|c", "r 9|3|c"))[0];
         Assert.Equal(["n", "id", "b"], swapped.ValueSchema!.FieldOf("after")!.Schema.Fields.Select(field => field.Name));
         Assert.Equal("3|9", CapturedServer.Show((Struct?)swapped.Key));
     }

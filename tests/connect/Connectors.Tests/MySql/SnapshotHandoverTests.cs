@@ -31,6 +31,24 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
         Assert.Contains("r 9", await db.ReadUntilAsync("c 10"));
     }
 
+    [SkippableTheory]
+    [InlineData("mariadb", "DROP x", "r 8|2")]
+    [InlineData("mysql", "DROP x", "r 8|2")]
+    [InlineData("mysql", "RENAME COLUMN x TO y, RENAME COLUMN y TO x", "r 8|one|2")]
+    public async Task A_table_that_is_altered_before_the_snapshot_reaches_it_keeps_its_rows(string kind, string change, string row)
+    {
+        await using var db = new CapturedServer(servers.Create(kind), "FULL", ("max.batch.size", "1"));
+        db.Run(
+            "CREATE TABLE a (id INT PRIMARY KEY)", "INSERT INTO a VALUES (1), (2), (3)", "CREATE TABLE t (id INT PRIMARY KEY, x TEXT, y INT)",
+            "INSERT INTO t VALUES (8, 'one', 2)");
+        await db.StartAsync();
+        await db.ExpectAsync("r 1");
+
+        db.Run($"ALTER TABLE t {change}", "INSERT INTO a VALUES (10)");
+
+        Assert.Contains(row, await db.ReadUntilAsync("c 10"));
+    }
+
     [SkippableFact]
     public async Task A_snapshot_waits_for_an_XA_transaction_that_is_prepared()
     {

@@ -90,7 +90,8 @@ public sealed class UnloggedChangeTests(DatabaseServers servers)
     {
         await using var db = new CapturedServer(servers.Create(kind), "FULL", ("table.include.list", @".*\.t"), ("tombstones.on.delete", "false"));
         db.Run(
-            "CREATE TABLE parent (id INT PRIMARY KEY)", "CREATE TABLE t (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE)",
+            "CREATE TABLE parent (id INT PRIMARY KEY)",
+            "CREATE TABLE t (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE)",
             "INSERT INTO parent VALUES (1)", "INSERT INTO t VALUES (1)");
         await db.StartAsync();
         await db.ExpectAsync("r 1");

@@ -76,7 +76,7 @@ internal static class TableQuery
         string Add(WideTime value) => parameters.Add(parameter => dialect.SetTime(parameter, value, cursor.Times[0].Type));
     }
 
-    /// <summary>Builds the query for the row with the highest counter up to a value. Without such a row or a value, it returns the last row.</summary>
+    /// <summary>Builds the query for the row with the highest counter up to a value. Otherwise it returns the table's last row.</summary>
     public static DbCommand CreateLookup(
         DbConnection connection, Dialect dialect, string from, IReadOnlyList<Column> columns, Column counter, long? value)
     {

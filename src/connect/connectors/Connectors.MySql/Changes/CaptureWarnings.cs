@@ -10,24 +10,15 @@ internal sealed class CaptureWarnings(ISourceTaskContext context)
     private readonly List<string> _dateColumns = [];
     private readonly List<string> _changedTables = [];
 
-    /// <returns>Null for a date that is no day of the calendar. Other values stay.</returns>
-    public string? WithoutInvalidDate(TableName table, Column column, string text)
+    public void WarnOfInvalidDate(string column, string date)
     {
-        if (!column.IsInvalidDate(text))
-        {
-            return text;
-        }
-
-        // The date that is all zeros is MySQL's way to write "none", so nothing is lost with it.
-        if (!text.StartsWith("0000-00-00", StringComparison.Ordinal) && !_dateColumns.Contains($"{table}.{column.Name}"))
+        if (!_dateColumns.Contains(column))
         {
             context.Tell(
                 "dates",
-                $"Dates that the calendar lacks, such as {text[..10]}, arrive as null, or as 1970-01-01 in a column that is NOT NULL. "
-                + $"Keys that differ only in such dates become equal. Columns: {Add(_dateColumns, [$"{table}.{column.Name}"])}.");
+                $"Dates that the calendar lacks, such as {date}, arrive as null, or as 1970-01-01 in a column that is NOT NULL. "
+                + $"Keys that differ only in such dates become equal. Columns: {Add(_dateColumns, [column])}.");
         }
-
-        return null;
     }
 
     public void WarnOfChangesWithoutRecords(IEnumerable<TableName> tables, LogPoint end) => context.Tell(

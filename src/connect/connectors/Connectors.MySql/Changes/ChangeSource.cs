@@ -8,7 +8,8 @@ namespace Milena.Connectors.MySql;
 /// Reads a snapshot of the existing rows, if configured, and then their changes. After a failure it continues after the last record that it returned.
 /// </summary>
 /// <param name="position">Where an earlier run has left off; null for the first one.</param>
-internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourceTaskContext context, Position? position) : IChangeSource
+internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourceTaskContext context, SnapshotProgress progress, Position? position)
+    : IChangeSource
 {
     private readonly Envelope _envelope = new(settings);
     private readonly CaptureWarnings _warnings = new(context);
@@ -64,12 +65,13 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
             _warnings.WarnOfCascades(state.LogsCascades ? [] : await catalog.FindCascadingAsync(tables, cancellation));
         }
 
-        var history = new TableHistory(server, session, state, settings, await CharacterSets.LoadAsync(session, cancellation), _warnings);
+        var types = new ColumnTypes(settings, _warnings);
+        var history = new TableHistory(server, session, state, settings, await CharacterSets.LoadAsync(session, cancellation), types);
         var isBeginning = _position is null or { IsInSnapshot: true };
         if (settings.Snapshot is not ("no_data" or "schema_only") && (isBeginning || (settings.Snapshot == "always" && !_hasSnapshot)))
         {
             await using var reading = await server.OpenAsync(cancellation);
-            var snapshot = new Snapshot(server, reading, state, settings, _envelope, context, _warnings);
+            var snapshot = new Snapshot(server, reading, state, settings, _envelope, context, types);
             var next = await snapshot.BeginAsync(HasChanges, cancellation);
             var at = next.Point;
             if (HasChanges)
@@ -90,9 +92,11 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
                 }
             }
 
+            var read = await snapshot.ListAsync(cancellation);
+            progress.Reset(read.Select(ChunkSource.Named));
             // Store the position before the first row: after a crash, it tells from where the rows that have arrived must be followed.
             yield return SourceRecord.OfOffset(_envelope.Partition, (_position = next with { IsInSnapshot = true }).ToOffset());
-            await foreach (var record in snapshot.ReadAsync(at, next, cancellation))
+            await foreach (var record in snapshot.ReadAsync(read, at, next, cancellation))
             {
                 yield return record;
             }
@@ -116,8 +120,10 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         }
 
         _position = await CompleteAsync(session, state, _position!, cancellation);
+        await using var added = new AddedTables(server, session, state, settings, _envelope, context, progress, types, _position);
+        await added.StartAsync(cancellation);
         yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
-        _stream = new ChangeStream(settings, state, history, new StoredPrograms(session), _warnings, _envelope, _position);
+        _stream = new ChangeStream(settings, state, history, new StoredPrograms(session), added, _warnings, _envelope, _position);
         var events = new XaTransactions(server, session).ResolveAsync(ReadLog(state, _position, settings.ServerId, cancellation), cancellation);
         await foreach (var record in _stream.ReadAsync(events, cancellation))
         {

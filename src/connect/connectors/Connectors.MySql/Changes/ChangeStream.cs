@@ -7,8 +7,8 @@ namespace Milena.Connectors.MySql;
 /// <summary>Turns the events of the log into records.</summary>
 /// <param name="from">Where to continue. If a part of the next transaction was read, the server sends it again, and it is skipped.</param>
 internal sealed class ChangeStream(
-    MySqlSettings settings, ServerState state, TableHistory history, StoredPrograms programs, CaptureWarnings warnings, Envelope envelope,
-    Position from)
+    MySqlSettings settings, ServerState state, TableHistory history, StoredPrograms programs, AddedTables added, CaptureWarnings warnings,
+    Envelope envelope, Position from)
 {
     /// <summary>The tables of the transaction, by their ids; null for those that are not read.</summary>
     private readonly Dictionary<long, LoggedTable?> _tables = [];
@@ -32,44 +32,65 @@ internal sealed class ChangeStream(
 
     public async IAsyncEnumerable<SourceRecord> ReadAsync(IAsyncEnumerable<LogEvent> events, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await foreach (var one in events.WithCancellation(cancellation))
+        await foreach (var logged in Ticks.AddAsync(events, () => added.Snapshot.Tick, cancellation))
         {
-            HasEvents = true;
-            var isEnd = one.Type is EventType.Xid or EventType.XaPrepare;
-            if (one.IsStatement)
+            await foreach (var record in logged is null ? AsyncEnumerable.Empty<SourceRecord>() : ReadEventAsync(logged, cancellation))
             {
-                var statement = Statement.Read(one);
-                await foreach (var record in ReadStatementAsync(one, statement, cancellation))
-                {
-                    yield return record;
-                }
-
-                isEnd = statement.Kind is StatementKind.Commit or StatementKind.Rollback or StatementKind.CommitXa or StatementKind.RollbackXa
-                    || !_open!.HasBegun;
+                yield return record;
             }
-            else if (RowsEvent.OperationOf(one.Type) is not null)
+
+            if (_open is null && added.Snapshot.IsDue)
             {
-                await foreach (var record in ReadRowsAsync(new RowsEvent(one), cancellation))
+                await foreach (var record in added.Snapshot.ContinueAsync(Position.ToOffset(), cancellation))
                 {
                     yield return record;
                 }
             }
-            else
+        }
+    }
+
+    private async IAsyncEnumerable<SourceRecord> ReadEventAsync(LogEvent logged, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        HasEvents = true;
+        var isEnd = logged.Type is EventType.Xid or EventType.XaPrepare;
+        if (logged.IsStatement)
+        {
+            var statement = Statement.Read(logged);
+            await foreach (var record in ReadStatementAsync(logged, statement, cancellation))
             {
-                await NoteAsync(one, cancellation);
+                yield return record;
             }
 
-            if (isEnd)
+            isEnd = statement.Kind is StatementKind.Commit or StatementKind.Rollback or StatementKind.CommitXa or StatementKind.RollbackXa
+                || !_open!.HasBegun;
+        }
+        else if (RowsEvent.OperationOf(logged.Type) is not null)
+        {
+            await foreach (var record in ReadRowsAsync(new RowsEvent(logged), cancellation))
             {
-                _gtids = _open?.Gtid is { } gtid ? _gtids?.With(gtid) : _gtids;
-                var next = new Position(one.End, _gtids?.ToString(), state.Identity) { Time = one.Time, FileCreated = _fileCreated };
-                if (settings.HasTransactions && _open?.Records.End(next.ToOffset()) is { } end)
-                {
-                    yield return end;
-                }
-
-                (_open, Position, _rest) = (null, next, next);
+                yield return record;
             }
+        }
+        else
+        {
+            await NoteAsync(logged, cancellation);
+        }
+
+        if (isEnd)
+        {
+            _gtids = _open?.Gtid is { } gtid ? _gtids?.With(gtid) : _gtids;
+            var next = new Position(logged.End, _gtids?.ToString(), state.Identity) { Time = logged.Time, FileCreated = _fileCreated };
+            if (settings.HasTransactions && _open?.Records.End(next.ToOffset()) is { } end)
+            {
+                yield return end;
+            }
+
+            (_open, Position, _rest) = (null, next, next);
+        }
+
+        if (_open is null)
+        {
+            added.Watermarks.Advance(logged.End, Position, isEnd);
         }
     }
 
@@ -130,6 +151,11 @@ internal sealed class ChangeStream(
 
         if (statement.Kind == StatementKind.Definition)
         {
+            if (await added.NoteAsync(statement, history.Names, cancellation))
+            {
+                yield return SourceRecord.OfOffset(envelope.Partition, Position.ToOffset());
+            }
+
             await history.NoteAsync(statement, cancellation);
         }
 
@@ -143,6 +169,7 @@ internal sealed class ChangeStream(
             case StatementKind.Truncate when !settings.Skips("t") && state.NameOf(statement.Tables[0]) is var name && settings.Has(name):
                 var emptied = await history.CaptureAsync(name, cancellation);
                 open.Count(name);
+                added.Snapshot.Apply(emptied, null, null);
                 foreach (var record in Deliver(open.Records.Truncate(emptied, SourceOf(one, emptied, 0), Position.ToOffset())))
                 {
                     yield return record;
@@ -194,6 +221,12 @@ internal sealed class ChangeStream(
                 continue;
             }
 
+            if (!open.IsRepeated)
+            {
+                added.Snapshot.Apply(table.Captured, rows.Operation == "c" ? null : values, rows.Operation == "d" ? null : after);
+            }
+
+            added.Watermarks.NoteChange(table.Captured, after, open.IsMariaDbXaCommit);
             var (source, offset) = (SourceOf(rows.Event, table.Captured, row), Position.ToOffset());
             foreach (var record in Deliver(rows.Operation switch
             {

@@ -20,7 +20,8 @@ internal sealed class LoggedTransaction
         {
             var (sequence, domain) = (body.Little(8), body.Little(4));
             Gtid = $"{domain}-{first.ServerId}-{sequence}";
-            HasBegun = !first.HasMariaDbFlag(MariaDbGtidFlags.Standalone) || first.HasMariaDbFlag(MariaDbGtidFlags.CompletedXa);
+            IsMariaDbXaCommit = first.HasMariaDbFlag(MariaDbGtidFlags.CompletedXa);
+            HasBegun = !first.HasMariaDbFlag(MariaDbGtidFlags.Standalone) || IsMariaDbXaCommit;
         }
         else if (!first.IsStatement)
         {
@@ -45,6 +46,8 @@ internal sealed class LoggedTransaction
 
     /// <summary>Whether it lasts until a commit. Otherwise it is one statement.</summary>
     public bool HasBegun { get; private set; }
+
+    public bool IsMariaDbXaCommit { get; }
 
     public long? Thread { get; private set; }
 

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using Milena.Connect.Api;
 using Milena.Connectors.Changes;
 
@@ -8,14 +7,11 @@ namespace Milena.Connectors.MySql;
 /// <summary>Reads the existing rows as of one place in the log.</summary>
 /// <param name="session">For the snapshot alone.</param>
 internal sealed class Snapshot(
-    Server server, Session session, ServerState state, MySqlSettings settings, Envelope envelope, ISourceTaskContext context,
-    CaptureWarnings warnings)
+    Server server, Session session, ServerState state, MySqlSettings settings, Envelope envelope, ISourceTaskContext context, ColumnTypes types)
 {
     private const string Subject = "snapshot";
-    private const string Begin = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY";
 
     private readonly TableCatalog _catalog = new(session, settings, state.IsMariaDb);
-    private readonly ColumnTypes _types = new(settings);
 
     /// <summary>The statements that have changed tables since the snapshot began, up to <see cref="_scanned"/>.</summary>
     private readonly List<(LogPoint End, Statement Statement)> _since = [];
@@ -28,14 +24,12 @@ internal sealed class Snapshot(
     /// <returns>Where the changes after these rows begin.</returns>
     public async Task<Position> BeginAsync(bool hasChanges, CancellationToken cancellation)
     {
-        await session.QueryAsync("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ", cancellation);
-        // A limit that is set for applications would abort every long snapshot.
-        await session.QueryAsync(state.IsMariaDb ? "SET max_statement_time = 0" : "SET max_execution_time = 0", cancellation);
+        await TableRows.PrepareAsync(session, state, cancellation);
         if (!hasChanges)
         {
             // The end is taken first, so that a later run with changes repeats some rather than skipping them.
             var end = state.HasLog ? await state.FindEndAsync(session, cancellation) : new Position(new LogPoint("none", 0), null, state.Identity);
-            await session.QueryAsync(Begin, cancellation);
+            await session.QueryAsync(TableRows.Begin, cancellation);
             return state.HasLog && state.IsMariaDb ? await state.FindSnapshotAsync(session, cancellation) : end;
         }
 
@@ -58,17 +52,22 @@ internal sealed class Snapshot(
         }
 
         var position = await state.FindEndAsync(guard, cancellation);
-        await session.QueryAsync(Begin, cancellation);
+        await session.QueryAsync(TableRows.Begin, cancellation);
         _scanned = position.Point;
         return position;
     }
 
+    /// <summary>The tables to read. Call it after <see cref="BeginAsync"/>.</summary>
+    public async Task<List<TableName>> ListAsync(CancellationToken cancellation) =>
+        (await _catalog.ListAsync(cancellation)).FindAll(table => settings.HasRows(table.Database, table.Name));
+
     /// <param name="at">From <see cref="BeginAsync"/>.</param>
     /// <param name="next">Where the changes continue.</param>
-    public async IAsyncEnumerable<SourceRecord> ReadAsync(LogPoint at, Position next, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<SourceRecord> ReadAsync(
+        List<TableName> tables, LogPoint at, Position next, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var within = (next with { IsInSnapshot = true }).ToOffset();
-        await foreach (var row in SnapshotRow.MarkAsync(ReadRowsAsync(cancellation), cancellation))
+        await foreach (var row in SnapshotRow.MarkAsync(ReadRowsAsync(tables, cancellation), cancellation))
         {
             yield return envelope.Change(
                 row.Table, "r", row.Table.KeyOf(row.Values), null, row.Table.RowOf(row.Values),
@@ -90,7 +89,7 @@ internal sealed class Snapshot(
             throw new RetriableException("The snapshot waits, because an XA transaction is prepared and has not ended. XA RECOVER lists it.");
         }
 
-        await session.QueryAsync(Begin, cancellation);
+        await session.QueryAsync(TableRows.Begin, cancellation);
         var place = await state.FindSnapshotAsync(session, cancellation);
         var commits = new List<(LogPoint End, Statement Statement)>();
         await LogReader.ScanAsync(server, before.Point, place.Point, StatementKind.CommitXa, commits, cancellation);
@@ -111,6 +110,12 @@ internal sealed class Snapshot(
             {
                 throw new RetriableException($"{name} was renamed or swapped during the snapshot. All rows are read again.");
             }
+
+            // MySQL's catalog shows the columns as of the snapshot, but a query takes their names as they are now.
+            if (!state.IsMariaDb && _since.Exists(entry => entry.Statement.ReplacesColumns && entry.Statement.Touches(name)))
+            {
+                throw new RetriableException($"{name} was altered during the snapshot. All rows are read again.");
+            }
         }
     }
 
@@ -129,9 +134,8 @@ internal sealed class Snapshot(
         }
     }
 
-    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync([EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(List<TableName> tables, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var tables = (await _catalog.ListAsync(cancellation)).Where(table => settings.HasRows(table.Database, table.Name)).ToList();
         foreach (var (index, name) in tables.Index())
         {
             context.Tell(Subject, $"Reads the rows of {name}, table {index + 1} of {tables.Count}.");
@@ -139,24 +143,11 @@ internal sealed class Snapshot(
             var definition = await _catalog.DescribeAsync(name, cancellation)
                 ?? throw new RetriableException($"{name} was dropped during the snapshot, or the user may not read it.");
             await CheckNotRenamedAsync(name, cancellation);
-            var (table, columns) = (_types.Capture(name, definition, settings.SourceSchema), definition.Columns);
-            await foreach (var values in session.ReadAsync(
-                $"SELECT {string.Join(", ", columns.Select(Select))} FROM {name.Quoted}",
-                (i, bytes) => columns[i].IsBytes ? Convert.ToHexString(bytes.Span)
-                    : warnings.WithoutInvalidDate(name, columns[i], Encoding.UTF8.GetString(bytes.Span)),
-                cancellation))
+            var table = types.Capture(name, definition, settings.SourceSchema);
+            await foreach (var row in TableRows.ReadAsync(session, table, definition.Columns, "", cancellation))
             {
-                yield return new SnapshotRow(table, values);
+                yield return row;
             }
         }
     }
-
-    private static string Select(Column column) => (column.Kind, Session.Quote(column.Name)) switch
-    {
-        // The server would round a FLOAT to six digits, and a DOUBLE(M,D) to D. It writes the result of a product in full.
-        (ColumnKind.Float or ColumnKind.Double, var name) => $"{name} * 1e0",
-        // A YEAR(2) has its century in the log. The function gives 1900 for the year 0.
-        (ColumnKind.Year, var name) when column.Length == 2 => $"IF(YEAR({name}) = 1900, 0, YEAR({name}))",
-        (_, var name) => name,
-    };
 }

@@ -63,18 +63,28 @@ internal sealed partial class Statement
     /// <summary>Whether it may give the name of a table to other rows.</summary>
     public bool Renames => Kind == StatementKind.Definition && Word(0) != "DROP" && Tables.Count > 1;
 
+    public bool Creates => Kind == StatementKind.Definition && Word(0) == "CREATE" && Word(Skip(1, "OR", "REPLACE")) == "TABLE";
+
+    /// <summary>Whether it creates its table only if there is none. MySQL logs it in both cases.</summary>
+    public bool MayFindTable => Creates && Word(2) == "IF";
+
+    /// <summary>Whether the name of a column may be gone afterwards, or stand for another column.</summary>
+    public bool ReplacesColumns => Word(0) == "ALTER" && (Has("DROP") || Has("RENAME") || Has("CHANGE"));
+
+    public bool Drops => Kind == StatementKind.Definition && Word(0) == "DROP" && Word(1) != "INDEX";
+
     /// <summary>Whether a definition may remove, add or convert rows, or change their keys. The log has no rows for that.</summary>
     public bool RewritesRows => Kind == StatementKind.Definition && Word(0) switch
     {
         "ALTER" => Renames || Has("IGNORE") || Has("MODIFY") || Has("CHANGE") || Has("CONVERT") || Has("PRIMARY") || Has("TRUNCATE")
             || Has("DROP", "PARTITION") || Has("DISCARD") || Has("IMPORT"),
         "CREATE" => Has("REPLACE", "TABLE"),
-        _ => Word(1) != "INDEX" || _tokens.Exists(token => token.Text.Equals("PRIMARY", StringComparison.OrdinalIgnoreCase)),
+        _ => Drops || Renames || _tokens.Exists(token => token.Text.Equals("PRIMARY", StringComparison.OrdinalIgnoreCase)),
     };
 
     /// <summary>Whether it stands in the log in place of its rows. With rows in the log, <c>CREATE TABLE</c> is logged without its query.</summary>
     public bool ReplacesRows => Kind == StatementKind.Rows
-        || (Kind == StatementKind.Definition && Word(0) == "CREATE" && (Has("SELECT") || Has("VALUES", "(") || Has("VALUES", "ROW")));
+        || (Creates && (Has("SELECT") || Has("VALUES", "(") || Has("VALUES", "ROW")));
 
     /// <summary>The id in a statement of an XA transaction. Servers write it in one form, after two words.</summary>
     public string Xid => _text.Split(' ', 3)[^1];

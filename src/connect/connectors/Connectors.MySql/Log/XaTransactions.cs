@@ -52,7 +52,7 @@ internal sealed class XaTransactions(Server server, Session session)
         throw new IOException($"The server has stopped sending the XA transaction at {start}.");
     }
 
-    /// <summary>Reads the files from the newest to the oldest. It notes all open transactions that it passes, so their commits need no search.</summary>
+    /// <summary>Reads the files, newest first. It notes all open transactions that it passes, so their commits need no search.</summary>
     private async Task<Prepared> SearchAsync(string xid, LogPoint commit, CancellationToken cancellation)
     {
         var files = await session.QueryAsync("SHOW BINARY LOGS", cancellation);

@@ -5,10 +5,13 @@ internal sealed class ServerException(int code, string message) : Exception($"{m
 {
     public const int UnknownDatabase = 1049;
     public const int TableDenied = 1142;
+    public const int ColumnDenied = 1143;
     public const int UnknownTable = 1146;
+    public const int LockTimeout = 1205;
     public const int RightMissing = 1227;
     public const int AccessDenied = 1045;
 
+    private const int UnknownColumn = 1054;
     private const int LogUnreadable = 1236;
 
     public int Code { get; } = code;
@@ -21,7 +24,8 @@ internal sealed class ServerException(int code, string message) : Exception($"{m
     /// during the snapshot.
     /// </summary>
     public bool IsPassing =>
-        HasRival || Code is 1040 or 1053 or UnknownTable or (>= 1158 and <= 1161) or 1203 or 1205 or 1213 or 1317 or 1412 or 1927 or 4031;
+        HasRival || Code is 1040 or 1053 or UnknownColumn or UnknownTable or (>= 1158 and <= 1161) or 1203 or LockTimeout
+            or 1213 or 1317 or 1412 or 1927 or 4031;
 
     /// <summary>Another reader has connected with the same server id. MySQL has no code of its own for that.</summary>
     private bool HasRival => Code == 4052 || (Code == LogUnreadable && Message.Contains("same server_", StringComparison.Ordinal));

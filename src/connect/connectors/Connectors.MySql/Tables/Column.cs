@@ -55,6 +55,9 @@ internal sealed record Column(string Name, ColumnKind Kind, bool IsOptional)
 
     public string CharacterSet { get; init; } = CharacterSets.Binary;
 
+    /// <summary>Known only from the catalog.</summary>
+    public string? Collation { get; init; }
+
     public IReadOnlyList<string> Labels { get; init; } = [];
 
     /// <summary>Whether a question mark in a label may stand for another letter: the server's catalog cannot show letters of four bytes.</summary>
@@ -92,4 +95,7 @@ internal sealed record TableDefinition(IReadOnlyList<Column> Columns, IReadOnlyL
 {
     /// <summary>How many more columns the log may have at the end of a row. The server adds them for indexes, and its catalog hides them.</summary>
     public int MaxHiddenColumns { get; init; }
+
+    /// <summary>Whether an index has the rows in the order of the key's whole values. Known only from the catalog.</summary>
+    public bool IsKeyOrdered { get; init; }
 }

@@ -5,7 +5,7 @@ using Milena.Connectors.Changes;
 namespace Milena.Connectors.MySql;
 
 /// <summary>The schemas that Debezium gives to MySQL's types. Values come as the server writes them, and bytes as hexadecimal digits.</summary>
-internal sealed class ColumnTypes(MySqlSettings settings) : CommonTypes(settings)
+internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnings) : CommonTypes(settings)
 {
     private const int SridBytes = 4;
 
@@ -20,8 +20,26 @@ internal sealed class ColumnTypes(MySqlSettings settings) : CommonTypes(settings
 
     public CapturedTable Capture(TableName name, TableDefinition table, Schema source)
     {
-        var columns = table.Columns.Select((column, i) => new CapturedColumn(column.Name, i, Of(column), column.IsOptional, column.Default)).ToList();
+        var columns = table.Columns.Select((column, i) => new CapturedColumn(column.Name, i, Of(name, column), column.IsOptional, column.Default))
+            .ToList();
         return new CapturedTable(Settings, source, name.Database, name.Name, columns, [.. table.Key.Select(i => columns[i])]);
+    }
+
+    private ColumnType Of(TableName table, Column column)
+    {
+        return column.Kind is ColumnKind.Date or ColumnKind.DateTime or ColumnKind.Timestamp ? Of(column) with { IsNull = IsInvalid } : Of(column);
+
+        bool IsInvalid(string date)
+        {
+            var isInvalid = column.IsInvalidDate(date);
+            // The date that is all zeros is MySQL's way to write "none", so nothing is lost with it.
+            if (isInvalid && !date.StartsWith("0000-00-00", StringComparison.Ordinal))
+            {
+                warnings.WarnOfInvalidDate($"{table}.{column.Name}", date[..10]);
+            }
+
+            return isInvalid;
+        }
     }
 
     private ColumnType Of(Column column) => (column.Kind, column.IsUnsigned) switch

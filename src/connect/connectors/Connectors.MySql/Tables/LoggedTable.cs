@@ -7,8 +7,7 @@ namespace Milena.Connectors.MySql;
 /// <summary>Reads the rows of one table from the log.</summary>
 /// <param name="columns">One for each of <paramref name="stored"/>, without those at the end that the server has added for itself.</param>
 internal sealed class LoggedTable(
-    TableName name, CapturedTable captured, IReadOnlyList<StoredColumn> stored, IReadOnlyList<Column> columns, CharacterSets sets,
-    CaptureWarnings warnings)
+    TableName name, CapturedTable captured, IReadOnlyList<StoredColumn> stored, IReadOnlyList<Column> columns, CharacterSets sets)
 {
     public TableName Name => name;
 
@@ -27,8 +26,7 @@ internal sealed class LoggedTable(
                 var column = i < columns.Count ? columns[i] : new Column("", stored[i].Kind, IsOptional: true) { Scale = stored[i].Scale };
                 if (column.Kind < ColumnKind.Binary)
                 {
-                    var text = Read(reader, stored[i].Size, column);
-                    values[i] = i < columns.Count ? warnings.WithoutInvalidDate(name, column, text) : null;
+                    values[i] = Read(reader, stored[i].Size, column);
                 }
                 else
                 {

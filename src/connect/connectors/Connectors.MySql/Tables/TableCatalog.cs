@@ -16,15 +16,25 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         return [.. rows.Select(row => new TableName(row[0]!, row[1]!)).Where(settings.Has)];
     }
 
-    /// <returns>Null if there is no such table, or the user may not read it.</returns>
-    public async Task<TableDefinition?> DescribeAsync(TableName table, CancellationToken cancellation)
+    /// <summary>Waits for the table's lock: a statement that changes the table is in the log a moment before the catalog shows its effect.</summary>
+    /// <returns>False if there is no such table, or the user may not read it.</returns>
+    public async Task<bool> WaitForAsync(TableName table, CancellationToken cancellation)
     {
         try
         {
-            // Wait for the table's lock: a statement that changes the table is in the log a moment before the catalog shows its effect.
             await session.QueryAsync($"SELECT 1 FROM {table.Quoted} LIMIT 0", cancellation);
+            return true;
         }
         catch (ServerException e) when (e.Code is ServerException.UnknownTable or ServerException.UnknownDatabase or ServerException.TableDenied)
+        {
+            return false;
+        }
+    }
+
+    /// <returns>Null if there is no such table, or the user may not read it.</returns>
+    public async Task<TableDefinition?> DescribeAsync(TableName table, CancellationToken cancellation)
+    {
+        if (!await WaitForAsync(table, cancellation))
         {
             return null;
         }
@@ -38,10 +48,11 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
 
         var rows = await session.QueryAsync(
             "SELECT COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, IS_NULLABLE, COALESCE(DATETIME_PRECISION, NUMERIC_PRECISION, 0), "
-            + "COALESCE(NUMERIC_SCALE, 0), CHARACTER_SET_NAME, COLUMN_DEFAULT, EXTRA, COLUMN_KEY "
+            + "COALESCE(NUMERIC_SCALE, 0), CHARACTER_SET_NAME, COLUMN_DEFAULT, EXTRA, COLUMN_KEY, COLLATION_NAME "
             + $"FROM information_schema.COLUMNS {where} ORDER BY ORDINAL_POSITION",
             cancellation);
-        // 1 not unique, 2 name, 3 place in the index, 4 column, 10 type. Unlike the catalog, it keeps the server's order of the indexes.
+        // 1 not unique, 2 name, 3 place in the index, 4 column, 5 direction, 7 length of a prefix, 10 type.
+        // Unlike the catalog, it keeps the server's order of the indexes.
         var parts = await session.QueryAsync($"SHOW INDEX FROM {table.Quoted}", cancellation);
         var indexes = parts.Where(row => row[1] == "0");
         // Without a primary key, the server marks the columns of the first unique index that can take its place.
@@ -52,6 +63,8 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         {
             // MariaDB adds a hash for each long unique key, and MySQL the value of each expression in an index.
             MaxHiddenColumns = isMariaDb ? indexes.Count(row => row[3] == "1" && row[10] == "HASH") : parts.Count(row => row[4] is null),
+            IsKeyOrdered = parts.Where(row => row[2] == key?.Key).ToList() is var own
+                && own.TrueForAll(row => row[5] == own[0][5] && row[7] is null && row[10] != "HASH"),
         };
     }
 
@@ -101,6 +114,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
             Scale = int.Parse(row[5]!, CultureInfo.InvariantCulture),
             IsWideFloat = kind == ColumnKind.Float && declared.Contains(',', StringComparison.Ordinal),
             CharacterSet = row[6] ?? CharacterSets.Binary,
+            Collation = row[10],
             Labels = [.. Quoted().Matches(declared).Select(match => Unquote(match.Value))],
             HasUnsureLabels = row[6] is "utf8mb4" or "utf16" or "utf16le" or "utf32" or "gb18030",
         };

@@ -7,12 +7,11 @@ namespace Milena.Connectors.MySql;
 /// is used, but only if no statement has changed the table between that place and the moment at which the catalog was read.
 /// </summary>
 internal sealed class TableHistory(
-    Server server, Session session, ServerState state, MySqlSettings settings, CharacterSets sets, CaptureWarnings warnings)
+    Server server, Session session, ServerState state, MySqlSettings settings, CharacterSets sets, ColumnTypes types)
 {
     public const string Advice = "With binlog_row_metadata=FULL on the server, the log itself describes the rows that are written from then on";
 
     private readonly TableCatalog _catalog = new(session, settings, state.IsMariaDb);
-    private readonly ColumnTypes _types = new(settings);
     private readonly HashSet<TableName> _names = [];
 
     /// <summary>What the catalog has said, and where the log ended right after that.</summary>
@@ -38,7 +37,7 @@ internal sealed class TableHistory(
     /// <summary>Call it for each statement of the kind <see cref="StatementKind.Definition"/>, in the order of the log.</summary>
     public async Task NoteAsync(Statement statement, CancellationToken cancellation)
     {
-        _names.UnionWith(statement.Tables.Where(table => table.Name != "*" && settings.Has(table)));
+        _names.UnionWith(statement.Tables.Select(state.NameOf).Where(table => table.Name != "*" && settings.Has(table)));
         await RefreshAsync([.. _names.Where(statement.Touches)], cancellation);
     }
 
@@ -67,8 +66,8 @@ internal sealed class TableHistory(
         var definition = logged.HasNames
             ? Complete(await logged.DefineAsync(sets, state.IsMariaDb, cancellation), logged, known.Definition)
             : await CheckAsync(name, logged, known.Definition, at, known.AsOf, cancellation);
-        var captured = _types.Capture(name, definition, settings.SourceSchema);
-        var table = new LoggedTable(name, captured, logged.Stored, definition.Columns, sets, warnings);
+        var captured = types.Capture(name, definition, settings.SourceSchema);
+        var table = new LoggedTable(name, captured, logged.Stored, definition.Columns, sets);
         _last[name] = (bytes, table);
         return table;
     }
@@ -76,7 +75,7 @@ internal sealed class TableHistory(
     /// <summary>For a statement that empties the table. Its record has no row, so the columns of any time serve.</summary>
     public async Task<CapturedTable> CaptureAsync(TableName name, CancellationToken cancellation) =>
         _last.GetValueOrDefault(name).Table?.Captured
-            ?? _types.Capture(name, await _catalog.DescribeAsync(name, cancellation) ?? new TableDefinition([], []), settings.SourceSchema);
+            ?? types.Capture(name, await _catalog.DescribeAsync(name, cancellation) ?? new TableDefinition([], []), settings.SourceSchema);
 
     private async Task RefreshAsync(List<TableName> tables, CancellationToken cancellation)
     {

@@ -1,0 +1,164 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using Milena.Connect.Api;
+using Milena.Connectors.Changes;
+
+namespace Milena.Connectors.MySql;
+
+/// <summary>Lists tables and reads their chunks for <see cref="IncrementalSnapshot"/>. It lives as long as one stream.</summary>
+internal sealed class ChunkSource(
+    Server server, ServerState state, MySqlSettings settings, Envelope envelope, SnapshotProgress progress, ColumnTypes types, Watermarks watermarks)
+    : IChunkSource, IAsyncDisposable
+{
+    /// <summary>Stands for the key of a table that cannot be described now. Reading it is delayed, and a later listing finds the key.</summary>
+    private const string UnknownKey = "?";
+
+    /// <summary>Changes wait while a chunk is read, so it gives up soon at a lock. The mode lets it compare the invalid dates of keys.</summary>
+    private const string Setup = "SET lock_wait_timeout = 1, innodb_lock_wait_timeout = 1, sql_mode = 'ALLOW_INVALID_DATES'";
+
+    /// <summary>A series of definitions cancels a listing at each statement. With this delay, those have not connected yet.</summary>
+    private static readonly TimeSpan ListDelay = TimeSpan.FromMilliseconds(100);
+
+    private readonly ConcurrentDictionary<TableName, string?> _keyOrders = [];
+    private Session? _session;
+
+    /// <summary>The log tells of new tables at once. This is for those that a new right makes visible.</summary>
+    public TimeSpan ListInterval => TimeSpan.FromSeconds(30);
+
+    public static ListedTable Named(TableName name) => new(name.Database, name.Name, Id: "");
+
+    /// <remarks>It ends when the changes have reached the moment of the listing, so it has no table whose creation is still to come.</remarks>
+    public async Task<IReadOnlyList<ListedTable>> ListAsync(CancellationToken cancellation)
+    {
+        await Task.Delay(ListDelay, cancellation);
+        try
+        {
+            var (tables, end) = await ListNowAsync(cancellation);
+            await watermarks.WaitForAsync(end, cancellation);
+            return tables;
+        }
+        catch (ServerException e) when (e.IsPassing)
+        {
+            throw new SnapshotDelayedException(e.Message, e);
+        }
+    }
+
+    /// <returns>The tables, and where the log ended after they were listed.</returns>
+    public async Task<(List<ListedTable> Tables, LogPoint End)> ListNowAsync(CancellationToken cancellation)
+    {
+        await using var session = await server.OpenAsync(cancellation);
+        await session.QueryAsync(Setup, cancellation);
+        var catalog = new TableCatalog(session, settings, state.IsMariaDb);
+        var tables = new List<ListedTable>();
+        foreach (var name in await catalog.ListAsync(cancellation))
+        {
+            var isPending = progress.Current?.Has(Named(name)) == false && settings.HasRows(name.Database, name.Name);
+            tables.Add(isPending ? await DescribeAsync(catalog, name, cancellation) : Named(name));
+        }
+
+        return (tables, (await state.FindEndAsync(session, cancellation)).Point);
+    }
+
+    public async Task<ListedTable> DescribeAsync(TableCatalog catalog, TableName name, CancellationToken cancellation)
+    {
+        try
+        {
+            _keyOrders[name] = await catalog.DescribeAsync(name, cancellation) is { } table ? KeyOrder.Of(table)?.ToString() : UnknownKey;
+        }
+        catch (ServerException e) when (e.Code == ServerException.LockTimeout)
+        {
+            // Another key than before would start the table again.
+            _keyOrders.TryAdd(name, UnknownKey);
+        }
+
+        return Named(name) with { KeyOrder = _keyOrders[name] };
+    }
+
+    public async IAsyncEnumerable<SnapshotRow> ReadAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var isComplete = false;
+        try
+        {
+            await using var rows = QueryAsync(query, cancellation).GetAsyncEnumerator(cancellation);
+            while (await MoveAsync(rows))
+            {
+                yield return rows.Current;
+            }
+
+            isComplete = true;
+        }
+        finally
+        {
+            // The session is within a result or a transaction, which would keep others from altering the table.
+            if (!isComplete)
+            {
+                await DisposeAsync();
+            }
+        }
+    }
+
+    public async Task<Func<bool>> FindHighWatermarkAsync(CancellationToken cancellation)
+    {
+        var end = await state.FindEndAsync(await OpenAsync(cancellation), cancellation);
+        return () => watermarks.HasReached(end.Point);
+    }
+
+    public Struct SourceOf(CapturedTable table) =>
+        new Origin(IncrementalSnapshot.Mark, watermarks.Position.Point, Envelope.NowUs).ToSource(envelope, settings, table);
+
+    /// <summary>Closes the session. The next read opens another.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (_session is { } session)
+        {
+            _session = null;
+            await session.DisposeAsync();
+        }
+    }
+
+    private async Task<Session> OpenAsync(CancellationToken cancellation)
+    {
+        if (_session is null)
+        {
+            _session = await server.OpenAsync(cancellation);
+            await _session.QueryAsync(Setup, cancellation);
+            await TableRows.PrepareAsync(_session, state, cancellation);
+        }
+
+        return _session;
+    }
+
+    private async IAsyncEnumerable<SnapshotRow> QueryAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var session = await OpenAsync(cancellation);
+        var name = new TableName(query.Table.Schema, query.Table.Name);
+        await watermarks.BeginAsync(session, name, cancellation);
+        var definition = await new TableCatalog(session, settings, state.IsMariaDb).DescribeAsync(name, cancellation)
+            ?? throw new SnapshotDelayedException("the user lacks the right SELECT on the table, or it was dropped") { NeedsUser = true };
+        var order = KeyOrder.Of(definition);
+        if (order?.ToString() != query.Table.KeyOrder)
+        {
+            throw new SnapshotDelayedException("the table's key has changed");
+        }
+
+        var table = types.Capture(name, definition, settings.SourceSchema);
+        await foreach (var row in TableRows.ReadAsync(session, table, definition.Columns, order?.ClausesOf(query) ?? "", cancellation))
+        {
+            yield return row;
+        }
+
+        await session.QueryAsync("COMMIT", cancellation);
+    }
+
+    private static async ValueTask<bool> MoveAsync(IAsyncEnumerator<SnapshotRow> rows)
+    {
+        try
+        {
+            return await rows.MoveNextAsync();
+        }
+        catch (ServerException e) when (e.IsPassing || e.Code is ServerException.TableDenied or ServerException.ColumnDenied)
+        {
+            throw new SnapshotDelayedException(e.Message, e) { NeedsUser = !e.IsPassing };
+        }
+    }
+}

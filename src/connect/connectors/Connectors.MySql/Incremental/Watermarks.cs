@@ -1,0 +1,89 @@
+using Milena.Connectors.Changes;
+
+namespace Milena.Connectors.MySql;
+
+/// <summary>Relates the queries of chunks to the stream of changes: how far the stream is, and whether a query sees all up to there.</summary>
+/// <remarks>Both servers may send a commit before queries see it. Nothing is written to the database.</remarks>
+internal sealed class Watermarks(ServerState state, MySqlSettings settings, Position from)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
+    private readonly Lock _lock = new();
+
+    /// <summary>The key of each table's last change, where only the lock on that row tells whether its transaction has ended.</summary>
+    private readonly Dictionary<TableName, string?[]> _lastKeys = [];
+
+    /// <summary>How far this server has sent its log. Unlike the position, it also passes what stands between transactions.</summary>
+    private LogPoint? _sent = from.LogOf == state.Identity ? from.Point : null;
+
+    /// <summary>The end of the last transaction.</summary>
+    private LogPoint? _committed = from.LogOf == state.Identity ? from.Point : null;
+
+    public Position Position { get; private set; } = from;
+
+    /// <summary>Call it after each event that leaves no transaction open.</summary>
+    public void Advance(LogPoint sent, Position position, bool isCommit)
+    {
+        Position = position;
+        _committed = isCommit ? sent : _committed;
+        lock (_lock)
+        {
+            _sent = _sent is { } earlier && sent.IsBefore(earlier) ? earlier : sent;
+        }
+    }
+
+    /// <param name="isXa">MariaDB's snapshots have their place in the log, but the commits of XA transactions do not keep to it.</param>
+    public void NoteChange(CapturedTable table, string?[] values, bool isXa)
+    {
+        if (state.IsMariaDb ? isXa : Position.Gtids is null)
+        {
+            _lastKeys[new TableName(table.SchemaName, table.Name)] = table.KeyValuesOf(values);
+        }
+    }
+
+    /// <summary>A definition waits for all transactions on its table, and may change the key.</summary>
+    public void NoteDefinition(Statement statement) => _lastKeys.Keys.Where(statement.Touches).ToList().ForEach(name => _lastKeys.Remove(name));
+
+    public bool HasReached(LogPoint point)
+    {
+        lock (_lock)
+        {
+            return _sent is { } sent && !sent.IsBefore(point);
+        }
+    }
+
+    /// <summary>For another thread than the stream's.</summary>
+    public async Task WaitForAsync(LogPoint point, CancellationToken cancellation)
+    {
+        while (!HasReached(point))
+        {
+            await Task.Delay(PollInterval, cancellation);
+        }
+    }
+
+    /// <summary>Starts a transaction that sees all changes of a table that were delivered.</summary>
+    /// <exception cref="SnapshotDelayedException">It would not.</exception>
+    public async Task BeginAsync(Session session, TableName table, CancellationToken cancellation)
+    {
+        await WaitForLastChangeAsync(session, table, cancellation);
+        var isVisible = state.IsMariaDb || await state.FindGapAsync(session, Position with { LogOf = null }, cancellation) is null;
+        await session.QueryAsync(TableRows.Begin, cancellation);
+        if (!isVisible || (state.IsMariaDb && _committed is { } end && (await state.FindSnapshotAsync(session, cancellation)).Point.IsBefore(end)))
+        {
+            throw new SnapshotDelayedException("the server has sent a transaction that queries do not see yet");
+        }
+    }
+
+    /// <summary>Locks one row for one statement. It holds no other lock meanwhile, so it cannot cause a deadlock.</summary>
+    private async Task WaitForLastChangeAsync(Session session, TableName name, CancellationToken cancellation)
+    {
+        if (_lastKeys.TryGetValue(name, out var last)
+            && await new TableCatalog(session, settings, state.IsMariaDb).DescribeAsync(name, cancellation) is { } table
+            && KeyOrder.Of(table) is { } order && order.ConditionOf(last) is { } condition)
+        {
+            await session.QueryAsync($"SELECT 1 FROM {name.Quoted} WHERE {condition} LOCK IN SHARE MODE", cancellation);
+        }
+
+        _lastKeys.Remove(name);
+    }
+}

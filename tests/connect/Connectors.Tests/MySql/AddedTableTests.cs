@@ -1,0 +1,94 @@
+using Milena.Connect.Api;
+using Milena.Connectors.Tests.Jdbc;
+
+namespace Milena.Connectors.Tests.MySql;
+
+/// <summary>Incremental snapshots. <see cref="MySqlReplayTests"/> has them with random keys and changes.</summary>
+[Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
+public sealed class AddedTableTests(DatabaseServers servers)
+{
+    private const string Tables = "table.include.list";
+
+    public static TheoryData<string> Kinds => ["mariadb", "mysql"];
+
+    [SkippableTheory]
+    [MemberData(nameof(Kinds))]
+    public async Task Rows_come_in_chunks_between_changes_and_continue_after_a_restart(string kind)
+    {
+        await using var db = await StartAsync(kind, ("incremental.snapshot.chunk.size", "2"), ("max.batch.size", "1"));
+        await AddLateAsync(db);
+        var first = Assert.Single(await db.ExpectAsync("r 1"));
+        Assert.Equal("incremental", ((Struct)((Struct)first.Value!)["source"]!)["snapshot"]);
+        await db.DisposeAsync();
+        // MySQL logs this statement although the table exists.
+        db.Run("CREATE TABLE IF NOT EXISTS late (id INT)", "DELETE FROM late WHERE id = 3");
+
+        await db.StartAsync();
+        await db.ExpectAsync("d 3", "tombstone 3", "r 2");
+        db.Run("INSERT INTO t VALUES (1, 'a')");
+
+        var rest = (await db.ReadAsync(3)).ConvertAll(CapturedServer.Show);
+        Assert.Equal(["c 1|a", "r 4", "r 5"], rest.Order());
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Kinds))]
+    public async Task Changes_go_on_while_the_added_table_is_locked(string kind)
+    {
+        await using var db = await StartAsync(kind);
+        await using var locker = await db.OpenAsync();
+        await locker.QueryAsync($"LOCK TABLES {db.Name}.late WRITE", default);
+        await AddLateAsync(db);
+        await db.ReadNothingUntilAsync(() => db.Notes.GetValueOrDefault("incremental snapshot")?.Contains("not read yet") == true);
+
+        db.Run("INSERT INTO t VALUES (1, 'a')");
+        await db.ExpectAsync("c 1|a");
+
+        await locker.QueryAsync("UNLOCK TABLES", default);
+        await db.ExpectAsync("r 1", "r 2", "r 3", "r 4", "r 5");
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Kinds))]
+    public async Task A_table_that_is_created_is_not_read_twice_and_one_that_is_renamed_into_the_lists_is_read(string kind)
+    {
+        await using var db = await StartAsync(kind, (Tables, @".*\.(t|new.*)"));
+        db.Run("CREATE TABLE IF NOT EXISTS new1 (n INT)", "INSERT INTO new1 VALUES (9)");
+        await db.ExpectAsync("c 9");
+        await db.RestartAsync();
+
+        db.Run("RENAME TABLE late TO new2");
+
+        await db.ExpectAsync("r 1", "r 2", "r 3", "r 4", "r 5");
+    }
+
+    [SkippableFact]
+    public async Task A_table_that_has_left_the_lists_for_a_while_is_read_again()
+    {
+        await using var db = await StartAsync("mariadb", ("max.batch.size", "1"));
+        db.Run("UPDATE t SET a = 'missed'", "CREATE TABLE other (id INT)", "INSERT INTO other VALUES (1)");
+        db.Set((Tables, @".*\.other"));
+        await db.RestartAsync();
+        await db.ExpectAsync("c 1");
+
+        db.Set((Tables, @".*\.(t|other)"));
+        await db.RestartAsync();
+
+        await db.ExpectAsync("r 0|missed");
+    }
+
+    private static Task AddLateAsync(CapturedServer db)
+    {
+        db.Set((Tables, @".*\.(t|late)"));
+        return db.RestartAsync();
+    }
+
+    private async Task<CapturedServer> StartAsync(string kind, params (string, string)[] settings)
+    {
+        var db = new CapturedServer(servers.Create(kind), "FULL", [(Tables, @".*\.t"), .. settings]);
+        db.Run("CREATE TABLE late (id INT PRIMARY KEY)", "INSERT INTO late VALUES (1), (2), (3), (4), (5)");
+        await db.StartWithTableAsync();
+        return db;
+    }
+}
