@@ -16,6 +16,8 @@ internal sealed class StandIn : IAsyncDisposable
     [
         ("Id", "id", false), ("LastName", "string", true), ("Score__c", "double", true), ("Born__c", "date", true), ("Called__c", "datetime", true),
         ("OwnerId", "reference", true), ("Key__c", "string", true),
+        ("Name", "string", false), ("City", "string", true), ("OtherAddress", "address", false), ("OtherCity", "string", true),
+        ("Site__c", "location", false), ("Site__Latitude__s", "double", true),
         ("Address", "address", false), ("IsDeleted", "boolean", false), ("CreatedDate", "datetime", false), ("SystemModstamp", "datetime", false),
     ];
 

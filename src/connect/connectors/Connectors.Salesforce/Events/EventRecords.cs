@@ -11,7 +11,7 @@ internal sealed class EventRecords(
 {
     public const string ReplayName = "replayId";
 
-    private const string Header = "ChangeEventHeader";
+    public const string Header = "ChangeEventHeader";
 
     /// <returns>One record for each changed Salesforce record, because equal changes of several records come as one event.</returns>
     /// <param name="before">The offset after the previous event. Only the last record of this event carries the new offset.</param>
@@ -41,7 +41,7 @@ internal sealed class EventRecords(
             return [];
         }
 
-        var ids = header.GetProperty("recordIds").EnumerateArray().Select(id => id.GetString()).ToList();
+        var ids = header.GetProperty("recordIds").EnumerateArray().Select(id => id.GetString()).DefaultIfEmpty().ToList();
         var committed = header.TryGetProperty("commitTimestamp", out var at) && at.TryGetInt64(out var milliseconds)
             ? DateTimeOffset.FromUnixTimeMilliseconds(milliseconds)
             : (DateTimeOffset?)null;

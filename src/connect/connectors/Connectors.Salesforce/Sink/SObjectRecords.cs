@@ -103,6 +103,7 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
 
     private Dictionary<string, object?> Writable(Dictionary<string, object?> fields, SObjectOperation operation)
     {
+        new CompoundFields(type, settings.Ignored).Flatten(fields);
         var result = new Dictionary<string, object?>();
         foreach (var (name, value) in fields)
         {

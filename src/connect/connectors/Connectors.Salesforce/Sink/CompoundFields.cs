@@ -1,0 +1,57 @@
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Salesforce;
+
+/// <summary>Change events nest the parts of names, addresses and geolocations. Salesforce takes these parts only as fields of their own.</summary>
+/// <param name="ignored">Names of fields that are not written. That of a part may also be as in an event: <c>MailingAddress.City</c>.</param>
+internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string> ignored)
+{
+    /// <summary>Replaces each compound field with its parts. A part that the record also has by itself keeps that value.</summary>
+    /// <exception cref="DataException">A part has a value, and the type has no field for it.</exception>
+    public void Flatten(Dictionary<string, object?> fields)
+    {
+        var header = MembersOf(fields.GetValueOrDefault(EventRecords.Header));
+        var changed = header?.GetValueOrDefault("changedFields") as IReadOnlyList<object?> ?? [];
+        foreach (var (name, value) in fields.ToList())
+        {
+            if (type.Find(name) is not ({ Type: "address" or "location" } or { Name: "Name", IsCreatable: false, IsUpdatable: false })
+                || IsIgnored(name))
+            {
+                continue;
+            }
+
+            // A change that clears a whole compound field may name its parts only in the header.
+            var cleared = changed.OfType<string>().Where(path => value is null && path.StartsWith($"{name}.", StringComparison.Ordinal));
+            var parts = MembersOf(value) ?? cleared.Distinct().ToDictionary(path => path[(name.Length + 1)..], _ => (object?)null);
+            foreach (var (part, partValue) in parts.Where(part => !IsIgnored($"{name}.{part.Key}")))
+            {
+                var fieldName = NameOfPart(name, part);
+                if (type.Find(fieldName) is not null || IsIgnored(fieldName))
+                {
+                    fields.TryAdd(fieldName, partValue);
+                }
+                else if (partValue is not null)
+                {
+                    throw new DataException(
+                        $"{type.Name} has no field '{fieldName}' for '{name}.{part}', or the user may not see it. "
+                        + $"{SObjectSinkSettings.IgnoredKey} leaves fields out.");
+                }
+            }
+        }
+    }
+
+    private static Dictionary<string, object?>? MembersOf(object? value) => value switch
+    {
+        Struct members => members.Schema.Fields.ToDictionary(field => field.Name, field => members[field.Name]),
+        IReadOnlyDictionary<object, object?> map => map.ToDictionary(member => $"{member.Key}", member => member.Value),
+        _ => null,
+    };
+
+    /// <summary>The part City is <c>MailingCity</c> in <c>MailingAddress</c>, and <c>Site__City__s</c> in <c>Site__c</c>.</summary>
+    private static string NameOfPart(string compound, string part) =>
+        compound.EndsWith("__c", StringComparison.OrdinalIgnoreCase) ? $"{compound[..^1]}{part}__s"
+        : compound.EndsWith("Address", StringComparison.OrdinalIgnoreCase) ? compound[..^"Address".Length] + part
+        : part;
+
+    private bool IsIgnored(string name) => ignored.Contains(name, StringComparer.OrdinalIgnoreCase);
+}
