@@ -15,7 +15,7 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
     /// <summary>The topic of its records, after the transforms.</summary>
     public string Topic => topic;
 
-    /// <summary>The stored object with the values, if its format has a schema.</summary>
+    /// <summary>The stored object with the values.</summary>
     public DataFile? File { get; private set; }
 
     /// <summary>The schema of the values.</summary>
@@ -52,6 +52,10 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
         LastOffset = record.Origin.Offset;
     }
 
+    /// <inheritdoc cref="TableContent.SealSchema"/>
+    /// <returns>Null for an object without values, and for a format without a schema.</returns>
+    public Schema? SealSchema() => (_parts.Find(part => part.Of.IsValue)?.Content as TableContent)?.SealSchema();
+
     /// <summary>Uploads the object and its companions. Those that are already stored are skipped.</summary>
     /// <remarks>The values come last, or the keys of tombstones, so that a reader who finds them also finds their companions.</remarks>
     /// <param name="mayBeLeft">Whether an earlier try may have left parts in the store.</param>
@@ -74,7 +78,7 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
                 }
 
                 await upload.CompleteAsync(cancellation);
-                File = part is { Of.IsValue: true, Content: TableContent { Written: { } written } } ? new(key, Count, upload.Length, written) : File;
+                File = part.Of.IsValue ? new(key, Count, upload.Length) : File;
             }
 
             await (tags?.AddAsync(store, key, this, cancellation) ?? Task.CompletedTask);

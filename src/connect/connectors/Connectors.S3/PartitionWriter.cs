@@ -164,6 +164,7 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
         _isCompleting = true;
         try
         {
+            await (_feed?.AddColumnsAsync(_open.Values, cancellation) ?? Task.CompletedTask);
             foreach (var group in _open.Values.Where(one => one.Bytes <= SmallBytes).Chunk(MostAtOnce))
             {
                 await Task.WhenAll(group.Select(one => StoreAsync(one, cancellation)));

@@ -14,10 +14,38 @@ internal sealed class IcebergReader(Bucket bucket, string table = "orders")
 {
     private static readonly string? Python = Environment.GetEnvironmentVariable("ICEBERG_PYTHON");
 
+    /// <summary>Starts Trino with the schema <c>iceberg.lake</c>, in which tables of this store's server can be registered.</summary>
+    /// <param name="catalog">The settings of a catalog; null for a Hive metastore in files.</param>
+    public static async Task<TrinoServer> StartTrinoAsync(TestStore store, string? catalog = null)
+    {
+        var trino = new TrinoServer();
+        try
+        {
+            catalog ??= $"iceberg.catalog.type=TESTING_FILE_METASTORE\nhive.metastore.catalog.dir=file://{trino.Folder}/metastore";
+            trino.AddCatalog("iceberg", $"""
+                {catalog}
+                iceberg.register-table-procedure.enabled=true
+                hive.s3.endpoint={store.Settings["store.url"]}
+                hive.s3.path-style-access=true
+                hive.s3.aws-access-key={ObjectServer.Key}
+                hive.s3.aws-secret-key={ObjectServer.Key}
+                """);
+            trino.Start();
+            await trino.QueryAsync("CREATE SCHEMA iceberg.lake");
+            return trino;
+        }
+        catch
+        {
+            trino.Dispose();
+            throw;
+        }
+    }
+
     public async Task<JsonNode> MetadataAsync()
     {
         var version = Encoding.ASCII.GetString(await ReadAsync($"{bucket.Address}/iceberg/{table}/metadata/version-hint.text"));
-        return JsonNode.Parse(await ReadAsync($"{bucket.Address}/iceberg/{table}/metadata/v{version}.metadata.json"))!;
+        return JsonNode.Parse(
+            await ReadAsync($"{bucket.Address}/iceberg/{table}/metadata/v{version}.metadata.json"), documentOptions: new() { MaxDepth = 200 })!;
     }
 
     /// <summary>The names and types of the current columns, without nested ones.</summary>
@@ -30,27 +58,41 @@ internal sealed class IcebergReader(Bucket bucket, string table = "orders")
     public async Task<List<GenericRecord>> ManifestsAsync(Index snapshot) =>
         await ReadAvroAsync((string)(await MetadataAsync())["snapshots"]!.AsArray()[snapshot]!["manifest-list"]!, null);
 
-    /// <summary>The column <c>id</c> of the current snapshot, sorted.</summary>
-    public async Task<List<long>> IdsAsync()
+    /// <summary>The data files of the current snapshot.</summary>
+    public async Task<List<(byte[] Bytes, long Rows)>> FilesAsync()
     {
-        var ids = new List<long>();
+        var files = new List<(byte[], long)>();
         foreach (var manifest in await ManifestsAsync(^1))
         {
             foreach (var entry in await ReadAvroAsync((string)manifest["manifest_path"], manifest["manifest_length"]))
             {
                 var file = (GenericRecord)entry["data_file"];
-                await using var reader = await ParquetReader.CreateAsync(
-                    new MemoryStream(await ReadAsync((string)file["file_path"], file["file_size_in_bytes"])));
-                using var group = reader.OpenRowGroupReader(0);
-                var values = new long?[(long)file["record_count"]];
-                Assert.Equal(values.Length, group.RowCount);
-                await group.ReadAsync<long>(reader.Schema.DataFields.Single(field => field.Name == "id"), values);
-                ids.AddRange(values.Select(id => id!.Value));
+                files.Add((await ReadAsync((string)file["file_path"], file["file_size_in_bytes"]), (long)file["record_count"]));
             }
+        }
+
+        return files;
+    }
+
+    /// <summary>The column <c>id</c> of the current snapshot, sorted.</summary>
+    public async Task<List<long>> IdsAsync()
+    {
+        var ids = new List<long>();
+        foreach (var (bytes, rows) in await FilesAsync())
+        {
+            await using var reader = await ParquetReader.CreateAsync(new MemoryStream(bytes));
+            using var group = reader.OpenRowGroupReader(0);
+            var values = new long?[rows];
+            Assert.Equal(values.Length, group.RowCount);
+            await group.ReadAsync<long>(reader.Schema.DataFields.Single(field => field.Name == "id"), values);
+            ids.AddRange(values.Select(id => id!.Value));
         }
 
         return [.. ids.Order()];
     }
+
+    /// <summary>All rows as pyiceberg reads them, in the JSON that Trino prints.</summary>
+    public Task<string[]> ScanAsync() => QueryAsync("");
 
     /// <summary>Runs <c>read_iceberg.py</c> on a copy of the bucket.</summary>
     /// <returns>A line of JSON for each row.</returns>

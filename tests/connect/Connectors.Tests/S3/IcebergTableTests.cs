@@ -51,8 +51,9 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     [InlineData(false)]
     public async Task A_task_that_loses_the_answer_to_any_write_of_two_tables_adds_each_record_once(bool dies)
     {
-        // Two objects, and then for each table a manifest, a list, a version and the hint. The probe of the store comes before them.
-        foreach (var lost in TestProfile.IsNightly ? Enumerable.Range(1, 10) : [5])
+        // After the probe of the store: for the columns of each table a list, a version and the hint; two objects; and then for each table a
+        // manifest, a list, a version and the hint.
+        foreach (var lost in TestProfile.IsNightly ? Enumerable.Range(1, 16) : [2, 11])
         {
             var (folder, writes) = (("milena.iceberg.dir", $"{lost}/iceberg"), -2);
             var records = Records.Range(0, 4).Select((one, at) => one with { Topic = at % 2 == 0 ? "even" : "odd" }).ToList();
@@ -84,8 +85,8 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         })));
 
         Assert.Equal(Ids(24), await Table.IdsAsync());
-        // For each commit a version, a list and a manifest; and the hint.
-        Assert.Equal((12 * 3) + 1, (await _bucket.ListAsync("iceberg/", () => { }, default)).Count);
+        // For the columns a version and a list; for each other commit a manifest too; and the hint.
+        Assert.Equal(2 + (12 * 3) + 1, (await _bucket.ListAsync("iceberg/", () => { }, default)).Count);
     }
 
     [Fact]
@@ -168,7 +169,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         await sink.PutAsync(Records.Plain(0));
         var stored = Assert.Single(await _bucket.ListAsync("topics/", () => { }, default));
         var table = new IcebergTable(new TableFolder(_bucket, "iceberg/orders", Kept));
-        var file = new DataFile(stored.Name, 1, stored.Size, Records.Order);
+        var file = new DataFile(stored.Name, 1, stored.Size);
 
         foreach (var at in Enumerable.Range(0, Commits))
         {
@@ -186,7 +187,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         await using var sink = await StartAsync(1);
         await sink.PutAsync(Records.Plain(0));
         var copy = Encoding.UTF8.GetBytes((await Table.MetadataAsync()).ToJsonString());
-        await _bucket.PutAsync("iceberg/orders/metadata/v2.metadata.json", new MemoryStream(copy), default);
+        await _bucket.PutAsync("iceberg/orders/metadata/v3.metadata.json", new MemoryStream(copy), default);
 
         Assert.StartsWith("Another program", (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Plain(1)))).Message);
         Assert.Single(await _store.Sink.FindProblemsAsync(_store.Configure(_store.Sink, ("milena.iceberg.enabled", "true")), default));
@@ -225,18 +226,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         Skip.IfNot(TrinoServer.IsInstalled && ObjectServer.IsMinio, ServerProcess.Missing("Trino with MinIO"));
         Use(await stores.CreateAsync(TestStores.Amazon));
         await WriteEveryTypeAsync();
-        using var trino = new TrinoServer();
-        trino.AddCatalog("iceberg", $"""
-            iceberg.catalog.type=TESTING_FILE_METASTORE
-            iceberg.register-table-procedure.enabled=true
-            hive.metastore.catalog.dir=file://{trino.Folder}/metastore
-            hive.s3.endpoint={_store.Settings["store.url"]}
-            hive.s3.path-style-access=true
-            hive.s3.aws-access-key={ObjectServer.Key}
-            hive.s3.aws-secret-key={ObjectServer.Key}
-            """);
-        trino.Start();
-        await trino.QueryAsync("CREATE SCHEMA iceberg.lake");
+        using var trino = await IcebergReader.StartTrinoAsync(_store);
 
         await trino.QueryAsync($"CALL iceberg.system.register_table('lake', 'orders', '{_bucket.Address}/iceberg/orders')");
 
@@ -250,7 +240,9 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
             await trino.QueryAsync("SELECT * FROM iceberg.lake.orders ORDER BY id"));
         Assert.Equal(["[1]"], await trino.QueryAsync("SELECT count(*) FROM iceberg.lake.orders WHERE id > 1 AND city LIKE 'Tr%'"));
         Assert.Equal(["[0]"], await trino.QueryAsync("SELECT id FROM iceberg.lake.orders WHERE moment > TIMESTAMP '2026-05-01 12:00:00 UTC'"));
-        var first = (await Table.MetadataAsync())["snapshots"]![0]!["snapshot-id"];
+        var first = (await Table.MetadataAsync())["snapshots"]![1]!["snapshot-id"];
+        var empty = (await Table.MetadataAsync())["snapshots"]![0]!["snapshot-id"];
+        Assert.Empty(await trino.QueryAsync($"SELECT id FROM iceberg.lake.orders FOR VERSION AS OF {empty}"));
         Assert.Equal(["[0]"], await trino.QueryAsync($"SELECT id FROM iceberg.lake.orders FOR VERSION AS OF {first}"));
         Assert.Equal(["[3]"], await trino.QueryAsync("SELECT sum(record_count) FROM iceberg.lake.\"orders$files\""));
     }

@@ -78,10 +78,11 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
     public async Task PutAsync(params IReadOnlyList<SinkRecord> records) => await _task.PutAsync(records, default);
 
     /// <summary>The offset that a worker commits after it has put all records before <paramref name="next"/>.</summary>
-    public async Task<long> CommitAsync(long next)
+    public async Task<long> CommitAsync(long next, int partition = 0)
     {
         WantsCommit = false;
-        return (await _task.BeforeCommitAsync(new Dictionary<SinkPartition, long> { [Partition] = next }, default))[Partition];
+        var offsets = new Dictionary<SinkPartition, long> { [new SinkPartition(Partition.Topic, partition)] = next };
+        return (await _task.BeforeCommitAsync(offsets, default)).Values.Single();
     }
 
     public ValueTask DisposeAsync() => _task.DisposeAsync();

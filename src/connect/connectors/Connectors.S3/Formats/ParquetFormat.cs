@@ -39,6 +39,9 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
         /// <summary>The Parquet library writes dates and timestamps only from .NET's types.</summary>
         public override bool TakesAllYears => false;
 
+        /// <summary>One time outside the day fails each query of its column.</summary>
+        public override bool TakesAllTimes => table is null;
+
         protected override bool KeepsDigits => table is not null;
 
         public override int? MostDigits(Schema? schema) => schema is not null && ParquetRow.IsText(schema) ? null : ParquetRow.DecimalDigits;
@@ -56,11 +59,28 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
             {
                 table.Plan(known, isGuessed: true);
             }
+            else if (table?.Planned.LastId == 0)
+            {
+                // These fields become the first columns unless a later record has a value.
+                _ = TableSchema.Empty.With(SchemaGuess.Complete(guessed));
+            }
         }
 
         /// <remarks>A file needs a column even if all of its values are null.</remarks>
-        protected override Schema Complete(Schema guessed) =>
-            table is { Planned: { LastId: > 0 } columns } ? columns.Fit(guessed) ?? columns.ToSchema() : base.Complete(guessed);
+        protected override Schema Complete(Schema guessed)
+        {
+            if (table is null)
+            {
+                return base.Complete(guessed);
+            }
+
+            if (table.Planned.LastId == 0)
+            {
+                table.Plan(base.Complete(guessed), isGuessed: false);
+            }
+
+            return table.Planned.Fit(guessed) ?? table.Planned.ToSchema();
+        }
 
         protected override async Task WriteAsync(Schema schema, Rows rows, ObjectUpload to, CancellationToken cancellation)
         {
@@ -72,6 +92,11 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
             }
 
             await using var writer = await ParquetWriter.CreateAsync(row.Schema, to, options, cancellationToken: cancellation);
+            if (table is not null)
+            {
+                ParquetFieldIds.Set(writer, [.. table.Stored.IdsOf(schema)]);
+            }
+
             var (count, began) = (0, 0L);
             foreach (var values in rows.Values)
             {

@@ -66,6 +66,8 @@ internal static class RowCodec
             case int or long when !format.TakesAllYears && schema?.Name is LogicalTypes.Date or LogicalTypes.Timestamp:
                 throw new DataException(
                     $"{new PlainJson { Times = JsonTimes.Text }.ToText(schema, value)} is outside the years 1 to 9999. JSON and Avro take it.");
+            case int ms and (< 0 or >= (int)TimeSpan.MillisecondsPerDay) when !format.TakesAllTimes && schema?.Name is LogicalTypes.Time:
+                throw new DataException($"{ms} milliseconds after midnight are no time of day. The transform Cast can make a number of its field.");
             case int number:
                 PutNumber(to, Tag.Int32, number);
                 break;

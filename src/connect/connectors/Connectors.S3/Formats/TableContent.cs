@@ -10,12 +10,13 @@ internal abstract class TableContent : ObjectContent
 {
     private Schema? _given;
     private Schema? _guessed;
-
-    /// <summary>The schema of the object, once it is written.</summary>
-    public Schema? Written { get; private set; }
+    private Schema? _sealed;
 
     /// <summary>Whether dates and timestamps outside the years 1 to 9999 are taken. They come as numbers.</summary>
     public virtual bool TakesAllYears => true;
+
+    /// <summary>Whether times of day before 00:00 and from 24:00 are taken. They come as numbers.</summary>
+    public virtual bool TakesAllTimes => true;
 
     /// <summary>Whether a value without a schema is refused if a whole number would be rounded to share a field with fractions.</summary>
     protected virtual bool KeepsDigits => false;
@@ -34,12 +35,13 @@ internal abstract class TableContent : ObjectContent
 
         if (schema is not null)
         {
+            // The check comes last, because it reserves columns of a table, and a rejected record must leave none behind.
+            RowCodec.Write(to, schema, value, this);
             if (_given is null)
             {
                 Check(schema);
             }
 
-            RowCodec.Write(to, schema, value, this);
             _given = schema;
             return;
         }
@@ -47,21 +49,24 @@ internal abstract class TableContent : ObjectContent
         var guessed = _given is null
             ? SchemaGuess.Widen(_guessed, value, KeepsDigits)
             : throw new DataException("The value has no schema, and those before it in the same object have one.");
+        RowCodec.Write(to, null, value, this);
         if (!ReferenceEquals(guessed, _guessed))
         {
             CheckGuess(guessed);
         }
 
-        RowCodec.Write(to, null, value, this);
         _guessed = guessed;
     }
+
+    /// <summary>Decides the schema with which the values are written. Call it after the last value.</summary>
+    public Schema SealSchema() => _sealed = _given ?? Complete(_guessed!);
 
     public sealed override async Task WriteAsync(StagedBytes waiting, int count, ObjectUpload to, CancellationToken cancellation)
     {
         await using var source = waiting.OpenRead();
         await using var buffered = new BufferedStream(source, StagingArea.BlockBytes);
         using var reader = new BinaryReader(buffered, Encoding.UTF8);
-        var schema = Written = _given ?? Complete(_guessed!);
+        var schema = _sealed ?? SealSchema();
         await WriteAsync(schema, new Rows(Enumerable.Range(0, count).Select(_ => Read(schema, reader)), () => source.Position), to, cancellation);
     }
 

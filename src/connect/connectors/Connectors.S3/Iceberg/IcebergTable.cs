@@ -3,7 +3,7 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.S3.Iceberg;
 
 /// <summary>A Parquet object that is in the store.</summary>
-internal sealed record DataFile(string Name, long Rows, long Bytes, Schema Schema);
+internal sealed record DataFile(string Name, long Rows, long Bytes);
 
 /// <summary>One table, as one task sees it: it checks the schemas of open objects, and commits those that are complete.</summary>
 internal sealed class IcebergTable(TableFolder folder)
@@ -20,12 +20,15 @@ internal sealed class IcebergTable(TableFolder folder)
 
     public string Location => folder.Location;
 
+    /// <summary>The columns that the table had when it was last loaded.</summary>
+    public TableSchema Stored => _version!.Schema;
+
     /// <summary>The stored columns, and those that open objects will add.</summary>
     public TableSchema Planned { get; private set; } = TableSchema.Empty;
 
     /// <summary>Reserves the columns of an open object, so that a record that contradicts them is rejected, and not its whole object.</summary>
     /// <exception cref="DataException">The table cannot take the schema.</exception>
-    public void Plan(Schema schema, bool isGuessed) => Planned = Planned.With(schema, isGuessed ? _version!.Schema.LastId : null);
+    public void Plan(Schema schema, bool isGuessed) => Planned = Planned.With(schema, isGuessed ? Stored.LastId : null);
 
     public async Task<TableVersion> LoadAsync(CancellationToken cancellation)
     {
@@ -39,7 +42,7 @@ internal sealed class IcebergTable(TableFolder folder)
             }
             catch (DataException)
             {
-                // Another task has given a new column another type. The open objects with that column fail at their commit.
+                // Another task has given a new column another type. The open objects with that column fail when they are completed.
                 Planned = _version.Schema;
             }
         }
@@ -47,70 +50,84 @@ internal sealed class IcebergTable(TableFolder folder)
         return _version;
     }
 
+    /// <summary>Commits the columns of files before these are written: a file holds field ids, and only a commit makes an id certain.</summary>
+    /// <exception cref="ConnectException">Another task has added a column that the files contradict.</exception>
+    public Task AddColumnsAsync(IReadOnlyList<Schema> files, CancellationToken cancellation) => Widen(Stored, files) == Stored
+        ? Task.CompletedTask
+        : CommitAsync(version => Widen(version.Schema, files) is var wider && wider != version.Schema ? new(wider, []) : null, cancellation);
+
     /// <summary>Adds files and moves a partition's mark in one step. May be called again with the same arguments after a failure.</summary>
     /// <param name="expected">The mark that the table had when the task read the files' first record.</param>
-    /// <exception cref="ConnectException">Another task has moved the mark, or has added a column that the files contradict.</exception>
-    public async Task CommitAsync(IReadOnlyList<DataFile> files, SinkPartition partition, Mark? expected, Mark mark, CancellationToken cancellation)
+    /// <exception cref="ConnectException">Another task has moved the mark.</exception>
+    public Task CommitAsync(IReadOnlyList<DataFile> files, SinkPartition partition, Mark? expected, Mark mark, CancellationToken cancellation) =>
+        CommitAsync(
+            version => version.FindMark(partition) switch
+            {
+                var found when found == mark => null,
+                var found when found == expected => new TableChange(version.Schema, files, (partition, mark)),
+                _ => throw new ConnectException(
+                    $"Another task has written records of {partition.Topic}-{partition.Partition} into the table {Location}. "
+                    + "This task continues behind them when it restarts."),
+            },
+            cancellation);
+
+    /// <param name="findChange">What a version still lacks; null for nothing.</param>
+    private async Task CommitAsync(Func<TableVersion, TableChange?> findChange, CancellationToken cancellation)
     {
         // A created version counts only when it is found from the hint: a task that has stalled may have created one that was deleted long ago.
         long? created = null;
-        for (var tries = 0; await LoadAsync(cancellation) is var version && version.FindMark(partition) is var found && found != mark; tries++)
+        for (var tries = 0; await LoadAsync(cancellation) is var version && findChange(version) is { } change; tries++)
         {
-            if (found != expected)
+            var (next, written) = await PrepareAsync(version, change, cancellation);
+            created = await folder.TryCreateAsync(next, cancellation) ? next.Number : null;
+            if (created is not null)
             {
-                throw new ConnectException(
-                    $"Another task has written records of {partition.Topic}-{partition.Partition} into the table {Location}. "
-                    + "This task continues behind them when it restarts.");
+                continue;
             }
 
-            if ((created = await TryAppendAsync(version, files, partition, mark, cancellation)) is null)
+            // The conflict may be with a repeated request's own first try. So delete only when the version in its place is seen to be another's.
+            if (await LoadAsync(cancellation) is var winner && winner.Number >= next.Number && winner.ExcludesSnapshotOf(next))
             {
-                await Task.Delay(Random.Shared.Next(Math.Min(LongestPauseMs, 20 * (tries + 1))), cancellation);
+                await Task.WhenAll(written.Select(address => folder.DeleteAsync(address, cancellation)));
             }
+
+            await Task.Delay(Random.Shared.Next(Math.Min(LongestPauseMs, 20 * (tries + 1))), cancellation);
         }
 
         await (created is { } number ? folder.CleanAsync(number, cancellation) : Task.CompletedTask);
     }
 
-    /// <returns>The number of the new version; null if another task was faster.</returns>
-    private async Task<long?> TryAppendAsync(
-        TableVersion version, IReadOnlyList<DataFile> files, SinkPartition partition, Mark mark, CancellationToken cancellation)
+    /// <returns>The next version, and the addresses of the files that were written for it.</returns>
+    private async Task<(TableVersion Next, List<string> Written)> PrepareAsync(
+        TableVersion version, TableChange change, CancellationToken cancellation)
     {
-        var (schema, snapshot, sequence) = (Widen(version.Schema, files), Random.Shared.NextInt64(1, long.MaxValue), version.Number + 1);
+        var (snapshot, sequence, written) = (Random.Shared.NextInt64(1, long.MaxValue), version.Number + 1, new List<string>());
         var manifests = version.ManifestList is { } list ? Manifests.ReadList(await folder.ReadAsync(list, cancellation)).ToList() : [];
-        var merged = manifests.FindAll(one => one.Files < FullManifest) is { Count: >= MergedManifests } small ? small : [];
-        var existing = (await Task.WhenAll(merged.Select(one => folder.ReadAsync(one.Path, cancellation))))
-            .SelectMany(Manifests.ReadEntries).ToList();
-        var added = files.Select(file => new ManifestEntry(snapshot, sequence, folder.AddressOf(file.Name), file.Rows, file.Bytes)).ToList();
-
-        var bytes = Manifests.WriteEntries([.. existing, .. added], snapshot, schema, version.IdOf(schema));
-        var manifest = new Manifest(
-            await folder.PutAsync($"{snapshot}-m0.avro", bytes, cancellation), bytes.Length, sequence,
-            existing.Concat(added).Min(one => one.Sequence), snapshot, CountOf(added), CountOf(existing));
-        var manifestList = await folder.PutAsync(
-            $"snap-{snapshot}.avro", Manifests.WriteList([.. manifests.Except(merged), manifest], snapshot, sequence), cancellation);
-        var next = version.Append(snapshot, manifestList, files, schema, partition, mark, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        if (await folder.TryCreateAsync(next, cancellation))
+        if (change.Files.Count > 0)
         {
-            return next.Number;
+            var merged = manifests.FindAll(manifest => manifest.Files < FullManifest) is { Count: >= MergedManifests } small ? small : [];
+            var existing = (await Task.WhenAll(merged.Select(manifest => folder.ReadAsync(manifest.Path, cancellation))))
+                .SelectMany(Manifests.ReadEntries).ToList();
+            var added = change.Files.Select(file => new ManifestEntry(snapshot, sequence, folder.AddressOf(file.Name), file.Rows, file.Bytes))
+                .ToList();
+            var bytes = Manifests.WriteEntries([.. existing, .. added], snapshot, change.Schema, version.IdOf(change.Schema));
+            written.Add(await folder.PutAsync($"{snapshot}-m0.avro", bytes, cancellation));
+            var leastSequence = existing.Concat(added).Min(entry => entry.Sequence);
+            manifests.RemoveAll(merged.Contains);
+            manifests.Add(new Manifest(written[0], bytes.Length, sequence, leastSequence, snapshot, CountOf(added), CountOf(existing)));
         }
 
-        // The refusal may answer a repeated request whose first try is still on its way. So delete only when another commit is seen in its place.
-        if (await LoadAsync(cancellation) is var winner && winner.Number >= sequence && winner.FindMark(partition) == version.FindMark(partition))
-        {
-            await Task.WhenAll(folder.DeleteAsync(manifest.Path, cancellation), folder.DeleteAsync(manifestList, cancellation));
-        }
+        written.Add(await folder.PutAsync($"snap-{snapshot}.avro", Manifests.WriteList(manifests, snapshot, sequence), cancellation));
+        return (version.Append(snapshot, written[^1], change, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), written);
 
-        return null;
-
-        static (long, long) CountOf(List<ManifestEntry> entries) => (entries.Count, entries.Sum(one => one.Rows));
+        static (long, long) CountOf(List<ManifestEntry> entries) => (entries.Count, entries.Sum(entry => entry.Rows));
     }
 
-    private TableSchema Widen(TableSchema schema, IReadOnlyList<DataFile> files)
+    private TableSchema Widen(TableSchema schema, IReadOnlyList<Schema> files)
     {
         try
         {
-            return files.Select(file => file.Schema).Distinct().Aggregate(schema, (table, file) => table.With(file));
+            return files.Aggregate(schema, (table, file) => table.With(file));
         }
         catch (DataException e)
         {

@@ -20,6 +20,12 @@ internal sealed class PartitionFeed(IcebergTables tables)
             _partition = new SinkPartition(record.Origin.Topic, record.Origin.Partition);
             var table = await tables.OpenAsync(record.Topic, cancellation);
             progress = _ofTopics[record.Topic] = new Progress((await table.LoadAsync(cancellation)).FindMark(_partition));
+            if (table.Stored.FindProblem() is { } problem)
+            {
+                tables.Context.Tell(
+                    $"table {record.Topic}",
+                    $"Trino and Spark may be unable to read the table {table.Location}. {problem} Another {IcebergConfig.Folder} begins new tables.");
+            }
         }
 
         var ms = record.Timestamp?.ToUnixTimeMilliseconds() ?? -1;
@@ -43,6 +49,16 @@ internal sealed class PartitionFeed(IcebergTables tables)
         }
 
         return isKnown;
+    }
+
+    /// <summary>Commits the columns of complete objects. Call it before they are stored.</summary>
+    public async Task AddColumnsAsync(IEnumerable<OpenObject> objects, CancellationToken cancellation)
+    {
+        foreach (var ofTopic in objects.GroupBy(open => open.Topic))
+        {
+            var schemas = ofTopic.Select(open => open.SealSchema()).OfType<Schema>().Distinct().ToList();
+            await tables[ofTopic.Key].AddColumnsAsync(schemas, cancellation);
+        }
     }
 
     /// <summary>Commits objects that are in the store. After a failure, call it again with the same objects.</summary>

@@ -31,10 +31,17 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
 
     public JsonObject ToJson(int id) => new() { ["type"] = "struct", ["schema-id"] = id, ["fields"] = Fields };
 
-    /// <summary>Tells readers which column a name in a file means. The Parquet library cannot write ids for nested columns.</summary>
+    /// <summary>Tells readers which column a name means in a file without field ids. Tables may have such files from earlier releases.</summary>
     public string ToNameMapping() => MappingOf(_root).ToJsonString();
 
     public Schema ToSchema() => SchemaOf(_root);
+
+    /// <summary>A sentence about a column that query engines cannot read; null if there is none.</summary>
+    public string? FindProblem() => ColumnNames.FindProblem(ColumnsOf(_root, []), acceptedId: 0);
+
+    /// <summary>The field ids of a file whose columns the table has, in the order of the elements of its Parquet schema.</summary>
+    /// <returns>Null for the repeated group within a list or a map, which has no id.</returns>
+    public IEnumerable<int?> IdsOf(Schema file) => IdsOf(file, _root);
 
     /// <summary>Adds the columns of a file, and widens int to long and float to double.</summary>
     /// <param name="settled">
@@ -42,11 +49,17 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     /// and may turn from long to double.
     /// </param>
     /// <returns>The same instance if nothing changes.</returns>
-    /// <exception cref="DataException">A column has another type, and Iceberg does not allow the change.</exception>
+    /// <exception cref="DataException">A column has another type, or a new column would make the table unreadable.</exception>
     public TableSchema With(Schema file, int? settled = null)
     {
         var (root, last) = (_root.DeepClone().AsObject(), lastId);
         MergeFields(root, file, "");
+        if (last > lastId && ColumnNames.FindProblem(ColumnsOf(root, []), lastId) is { } problem)
+        {
+            throw new DataException(
+                $"{problem} Query engines could not read a table with it. The transforms Flatten and ReplaceField rename or drop a field.");
+        }
+
         return JsonNode.DeepEquals(root, _root) ? this : new TableSchema(root["fields"]!.DeepClone().AsArray(), last);
 
         int NextId() =>
@@ -57,15 +70,10 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
             var columns = type["fields"]!.AsArray();
             foreach (var field in schema.Fields)
             {
-                // Query engines ignore the case of names.
-                var column = columns.FirstOrDefault(one => field.Name.Equals((string?)one!["name"], StringComparison.OrdinalIgnoreCase))?.AsObject();
+                var column = columns.FirstOrDefault(known => field.Name == (string?)known!["name"])?.AsObject();
                 if (column is null)
                 {
                     columns.Add(column = new JsonObject { ["id"] = NextId(), ["name"] = field.Name, ["required"] = false });
-                }
-                else if ((string?)column["name"] != field.Name)
-                {
-                    throw new DataException($"The field '{path}{field.Name}' differs only in case from the column '{column["name"]}' of the table.");
                 }
 
                 Merge(column, "type", (int)column["id"]!, field.Schema, path + field.Name);
@@ -174,13 +182,31 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
         var name => Primitives.Single(one => one.Name == name).Schema,
     }).Optional();
 
+    private static IEnumerable<(int Id, string Name, JsonNode Type)> ChildrenOf(JsonNode type) => NameOf(type) == "struct"
+        ? type["fields"]!.AsArray().Select(column => ((int)column!["id"]!, (string)column["name"]!, column["type"]!))
+        : PartsOf(type).Select(part => ((int)type[$"{part}-id"]!, part, type[part]!));
+
+    private static IEnumerable<TableColumn> ColumnsOf(JsonNode type, string[] path) => ChildrenOf(type).SelectMany(
+        child => ColumnsOf(child.Type, [.. path, child.Name]).Prepend(new TableColumn(child.Id, [.. path, child.Name])));
+
+    private static IEnumerable<int?> IdsOf(Schema schema, JsonNode type)
+    {
+        var children = ChildrenOf(type).ToDictionary(child => child.Name);
+        return schema.Type switch
+        {
+            SchemaType.Struct => schema.Fields.SelectMany(field => Child(field.Name, field.Schema)),
+            SchemaType.Array => [null, .. Child("element", schema.ValueSchema!)],
+            SchemaType.Map => [null, .. Child("key", schema.KeySchema!), .. Child("value", schema.ValueSchema!)],
+            _ => [],
+        };
+
+        IEnumerable<int?> Child(string name, Schema inner) => IdsOf(inner, children[name].Type).Prepend(children[name].Id);
+    }
+
     private static JsonArray MappingOf(JsonNode type)
     {
-        var columns = NameOf(type) == "struct"
-            ? type["fields"]!.AsArray().Select(one => ((int)one!["id"]!, (string)one["name"]!, one["type"]!))
-            : PartsOf(type).Select(part => ((int)type[$"{part}-id"]!, part, type[part]!));
         var mapping = new JsonArray();
-        foreach (var (id, name, inner) in columns)
+        foreach (var (id, name, inner) in ChildrenOf(type))
         {
             mapping.Add(new JsonObject { ["field-id"] = id, ["names"] = new JsonArray(name) });
             if (inner is JsonObject)

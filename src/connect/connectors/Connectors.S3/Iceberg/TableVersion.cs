@@ -11,6 +11,9 @@ namespace Milena.Connectors.S3.Iceberg;
 /// <param name="File">Names the commit, so that a task recognizes its own after a lost answer.</param>
 internal sealed record Mark(long Next, long LatestMs, string File);
 
+/// <summary>What one commit changes: it adds columns, or it adds files and moves the mark of their partition.</summary>
+internal sealed record TableChange(TableSchema Schema, IReadOnlyList<DataFile> Files, (SinkPartition Partition, Mark Mark)? Progress = null);
+
 /// <summary>One version of a table: the content of its file <c>vN.metadata.json</c>. Immutable, and without I/O.</summary>
 internal sealed class TableVersion
 {
@@ -19,6 +22,9 @@ internal sealed class TableVersion
 
     /// <summary>Other writers copy this property unchanged, so it differs from the number of their file.</summary>
     private const string NumberKey = "milena.version";
+
+    private static readonly JsonDocumentOptions ReaderOptions = new() { MaxDepth = 4 * ColumnNames.MaxDepth };
+    private static readonly JsonSerializerOptions WriterOptions = new() { MaxDepth = ReaderOptions.MaxDepth };
 
     private readonly JsonObject _json;
 
@@ -60,7 +66,7 @@ internal sealed class TableVersion
     {
         try
         {
-            var json = JsonNode.Parse(file) as JsonObject;
+            var json = JsonNode.Parse(file, documentOptions: ReaderOptions) as JsonObject;
             return (string?)json?["properties"]?[NumberKey] == $"{number}" && (string?)json!["location"] == location
                 ? new TableVersion(number, json)
                 : throw new ConnectException(
@@ -77,13 +83,17 @@ internal sealed class TableVersion
         ? new Mark(long.Parse(next, CultureInfo.InvariantCulture), long.Parse(ms, CultureInfo.InvariantCulture), file)
         : null;
 
+    /// <summary>Whether this version lists another snapshot with the number of that version, which was then never committed.</summary>
+    public bool ExcludesSnapshotOf(TableVersion attempt) => _json["snapshots"]!.AsArray().Any(
+        snapshot => (long)snapshot!["sequence-number"]! == attempt.Number && (string?)snapshot["manifest-list"] != attempt.ManifestList);
+
     /// <summary>The id that a schema has in the next version.</summary>
     public int IdOf(TableSchema schema) => (int)_json["current-schema-id"]! + (schema == Schema ? 0 : 1);
 
-    /// <summary>The next version, whose snapshot adds files.</summary>
-    public TableVersion Append(
-        long snapshot, string manifestList, IReadOnlyList<DataFile> files, TableSchema schema, SinkPartition partition, Mark mark, long nowMs)
+    /// <summary>The next version. It has a snapshot of its own even without new files, because old versions are deleted with their lists.</summary>
+    public TableVersion Append(long snapshot, string manifestList, TableChange change, long nowMs)
     {
+        var (schema, files, progress) = change;
         var (json, parent, number) = (_json.DeepClone().AsObject(), Last("snapshots"), Number + 1);
         // Readers refuse a history that goes back in time, and the clocks of two nodes may differ.
         nowMs = Math.Max(nowMs, (long?)parent?["timestamp-ms"] ?? 0);
@@ -116,7 +126,11 @@ internal sealed class TableVersion
 
         schemas.RemoveAll(one => (int)one!["schema-id"]! < (int)snapshots[0]!["schema-id"]!);
         json["properties"]![NumberKey] = $"{number}";
-        json["properties"]![KeyOf(partition)] = string.Create(CultureInfo.InvariantCulture, $"{mark.Next},{mark.LatestMs},{mark.File}");
+        if (progress is var (partition, mark))
+        {
+            json["properties"]![KeyOf(partition)] = string.Create(CultureInfo.InvariantCulture, $"{mark.Next},{mark.LatestMs},{mark.File}");
+        }
+
         json["last-sequence-number"] = number;
         json["last-updated-ms"] = nowMs;
         json["last-column-id"] = schema.LastId;
@@ -134,7 +148,7 @@ internal sealed class TableVersion
         }
     }
 
-    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(_json);
+    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(_json, WriterOptions);
 
     private static string KeyOf(SinkPartition partition) => $"milena.offset.{partition.Topic}.{partition.Partition}";
 

@@ -1,0 +1,55 @@
+using System.Text;
+
+namespace Milena.Connectors.S3.Iceberg;
+
+/// <summary>A column of a table, which may be nested. The element of a list, and the key and the value of a map, are columns too.</summary>
+/// <param name="Path">The names from the top level down to this column.</param>
+internal sealed record TableColumn(int Id, IReadOnlyList<string> Path)
+{
+    public string FullName => string.Join('.', Path);
+
+    public override string ToString() => string.Join(" in ", Path.Reverse().Select(name => $"'{name}'"));
+}
+
+/// <summary>Finds columns that make a whole table unreadable for query engines. A column is never removed, so it must not get in.</summary>
+internal static class ColumnNames
+{
+    /// <summary>Each level takes up to three in the JSON of the metadata, whose readers have limits.</summary>
+    public const int MaxDepth = 32;
+
+    /// <summary>Trino adds hidden columns with these names to each table.</summary>
+    private static readonly string[] Reserved = ["$PATH", "$FILE_MODIFIED_TIME", "$PARTITION"];
+
+    /// <param name="acceptedId">Columns up to this id are in the table already, and are not judged.</param>
+    /// <returns>A sentence about the first such column; null if there is none.</returns>
+    public static string? FindProblem(IEnumerable<TableColumn> columns, int acceptedId)
+    {
+        var seen = new Dictionary<string, TableColumn>();
+        foreach (var column in columns.OrderBy(column => column.Id))
+        {
+            var key = Fold(column.FullName);
+            if (column.Id > acceptedId && FindProblem(column, key, seen.GetValueOrDefault(key)) is { } problem)
+            {
+                return $"The field {column} {problem}.";
+            }
+
+            seen[key] = column;
+        }
+
+        return null;
+    }
+
+    private static string? FindProblem(TableColumn column, string key, TableColumn? namesake) => column.Path switch
+    {
+        [.., ""] => "has an empty name",
+        [.., var name] when Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(name)) != name => "has half a surrogate pair in its name",
+        [_] when Reserved.Contains(key) => "has the name of a hidden column of Trino",
+        { Count: > MaxDepth } => $"is nested in more than {MaxDepth} levels",
+        _ when namesake is null => null,
+        _ when namesake.FullName == column.FullName => $"has the same full name as the column {namesake}: {column.FullName}",
+        _ => $"differs only in case from the column {namesake}",
+    };
+
+    /// <summary>Engines compare names in lower or in upper case. Java's lower case of U+0130 has two characters.</summary>
+    private static string Fold(string name) => name.Replace("\u0130", "i\u0307", StringComparison.Ordinal).ToLowerInvariant().ToUpperInvariant();
+}

@@ -1,0 +1,111 @@
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Tests.S3;
+
+/// <summary>Nested records with awkward names and values. A field keeps its type in all records.</summary>
+/// <param name="hasTimes">Whether fields may be times of day and timestamps.</param>
+internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
+{
+    private static readonly string[] Harmless =
+    [
+        "n", "Unit Price", "größe", "世界", "😀", "1st", "a-b", "q\"uote", "it's", "back`tick", "sl/ash", "back\\slash", "(x)", "x,y", "x:y", " ",
+        "tab\t", "line\n", "nul\0", "select", "list", "key_value", "array", "_deleted", "$ref", "x.y.z", ".", "%41", "<b>", "[0]", new('w', 300),
+    ];
+
+    /// <summary>Some of these fit into no table, and others do not fit into the same one.</summary>
+    private static readonly string[] Risky =
+    [
+        "", "cut\ud83d", "$path", "$File_Modified_Time", "a", "a", "A", "b", "a.b", "A.B", "a.element", "a.key", "a.value", "element", "key", "value",
+        "k", "\u212a", "\u0130", "i\u0307", "ΑΣ", "ας", "a.", ".b",
+    ];
+
+    private readonly Random _random = new(seed);
+    private readonly Dictionary<string, Schema> _types = [];
+
+    private readonly List<SampleValues> _samples = SampleValues.OfEachType(seed).FindAll(sample => hasSchemas
+        ? hasTimes || sample.Schema.Name is not (LogicalTypes.Time or LogicalTypes.Timestamp)
+        : sample.Schema is { Name: null, Type: SchemaType.Boolean or SchemaType.Int64 or SchemaType.Float64 or SchemaType.String });
+
+    private bool _isRisky;
+
+    /// <returns>Also whether the record has a name or a value that a table may reject.</returns>
+    public (SinkRecord Record, bool IsRisky) Next(int partition, long offset, long id)
+    {
+        _isRisky = false;
+        var schema = Schema.OfStruct(null, [new Field("id", Schema.Int64), .. FieldsOf("", 0, _random.Next(2) == 0 ? Harmless : Risky)]);
+        var value = new Struct(schema) { ["id"] = id };
+        Fill(value, 1);
+        var origin = new RecordOrigin("orders", partition, offset);
+        return (new SinkRecord(origin, null, null, hasSchemas ? schema : null, hasSchemas ? value : WithoutSchema(value), Records.Noon), _isRisky);
+    }
+
+    private static object? WithoutSchema(object? value) => value switch
+    {
+        Struct fields => fields.Schema.Fields.ToDictionary(field => (object)field.Name, field => WithoutSchema(fields[field.Name])),
+        List<object?> items => items.ConvertAll(WithoutSchema),
+        _ => value,
+    };
+
+    private List<Field> FieldsOf(string path, int depth, string[] names)
+    {
+        var chosen = _random.GetItems(names, _random.Next(20) == 0 ? 0 : _random.Next(1, 4)).Distinct().ToList();
+        _isRisky |= names == Risky || (chosen.Count == 0 && depth > 0);
+        return chosen.ConvertAll(name => new Field(name, SchemaOf($"{path}\u0001{name}", depth + 1, names)));
+    }
+
+    private Schema SchemaOf(string path, int depth, string[] names)
+    {
+        if (!_types.TryGetValue(path, out var type))
+        {
+            _types[path] = type = _random.Next(depth < 4 ? 0 : 4, 8) switch
+            {
+                0 or 1 => Schema.OfStruct(null),
+                2 => Schema.OfArray(Schema.String),
+                3 when hasSchemas => Schema.OfMap(Schema.String, Schema.String),
+                _ => _samples[_random.Next(_samples.Count)].Schema,
+            };
+        }
+
+        return (type.Type switch
+        {
+            SchemaType.Struct => Schema.OfStruct(null, FieldsOf(path, depth, names)),
+            SchemaType.Array or SchemaType.Map => type with { ValueSchema = SchemaOf($"{path}\u0002", depth + 1, names) },
+            _ => type,
+        }).Optional();
+    }
+
+    private Struct Fill(Struct value, int firstField)
+    {
+        foreach (var field in value.Schema.Fields.Skip(firstField))
+        {
+            value[field.Name] = ValueOf(field.Schema);
+        }
+
+        return value;
+    }
+
+    private object? ValueOf(Schema schema)
+    {
+        if (_random.Next(8) == 0)
+        {
+            return null;
+        }
+
+        switch (schema.Type)
+        {
+            case SchemaType.Struct:
+                return Fill(new Struct(schema), 0);
+            case SchemaType.Array:
+                return Enumerable.Range(0, _random.Next(4)).Select(_ => ValueOf(schema.ValueSchema!)).ToList();
+            case SchemaType.Map:
+                return _random.GetItems(["", "k", "K", "a.b"], _random.Next(4)).Distinct()
+                    .ToDictionary(key => (object)key, _ => ValueOf(schema.ValueSchema!));
+            default:
+                var values = _samples.First(sample => sample.Schema.Equals(schema)).Values;
+                var value = values[_random.Next(values.Count)];
+                // A date or a time beyond .NET's range is a number.
+                _isRisky |= schema.Name is not null && value is int or long;
+                return value;
+        }
+    }
+}
