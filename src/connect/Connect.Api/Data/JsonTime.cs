@@ -6,12 +6,12 @@ namespace Milena.Connect.Api;
 /// <summary>Writes dates, times of day and timestamps for <see cref="PlainJson"/>, also those that are given as their number.</summary>
 internal static class JsonTime
 {
-    public static void Write(Utf8JsonWriter json, JsonTimes form, Schema? schema, object value)
+    public static void Write(Utf8JsonWriter json, JsonTimes form, Schema? schema, object value, Action<Utf8JsonWriter, long> writeNumber)
     {
         var isText = form is JsonTimes.Text or JsonTimes.PaddedText;
         if (WideTime.Of(schema, value) is not { } time)
         {
-            WriteTimeOfDay(json, form, isText, value);
+            WriteTimeOfDay(json, form, isText, value, writeNumber);
             return;
         }
 
@@ -22,15 +22,15 @@ internal static class JsonTime
             return;
         }
 
-        json.WriteNumberValue(isDate && form == JsonTimes.Numbers ? time.Days : time.Milliseconds);
+        writeNumber(json, isDate && form == JsonTimes.Numbers ? time.Days : time.Milliseconds);
     }
 
-    private static void WriteTimeOfDay(Utf8JsonWriter json, JsonTimes form, bool isText, object value)
+    private static void WriteTimeOfDay(Utf8JsonWriter json, JsonTimes form, bool isText, object value, Action<Utf8JsonWriter, long> writeNumber)
     {
         var ticks = value is TimeOnly time ? time.Ticks : (int)value * TimeSpan.TicksPerMillisecond;
         if (!isText)
         {
-            json.WriteNumberValue(ticks / TimeSpan.TicksPerMillisecond);
+            writeNumber(json, ticks / TimeSpan.TicksPerMillisecond);
             return;
         }
 

@@ -92,6 +92,9 @@ public sealed record PlainJson
     /// <summary>Writes bytes; null for Base64.</summary>
     public Action<Utf8JsonWriter, byte[]>? BytesWriter { get; init; }
 
+    /// <summary>Writes the number of a date, a time or a timestamp, where <see cref="Times"/> asks for one; null for its plain digits.</summary>
+    public Action<Utf8JsonWriter, long>? TimeNumberWriter { get; init; }
+
     /// <inheritdoc cref="Write(Utf8JsonWriter, Schema?, object?)"/>
     public ReadOnlyMemory<byte> ToUtf8(Schema? schema, object? value) => ToUtf8(schema, value, 0);
 
@@ -167,7 +170,7 @@ public sealed record PlainJson
             case DateOnly or TimeOnly or DateTime:
             case int when schema?.Name is LogicalTypes.Date or LogicalTypes.Time:
             case long when schema?.Name is LogicalTypes.Timestamp:
-                JsonTime.Write(json, Times, schema, value);
+                JsonTime.Write(json, Times, schema, value, TimeNumberWriter ?? (static (to, count) => to.WriteNumberValue(count)));
                 break;
             case long or int or short or sbyte:
                 json.WriteNumberValue(Convert.ToInt64(value, CultureInfo.InvariantCulture));

@@ -4,7 +4,7 @@ namespace Milena.Connectors.Tests.Elasticsearch;
 
 /// <summary>Adds what only a real engine can judge.</summary>
 [Trait("Set", "Full")]
-public sealed class OpenSearchSinkTests(OpenSearchServer server) : SearchSinkTests, IClassFixture<OpenSearchServer>
+public sealed partial class OpenSearchSinkTests(OpenSearchServer server) : SearchSinkTests, IClassFixture<OpenSearchServer>
 {
     private static readonly (string, string)[] Tolerant =
         [("behavior.on.malformed.documents", "ignore"), ("drop.invalid.message", "true"), ("errors.log.enable", "true")];

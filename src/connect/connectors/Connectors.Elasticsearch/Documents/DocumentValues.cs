@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text.Json;
 using Milena.Connect.Api;
 
 namespace Milena.Connectors.Elasticsearch;
@@ -12,6 +14,7 @@ internal static class DocumentValues
     {
         // The engines read milliseconds as dates, and choose between integer and floating-point types by the first document.
         Times = JsonTimes.Milliseconds,
+        TimeNumberWriter = WriteMilliseconds,
         Floats = JsonFloats.Java,
         Maps = compactsMaps ? JsonMaps.Entries : JsonMaps.EntriesWithSchema,
         RefusesNonFinite = true,
@@ -25,4 +28,25 @@ internal static class DocumentValues
             [.. map.Select(one => ((string)one.Key, schema?.ValueSchema, one.Value))],
         _ => null,
     };
+
+    /// <summary>The engines' default format for dates first tries a number as a year: four digits, or a sign and up to ten.</summary>
+    /// <remarks>
+    /// These forms are no years. Unlike ISO 8601, they also suit the format epoch_millis and fields of numbers, so no existing mapping has to
+    /// change. A decimal place does not do for the long ones: an update or a pipeline rewrites them with an exponent, which no date format reads.
+    /// </remarks>
+    private static void WriteMilliseconds(Utf8JsonWriter json, long milliseconds)
+    {
+        switch (milliseconds)
+        {
+            case >= 1000 and <= 9999:
+                json.WriteRawValue(string.Create(CultureInfo.InvariantCulture, $"{milliseconds}.0"));
+                break;
+            case >= -9_999_999_999 and <= -1000:
+                json.WriteStringValue(milliseconds.ToString("D11", CultureInfo.InvariantCulture));
+                break;
+            default:
+                json.WriteNumberValue(milliseconds);
+                break;
+        }
+    }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Milena.Connect.Api;
 
 namespace Milena.Connectors.Elasticsearch;
@@ -8,64 +9,129 @@ namespace Milena.Connectors.Elasticsearch;
 internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
 {
     private const int LongestKeyword = 256;
+    private const string Properties = "properties";
+    private const string Templates = "dynamic_templates";
+    private const string TemplatePrefix = "milena ";
 
     /// <summary>
     /// The engines' default reads 1999, a time in the second second of a day, as a year. The first format is also the one that they print.
     /// </summary>
     private const string TimeFormat = "strict_date_time||epoch_millis||strict_date_optional_time";
 
-    public byte[] Write(Schema schema)
+    /// <summary>The mapping of a data stream. It has no dynamic templates, which would replace those of the stream's index template.</summary>
+    public byte[] Write(Schema schema) => JsonSerializer.SerializeToUtf8Bytes(MappingOf(schema));
+
+    /// <summary>What an index lacks of the mapping. The server would take such a date for a number, and such a double for a float.</summary>
+    /// <param name="indices">The server's mappings by index. An alias may cover several.</param>
+    /// <returns>Null if nothing is lacking, or if the user has set how the index maps new fields.</returns>
+    public byte[]? WriteMissing(Schema schema, byte[] indices)
     {
-        using var stream = new MemoryStream();
-        using (var json = new Utf8JsonWriter(stream))
+        var wanted = MappingOf(schema);
+        var templates = new JsonObject();
+        foreach (var present in JsonNode.Parse(indices)!.AsObject().Select(index => index.Value?["mappings"]).OfType<JsonObject>())
         {
-            Write(json, schema);
+            var known = present[Templates]?.AsArray().SelectMany(template => template!.AsObject()).ToList() ?? [];
+            if (present.Any(setting => setting.Key is not (Properties or Templates))
+                || known.Exists(template => !template.Key.StartsWith(TemplatePrefix, StringComparison.Ordinal)))
+            {
+                return null;
+            }
+
+            RemoveMapped(wanted, present);
+            known.ForEach(template => templates[template.Key] = template.Value!.DeepClone());
         }
 
-        return stream.ToArray();
+        var knownCount = templates.Count;
+        AddTemplates(templates, schema, "", isInMap: false);
+        if (templates.Count > knownCount)
+        {
+            // The list replaces the server's, so it has the known templates too.
+            wanted[Templates] = new JsonArray([.. templates.Select(template => new JsonObject { [template.Key] = template.Value!.DeepClone() })]);
+        }
+
+        return templates.Count > knownCount || wanted[Properties]!.AsObject().Count > 0 ? JsonSerializer.SerializeToUtf8Bytes(wanted) : null;
     }
 
-    private void Write(Utf8JsonWriter json, Schema schema)
+    private static void RemoveMapped(JsonObject wanted, JsonObject present)
     {
-        // Arrays need no mapping of their own: any field in these engines may have several values.
-        while (schema is { Type: SchemaType.Array, ValueSchema: { } element })
+        var fields = wanted[Properties]!.AsObject();
+        foreach (var (name, field) in fields.ToList())
         {
-            schema = element;
-        }
+            // The server stores a name with dots as nested objects.
+            if (name.Split('.').Aggregate((JsonNode?)present, (outer, part) => outer?[Properties]?[part]) is not JsonObject mapped)
+            {
+                continue;
+            }
 
-        json.WriteStartObject();
-        switch (schema.Type)
-        {
-            case SchemaType.Struct:
-                WriteFields(json, schema.Fields);
-                break;
-            case SchemaType.Map when compactsMaps && schema.KeySchema?.Type == SchemaType.String:
-                json.WriteString("type", "object");
-                break;
-            case SchemaType.Map:
-                WriteFields(json, [new Field("key", schema.KeySchema!), new Field("value", schema.ValueSchema!)]);
-                break;
-            default:
-                WriteType(json, schema);
-                break;
-        }
+            var isPlainObject = field![Properties] is not null && mapped.Count == 1 && mapped.ContainsKey(Properties);
+            if (isPlainObject)
+            {
+                RemoveMapped(field.AsObject(), mapped);
+            }
 
-        json.WriteEndObject();
+            if (!isPlainObject || field[Properties]!.AsObject().Count == 0)
+            {
+                fields.Remove(name);
+            }
+        }
     }
 
-    private void WriteFields(Utf8JsonWriter json, IReadOnlyList<Field> fields)
-    {
-        json.WriteStartObject("properties");
-        foreach (var field in fields)
-        {
-            json.WritePropertyName(field.Name);
-            Write(json, field.Schema);
-        }
+    private bool IsObject(Schema schema) => compactsMaps && schema is { Type: SchemaType.Map, KeySchema.Type: SchemaType.String };
 
-        json.WriteEndObject();
+    /// <returns>Null for a value without fields.</returns>
+    private IReadOnlyList<Field>? FieldsOf(Schema schema) => schema.Type switch
+    {
+        SchemaType.Struct => schema.Fields,
+        SchemaType.Map when IsObject(schema) => [new Field("*", schema.ValueSchema!)],
+        SchemaType.Map => [new Field("key", schema.KeySchema!), new Field("value", schema.ValueSchema!)],
+        _ => null,
+    };
+
+    // Arrays need no mapping of their own: any field in these engines may have several values.
+    private JsonObject MappingOf(Schema schema) =>
+        schema.Type == SchemaType.Array ? MappingOf(schema.ValueSchema!)
+        : IsObject(schema) ? new JsonObject { ["type"] = "object" }
+        : FieldsOf(schema) is { } fields ? new JsonObject { [Properties] = MappingOf(fields) }
+        : TypeOf(schema);
+
+    private JsonObject MappingOf(IReadOnlyList<Field> fields) =>
+        new(fields.Select(field => KeyValuePair.Create(field.Name, (JsonNode?)MappingOf(field.Schema))));
+
+    /// <summary>The keys of a map become fields that no schema lists. Templates give them a type where the server would guess another.</summary>
+    private void AddTemplates(JsonObject templates, Schema schema, string path, bool isInMap)
+    {
+        if (schema.Type == SchemaType.Array)
+        {
+            AddTemplates(templates, schema.ValueSchema!, path, isInMap);
+        }
+        else if (FieldsOf(schema) is { } fields)
+        {
+            foreach (var field in fields)
+            {
+                AddTemplates(templates, field.Schema, path.Length == 0 ? field.Name : $"{path}.{field.Name}", isInMap || IsObject(schema));
+            }
+        }
+        else if (isInMap)
+        {
+            // A template for any kind of JSON would also match the object that a key with a dot makes.
+            string[] kinds = (string?)TypeOf(schema)["type"] switch
+            {
+                "date" => ["long", "double", "string"],
+                "double" => ["long", "double"],
+                "text" => ["date"],
+                "binary" => ["string", "date"],
+                _ => [],
+            };
+            foreach (var kind in kinds)
+            {
+                templates.TryAdd(
+                    $"{TemplatePrefix}{path} {kind}",
+                    new JsonObject { ["path_match"] = path, ["match_mapping_type"] = kind, ["mapping"] = TypeOf(schema) });
+            }
+        }
     }
 
-    private void WriteType(Utf8JsonWriter json, Schema schema)
+    private JsonObject TypeOf(Schema schema)
     {
         var type = (schema.Name, schema.Type) switch
         {
@@ -81,26 +147,22 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
             (_, SchemaType.Bytes) => "binary",
             _ => "text",
         };
-        json.WriteString("type", type);
+        var mapping = new JsonObject { ["type"] = type };
         if (schema.Name == LogicalTypes.Time && formatsTimes)
         {
-            json.WriteString("format", TimeFormat);
+            mapping["format"] = TimeFormat;
         }
 
         if (type == "text")
         {
             // Map a string both ways: as text to search by words, and as a keyword to sort and aggregate.
-            json.WriteStartObject("fields");
-            json.WriteStartObject("keyword");
-            json.WriteString("type", "keyword");
-            json.WriteNumber("ignore_above", LongestKeyword);
-            json.WriteEndObject();
-            json.WriteEndObject();
+            mapping["fields"] = new JsonObject { ["keyword"] = new JsonObject { ["type"] = "keyword", ["ignore_above"] = LongestKeyword } };
         }
         else if (type != "binary" && schema.Default is { } value)
         {
-            json.WritePropertyName("null_value");
-            DocumentValues.Json(compactsMaps: true).Write(json, schema, value);
+            mapping["null_value"] = JsonNode.Parse(DocumentValues.Json(compactsMaps: true).ToText(schema, value));
         }
+
+        return mapping;
     }
 }

@@ -4,7 +4,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>Creates missing indices and data streams, and gives those without a mapping one that fits the records.</summary>
+/// <summary>Creates missing indices and data streams, and maps the fields of records that they lack.</summary>
 /// <param name="tell">Receives a note about an index, for the connector's status.</param>
 internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigValues config, Action<string, string?> tell)
 {
@@ -13,7 +13,7 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
     private readonly bool _ignoresSchemas = config.GetBoolean(SinkKeys.IgnoreSchema);
     private readonly HashSet<string> _schemalessTopics = [.. config.GetList(SinkKeys.IgnoreSchemaTopics)];
     private readonly HashSet<string> _present = [];
-    private readonly HashSet<string> _mapped = [];
+    private readonly HashSet<(string Target, Schema Schema)> _mapped = [];
 
     /// <exception cref="ConnectException">The server refuses it.</exception>
     public async ValueTask PrepareAsync(string target, SinkRecord record, CancellationToken cancellation)
@@ -30,9 +30,10 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
 
         // Without a schema, the server infers the mapping from the first documents.
         if (record.ValueSchema is { Type: SchemaType.Struct } schema && !_ignoresSchemas && !_schemalessTopics.Contains(record.Topic)
-            && !_schemalessTopics.Contains(record.Origin.Topic) && _mapped.Add(target))
+            && !_schemalessTopics.Contains(record.Origin.Topic) && !_mapped.Contains((target, schema)))
         {
             await MapAsync(target, schema, cancellation);
+            _mapped.Add((target, schema));
         }
     }
 
@@ -66,14 +67,17 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
     private async Task MapAsync(string target, Schema schema, CancellationToken cancellation)
     {
         var path = $"{Uri.EscapeDataString(target)}/_mapping";
-        if (!targets.AreStreams && await SendAsync(HttpMethod.Get, path, null, cancellation) is { IsSuccess: true } present
-            && HasFields(present.Body))
+        var compactsMaps = config.GetBoolean(SinkKeys.CompactMaps);
+        var writer = new MappingWriter(compactsMaps, formatsTimes: true);
+        var mapping = !targets.AreStreams && await SendAsync(HttpMethod.Get, path, null, cancellation) is { IsSuccess: true } present
+            ? writer.WriteMissing(schema, present.Body)
+            : writer.Write(schema);
+        if (mapping is null)
         {
             return;
         }
 
-        var compactsMaps = config.GetBoolean(SinkKeys.CompactMaps);
-        var answer = await SendAsync(HttpMethod.Put, path, new MappingWriter(compactsMaps, formatsTimes: true).Write(schema), cancellation);
+        var answer = await SendAsync(HttpMethod.Put, path, mapping, cancellation);
         if (!answer.IsSuccess && targets.AreStreams)
         {
             // The stream may have a time of day with the default format, which cannot be changed.
@@ -85,14 +89,6 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
             answer.IsSuccess
                 ? null
                 : $"The schema of the records does not become the mapping of '{target}', which the server makes of the documents: {answer.Reason}");
-    }
-
-    /// <param name="answer">The mappings by index. An alias may cover several indices.</param>
-    private static bool HasFields(byte[] answer)
-    {
-        using var indices = JsonDocument.Parse(answer);
-        return indices.RootElement.EnumerateObject()
-            .Any(index => index.Value.TryGetProperty("mappings", out var mappings) && mappings.EnumerateObject().Any());
     }
 
     private Task<Answer> SendAsync(HttpMethod method, string path, byte[]? body, CancellationToken cancellation) =>
