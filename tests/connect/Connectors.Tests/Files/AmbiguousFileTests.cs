@@ -68,7 +68,7 @@ public class AmbiguousFileTests
     [InlineData("id,qty\n1,$5.00\n", "id=1 qty=$5.00", "'qty'*'$5.00' in line 2")]
     [InlineData("id,day\n1,2025-01-02\n2,3.1.2025\n", "id=1 day=2025-01-02|id=2 day=3.1.2025", "'day'*'3.1.2025' in line 3")]
     [InlineData("item,qty\nTea,5\nTotal,5\n", "item=Tea qty=5|item=Total qty=5", "Line 3 looks like a row of totals")]
-    [InlineData("id;n\n1;850,00-\n2;\u22121,5\n", "id=1 n=-850|id=2 n=-1.5", "")]
+    [InlineData("id;n\n1;850,00-\n2;\u22121,5\n", "id=1 n=-850|id=2 n=-1.5", "'n' is read as numbers*in line 3")]
     [InlineData("id;n\n1;5-\n", "id=1 n=-5", "'5-' in line 2*negative")]
     [InlineData("id,zip\n1,80331\n2,01234\n", "id=1 zip=80331|id=2 zip=01234", "")]
     [InlineData("id,day\n1,25/03/14\n", "id=1 day=2014-03-25", "'25/03/14' in line 2*parser.timestamp.date.formats")]

@@ -46,7 +46,7 @@ public class CsvFileTests
     [InlineData("n;price\n974 760 673;12,50\n1 000,5;3,00\n", "n=974760673 price=12.5", "n:float64 price:float64")]
     [InlineData("n;price\n974.760.673;12,50\n5;3,00\n", "n=974760673 price=12.5", "n:int64 price:float64")]
     [InlineData("n;price\n974.760.673;12.50\n5;3.00\n", "n=974760673 price=12.5", "n:int64 price:float64")]
-    [InlineData("n,price\n\"1,234\",1e3\n5,3.5\n", "n=1234 price=1000", "n:int64 price:float64")]
+    [InlineData("n,price\n\"1,234\",1e+3\n5,3.5\n", "n=1234 price=1000", "n:int64 price:float64")]
     public async Task Groups_of_digits_without_decimals_are_no_floating_point_numbers(string text, string firstRow, string types)
     {
         await using var source = await FolderSource.OfCsv().StartAsync();

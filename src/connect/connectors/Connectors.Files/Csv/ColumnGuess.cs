@@ -14,6 +14,9 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
 
     private static readonly SearchValues<byte> Punctuation = SearchValues.Create("-?.*/_ "u8);
 
+    private readonly NumberStyle _pointStyle = new('.');
+    private readonly NumberStyle _commaStyle = new(',');
+
     /// <summary>The number formats that fit all numbers of the column.</summary>
     private NumberShapes _shapes = NumberShapes.Whole | NumberShapes.Point | NumberShapes.Comma;
 
@@ -31,6 +34,12 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
 
     /// <summary>Whether some number is neither whole nor shortened.</summary>
     private bool _hasOtherNumbers;
+
+    /// <summary>The first cell such as 2310009E13, and whether some number is neither that nor whole.</summary>
+    private Example? _code;
+    private bool _hasOtherThanCodes;
+
+    private FormatChoice _true, _false, _mark;
 
     public Tally Booleans { get; } = new();
 
@@ -52,6 +61,14 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
 
     /// <summary>A cell such as 4.00638E+12 among whole numbers of that length: a code that a spreadsheet has rounded.</summary>
     public Example? Rounded => !_hasOtherNumbers && _shortened is var (cell, digits) && (_lengths >> digits & 1) != 0 ? cell : null;
+
+    /// <summary>A cell such as 2310009E13 in a column with only such cells and whole numbers. No program writes numbers that way.</summary>
+    public Example? Code => _hasOtherThanCodes ? null : _code;
+
+    /// <summary>The first boolean in another letter case, or word for a missing value that differs from the one before it.</summary>
+    public Example? OtherWord { get; private set; }
+
+    public DateStyle DateStyle { get; } = new();
 
     /// <summary>Whether spaces stand between the groups of some number's digits.</summary>
     public bool HasSpaces { get; private set; }
@@ -86,6 +103,8 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
 
     /// <param name="point">The decimal sign; null for either.</param>
     public bool HasFractions(char? point) => (_fractions & point switch { '.' => NumberShapes.Point, ',' => NumberShapes.Comma, _ => _shapes }) != 0;
+
+    public NumberStyle StyleOf(char point) => point == ',' ? _commaStyle : _pointStyle;
 
     /// <summary>Whether a cell is a word for a missing value, such as NULL. In a column of numbers, dates or booleans it is read as null.</summary>
     public static bool IsMark(ReadOnlySpan<byte> cell)
@@ -126,8 +145,14 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
     public void Add(ReadOnlySpan<byte> cell, long line)
     {
         HasContent |= !cell.IsEmpty;
-        if (cell.IsEmpty || IsMark(cell))
+        if (cell.IsEmpty)
         {
+            return;
+        }
+
+        if (IsMark(cell))
+        {
+            AddWord(ref _mark, cell, line);
             return;
         }
 
@@ -137,7 +162,7 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
             : null;
         if (Booleans.IsOpen)
         {
-            Booleans.Add(known ?? (TryParseBoolean(cell, out _) ? Fit.Yes : Fit.No), cell, line);
+            Booleans.Add(known ?? AddBoolean(cell, line), cell, line);
         }
 
         if (Numbers.IsOpen)
@@ -147,7 +172,7 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
 
         if (Dates.IsOpen)
         {
-            Dates.Add(known ?? AddDate(cell), cell, line);
+            Dates.Add(known ?? AddDate(cell, line), cell, line);
         }
     }
 
@@ -155,6 +180,29 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
     /// Whether enough cells are of one kind to infer their format. Since the second edition of the rules, a few bad cells do not prevent that.
     /// </summary>
     private bool IsEvidence(Tally tally) => rules == ReadingRules.First ? tally.IsAll : tally is { IsMost: true, IsUniform: true };
+
+    /// <param name="word">Of at most five letters, so that its spellings have different sums.</param>
+    private void AddWord(ref FormatChoice choice, ReadOnlySpan<byte> word, long line)
+    {
+        var letters = 0;
+        foreach (var letter in word)
+        {
+            letters = (letters * 61) + letter;
+        }
+
+        OtherWord ??= choice.Accepts(letters) ? null : Example.Of(word, line);
+    }
+
+    private Fit AddBoolean(ReadOnlySpan<byte> cell, long line)
+    {
+        if (!TryParseBoolean(cell, out var value))
+        {
+            return Fit.No;
+        }
+
+        AddWord(ref value ? ref _true : ref _false, cell, line);
+        return Fit.Yes;
+    }
 
     private Fit AddNumber(ReadOnlySpan<byte> cell, long line)
     {
@@ -166,6 +214,16 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
         }
 
         _shapes &= shapes;
+        if ((_shapes & (NumberShapes.Whole | NumberShapes.Point)) != 0)
+        {
+            _pointStyle.Add(cell, number, line);
+        }
+
+        if ((_shapes & NumberShapes.Comma) != 0)
+        {
+            _commaStyle.Add(cell, number, line);
+        }
+
         if (shapes.HasFlag(NumberShapes.Whole) && NumberSpelling.TryParseWhole(number, out var whole))
         {
             Least = Math.Min(Least, whole);
@@ -174,6 +232,9 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
             return Fit.Yes;
         }
 
+        var isCode = cell.Trim("0123456789"u8) is [(byte)'E' or (byte)'e'];
+        _hasOtherThanCodes |= !isCode;
+        _code ??= isCode && char.IsAsciiDigit((char)cell[1]) ? Example.Of(cell, line) : null;
         if (number is [.., (byte)'E', (byte)'+', (byte)'1', >= (byte)'1' and <= (byte)'9' and var power])
         {
             _shortened ??= (Example.Of(cell, line), 11 + power - '0');
@@ -194,7 +255,7 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
         return Fit.Yes;
     }
 
-    private Fit AddDate(ReadOnlySpan<byte> cell)
+    private Fit AddDate(ReadOnlySpan<byte> cell, long line)
     {
         var matching = spellings.Match(_spellings, cell);
         if (matching == 0)
@@ -203,6 +264,7 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
         }
 
         _spellings = matching;
+        DateStyle.Add(cell, line);
         return Fit.Yes;
     }
 }

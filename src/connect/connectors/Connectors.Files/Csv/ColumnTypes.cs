@@ -52,7 +52,9 @@ internal sealed class ColumnTypes(
                 : CellType.Text;
         }
 
-        return cells.Booleans.IsAll ? new CellType(CellKind.Boolean) : cells.Numbers.IsAll ? OfNumbers(cells) : OfDates(cells);
+        var type = cells.Booleans.IsAll ? new CellType(CellKind.Boolean) : cells.Numbers.IsAll ? OfNumbers(cells) : OfDates(cells);
+        var loss = type.Kind == CellKind.Text ? null : FindLoss(cells, type);
+        return loss is null ? type : type with { Doubt = type.Doubt is null ? loss : $"{type.Doubt} It {loss}" };
     }
 
     /// <summary>Decides how a column is parsed when the user's schema gives its type.</summary>
@@ -85,6 +87,22 @@ internal sealed class ColumnTypes(
         return found.Count == 1 ? found[0] : null;
     }
 
+    /// <summary>A notice that the values do not give the texts back. The column keeps its type, which earlier files may have too.</summary>
+    private string? FindLoss(ColumnGuess cells, CellType type)
+    {
+        var (values, cell) = type.Kind switch
+        {
+            CellKind.Boolean => ("booleans", null),
+            CellKind.Whole or CellKind.Number => ("numbers", cells.StyleOf(type.Point).Irregular),
+            CellKind.Date => ("dates", cells.DateStyle.Irregular),
+            _ when schemas.Types != FieldTypes.Plain && cells.DateStyle.Precise is { } precise => ("milliseconds in UTC", precise),
+            _ => ("times in UTC", cells.DateStyle.Irregular),
+        };
+        return (cell ?? cells.OtherWord) is { } lost
+            ? $"is read as {values}, which do not keep how {lost} is written. To keep the texts, declare it as STRING in {SchemaConfig.Value}."
+            : null;
+    }
+
     private CellType OfNumbers(ColumnGuess cells)
     {
         if (cells.IsWhole)
@@ -95,6 +113,11 @@ internal sealed class ColumnTypes(
         if (rules != ReadingRules.First && cells.Rounded is { } rounded)
         {
             return AsText($"{rounded} may be a code that a spreadsheet has rounded. Restore its digits, or set the type in {SchemaConfig.Value}");
+        }
+
+        if (rules >= ReadingRules.Third && cells.Code is { } code)
+        {
+            return AsText($"{code} is more likely a code than a power of ten. {SchemaConfig.Value} decides");
         }
 
         var sign = cells.Point ?? _point ?? (table.Dialect.Separator == ',' ? '.' : null);

@@ -67,9 +67,12 @@ internal sealed record FilePlace(long Offset, long Length, long Modified, string
                 offset.GetValueOrDefault(FinishedKey) is true)
             {
                 // An offset that a user has set has neither rules nor a fingerprint.
-                Rules = offset.GetValueOrDefault(RulesKey) is 1L || (!offset.ContainsKey(RulesKey) && offset.ContainsKey(PrintKey))
-                    ? ReadingRules.First
-                    : ReadingRules.Latest,
+                Rules = offset.GetValueOrDefault(RulesKey) switch
+                {
+                    long edition and >= (long)ReadingRules.First and < (long)ReadingRules.Latest => (ReadingRules)edition,
+                    null when offset.ContainsKey(PrintKey) => ReadingRules.First,
+                    _ => ReadingRules.Latest,
+                },
                 Table = offset.GetValueOrDefault(FirstLineKey) is long line ? new(line, offset.GetValueOrDefault(HeaderKey) is true) : null,
             }
             : null;

@@ -10,5 +10,10 @@ internal enum ReadingRules
     /// <summary>For offsets that name no edition.</summary>
     First = 1,
 
-    Latest = 2,
+    Second = 2,
+
+    /// <summary>Codes such as 2310009E13 stay text.</summary>
+    Third = 3,
+
+    Latest = Third,
 }

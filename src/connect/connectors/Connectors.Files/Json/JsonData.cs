@@ -6,7 +6,8 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Files;
 
 /// <summary>Converts JSON to the values of records.</summary>
-internal sealed class JsonData(DateSpellings dates)
+/// <param name="rounded">Null if the user has chosen the types.</param>
+internal sealed class JsonData(DateSpellings dates, RoundedNumbers? rounded = null)
 {
     private const int LongestExample = 100;
 
@@ -30,15 +31,17 @@ internal sealed class JsonData(DateSpellings dates)
     }
 
     /// <summary>Reads a value without a schema, as dictionaries, lists, strings, numbers and booleans.</summary>
-    public static object? ReadPlain(JsonElement json) => json.ValueKind switch
+    public static object? ReadPlain(JsonElement json, RoundedNumbers rounded) => json.ValueKind switch
     {
-        JsonValueKind.Object => ReadMap(json, ReadPlain),
-        JsonValueKind.Array => json.EnumerateArray().Select(ReadPlain).ToList(),
+        JsonValueKind.Object => ReadMap(json, member => ReadPlain(member, rounded)),
+        JsonValueKind.Array => json.EnumerateArray().Select(item => ReadPlain(item, rounded)).ToList(),
         JsonValueKind.String => json.GetString(),
         JsonValueKind.Number when json.TryGetInt64(out var whole) => whole,
 
         // A whole number beyond 64 bits is usually an id. It becomes a string, so that it keeps its digits.
-        JsonValueKind.Number => json.GetRawText() is var text && text.AsSpan().IndexOfAny('.', 'e', 'E') < 0 ? text : json.GetDouble(),
+        JsonValueKind.Number => json.GetRawText() is var text && text.AsSpan().IndexOfAny('.', 'e', 'E') < 0
+            ? text
+            : rounded.Check(json, json.GetDouble()),
         JsonValueKind.True => true,
         JsonValueKind.False => false,
         _ => null,
@@ -71,7 +74,7 @@ internal sealed class JsonData(DateSpellings dates)
             (_, SchemaType.Int32, _) => checked((int)ReadWhole(int.MinValue, int.MaxValue)),
             (_, SchemaType.Int64, _) => ReadWhole(long.MinValue, long.MaxValue),
             (_, SchemaType.Float32, _) => (float)InRange((float)ReadNumber()),
-            (_, SchemaType.Float64, _) => InRange(ReadNumber()),
+            (_, SchemaType.Float64, _) => rounded?.Check(json, InRange(ReadNumber())) ?? InRange(ReadNumber()),
             (_, SchemaType.Bytes, JsonValueKind.String) => json.TryGetBytesFromBase64(out var bytes) ? bytes : throw Misfit(),
             (_, SchemaType.Array, JsonValueKind.Array) => json.EnumerateArray().Select(item => Read(schema.ValueSchema!, item, place)).ToList(),
             (_, SchemaType.Map, JsonValueKind.Object) => ReadMap(json, item => Read(schema.ValueSchema!, item, place)),

@@ -13,7 +13,9 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
     {
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
         var value = schemas.Value ?? Guess(file, encoding, new LeftOut(file.Name, isTolerant ? null : notes, isTolerant, notices), cancellation);
-        var (key, clock, data) = (schemas.KeyOf(value), RecordClock.Of(schemas, value), new JsonData(schemas.Dates));
+        var (key, clock, rounded) = (schemas.KeyOf(value), RecordClock.Of(schemas, value), new RoundedNumbers());
+        var data = new JsonData(schemas.Dates, schemas.Value is null ? rounded : null);
+        var doubts = notices.Concat(data.Doubts()).Concat(rounded.Doubts());
         if (!isTolerant && (schemas.Value is not null || clock is not null))
         {
             // Nothing is sent from a file with a bad record, so that the corrected file creates no duplicates.
@@ -26,7 +28,7 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
         return Read();
 
-        JsonRecordReader Read() => new(file, encoding, new LeftOut(file.Name, notes, isTolerant, notices.Concat(data.Doubts())), Make);
+        JsonRecordReader Read() => new(file, encoding, new LeftOut(file.Name, notes, isTolerant, doubts), Make);
 
         FileRecord Make(long number, ReadOnlyMemory<byte> json)
         {
@@ -76,6 +78,7 @@ internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isT
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
+        var rounded = new RoundedNumbers();
         if (!isTolerant)
         {
             using var trial = Read((number, _) => new FileRecord(number, 0, null, null));
@@ -90,10 +93,10 @@ internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isT
             using var document = JsonDocument.Parse(json, Lenient);
             return areTexts
                 ? new FileRecord(number, json.Length, Schema.String, JsonData.TextOf(document.RootElement))
-                : new FileRecord(number, json.Length, null, JsonData.ReadPlain(document.RootElement));
+                : new FileRecord(number, json.Length, null, JsonData.ReadPlain(document.RootElement, rounded));
         });
 
         JsonRecordReader Read(Func<long, ReadOnlyMemory<byte>, FileRecord> make) =>
-            new(file, encoding, new LeftOut(file.Name, notes, isTolerant, notices), make);
+            new(file, encoding, new LeftOut(file.Name, notes, isTolerant, notices.Concat(rounded.Doubts())), make);
     }
 }

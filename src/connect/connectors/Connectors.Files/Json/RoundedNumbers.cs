@@ -1,0 +1,33 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+
+namespace Milena.Connectors.Files;
+
+/// <summary>Finds the first number of a JSON file that arrives as a double with other digits.</summary>
+internal sealed class RoundedNumbers
+{
+    private Example? _first;
+
+    public IEnumerable<string> Doubts()
+    {
+        if (_first is not null)
+        {
+            yield return $"Numbers such as {_first.Quoted} are rounded to a FLOAT64. SpoolDirJsonSourceConnector keeps their digits in a field "
+                + $"that {SchemaConfig.Value} declares as STRING.";
+        }
+    }
+
+    /// <param name="number">It is read as <paramref name="value"/>.</param>
+    public double Check(JsonElement number, double value)
+    {
+        var text = JsonMarshal.GetRawUtf8Value(number);
+        var mantissa = text.IndexOfAny((byte)'e', (byte)'E') is var end and >= 0 ? text[..end] : text;
+        if (_first is null && mantissa.ContainsAnyInRange((byte)'1', (byte)'9')
+            && !(double.IsNormal(value) && NumberSpelling.ShapesOf(text).HasFlag(NumberShapes.Point)))
+        {
+            _first = Example.Of(text, 0);
+        }
+
+        return value;
+    }
+}
