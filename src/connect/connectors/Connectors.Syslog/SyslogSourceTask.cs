@@ -26,16 +26,17 @@ internal sealed class SyslogSourceTask : SourceTask
             config.Find(SyslogSourceConnector.Zone) is { } zone ? TimeZoneInfo.FindSystemTimeZoneById(zone) : TimeZoneInfo.Local);
         _listener = new SyslogListener(
             new IPEndPoint(IPAddress.Parse(config.GetString(SyslogSourceConnector.Address)), port), protocol != "UDP",
-            SyslogSourceConnector.TlsOf(config), _messages, context.Logger);
+            SyslogSourceConnector.TlsOf(config), _messages, context);
         return Task.CompletedTask;
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
         var messages = await _messages.TakeAsync(MostRecords, Patience, cancellation);
+        _listener!.ReportDroppedDatagrams();
         if (messages.Count == 0)
         {
-            await _listener!.CheckAsync();
+            await _listener.CheckAsync();
         }
 
         return [.. messages.Select(RecordOf)];

@@ -34,6 +34,8 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
 
     public ILogger Logger => NullLogger.Instance;
 
+    public ConcurrentQueue<(string Position, string Cause, long Count)> Dropped { get; } = [];
+
     public ConcurrentDictionary<string, string> Told { get; } = [];
 
     public Dictionary<string, IReadOnlyDictionary<string, object?>> Offsets { get; } = [];
@@ -136,6 +138,8 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
             Told[subject] = sentence;
         }
     }
+
+    public void ReportDropped(string position, string cause, long count = 1) => Dropped.Enqueue((position, cause, count));
 
     public void RequestNewTasks()
     {

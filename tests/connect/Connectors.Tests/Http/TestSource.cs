@@ -16,6 +16,8 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
 
     public ILogger Logger => NullLogger.Instance;
 
+    public ConcurrentQueue<(string Position, string Cause, long Count)> Dropped { get; } = [];
+
     public ConcurrentDictionary<string, string> Told { get; } = [];
 
     /// <summary>As they are stored, in JSON.</summary>
@@ -34,6 +36,8 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
             Told[subject] = sentence;
         }
     }
+
+    public void ReportDropped(string position, string cause, long count = 1) => Dropped.Enqueue((position, cause, count));
 
     public void RequestNewTasks()
     {

@@ -89,6 +89,7 @@ public class WebhookTests
         var answer = await SendAsync(source, path, body, type);
         Assert.Equal(status, (int)answer.Status);
         Assert.Contains(message, answer.Body, StringComparison.Ordinal);
+        Assert.Equal(status == 404 ? [] : ["POST /orders from 127.0.0.1"], source.Dropped.Select(drop => drop.Position));
     }
 
     [Fact]

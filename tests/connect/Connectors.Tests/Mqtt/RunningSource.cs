@@ -19,6 +19,8 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
 
     public ILogger Logger => NullLogger.Instance;
 
+    public ConcurrentQueue<(string Position, string Cause, long Count)> Dropped { get; } = [];
+
     public ConcurrentDictionary<string, string> Told { get; } = [];
 
     public List<SourceTask> Tasks { get; } = [];
@@ -37,6 +39,8 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
             Told[subject] = sentence;
         }
     }
+
+    public void ReportDropped(string position, string cause, long count = 1) => Dropped.Enqueue((position, cause, count));
 
     public void RequestNewTasks()
     {

@@ -286,6 +286,22 @@ public sealed class ObjectSourceTests(TestStores stores)
 
         Assert.Equal([0, 1], (await task.PollAsync(default)).Select(TestSource.IdOf));
         Assert.Contains("topics/orders/notes.txt", context.Told["objects"], StringComparison.Ordinal);
+        Assert.Equal([("topics/orders/notes.txt", 1L)], context.Dropped.Select(drop => (drop.Position, drop.Count)));
+    }
+
+    [Fact]
+    public async Task A_foreign_object_that_an_earlier_run_has_passed_is_not_reported_again()
+    {
+        var store = await stores.CreateAsync(new GcsMock());
+        using var bucket = store.Open("");
+        await bucket.PutAsync("topics/orders/notes.txt", new MemoryStream([1]), default);
+        await WriteAsync(store, Records.Range(0, 2));
+        var source = new TestSource(store);
+        Assert.Equal([0, 1], await source.ReadIdsAsync());
+
+        Assert.Empty(await source.ReadIdsAsync());
+
+        Assert.Single(source.Dropped);
     }
 
     [SkippableTheory]

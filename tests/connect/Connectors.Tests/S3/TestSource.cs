@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
@@ -14,11 +15,15 @@ internal sealed class TestSource(TestStore store, params (string Name, string? V
 
     public ILogger Logger => NullLogger.Instance;
 
+    public ConcurrentQueue<(string Position, string Cause, long Count)> Dropped { get; } = [];
+
     public Dictionary<string, string?> Told { get; } = [];
 
     public static long IdOf(SourceRecord record) => (long)((IReadOnlyDictionary<object, object?>)record.Value!)["id"]!;
 
     public void Tell(string subject, string? sentence) => Told[subject] = sentence;
+
+    public void ReportDropped(string position, string cause, long count = 1) => Dropped.Enqueue((position, cause, count));
 
     public void RequestNewTasks() => Assert.Fail("Tasks find new partitions by themselves.");
 

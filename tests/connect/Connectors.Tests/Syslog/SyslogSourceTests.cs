@@ -108,6 +108,41 @@ public class SyslogSourceTests
         Directory.Delete(folder, recursive: true);
     }
 
+    [SkippableFact]
+    [Trait("Set", "Full")]
+    public async Task Datagrams_beyond_the_buffers_are_counted_as_dropped()
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "only Linux counts them");
+        const int Sent = 1000;
+        await using var source = await Source("UDP").StartAsync();
+        using var sender = new UdpClient("127.0.0.1", _port);
+        var message = Encoding.ASCII.GetBytes(new string('x', 60_000));
+        for (var i = 0; i < Sent; i++)
+        {
+            await sender.SendAsync(message);
+        }
+
+        var records = await source.ReadUntilAsync(read => read.Count + source.Dropped.Sum(drop => drop.Count) >= Sent);
+
+        Assert.NotEmpty(source.Dropped);
+        Assert.Equal(Sent - records.Count, source.Dropped.Sum(drop => drop.Count));
+    }
+
+    [Fact]
+    public async Task A_message_whose_connection_breaks_is_counted_as_dropped()
+    {
+        await using var source = await Source("TCP").StartAsync();
+        using var sender = new Socket(SocketType.Stream, ProtocolType.Tcp) { LingerState = new LingerOption(true, 0) };
+        await sender.ConnectAsync(IPAddress.Loopback, _port);
+        await sender.SendAsync("<13>whole\n<13>cut"u8.ToArray());
+        await source.ReadAsync(1);
+
+        sender.Close(0);
+
+        Assert.Empty(await source.ReadUntilAsync(_ => !source.Dropped.IsEmpty));
+        Assert.Equal([("TCP from 127.0.0.1", "The connection broke after 7 bytes of a message.", 1L)], source.Dropped);
+    }
+
     [Fact]
     public async Task A_port_in_use_is_named()
     {

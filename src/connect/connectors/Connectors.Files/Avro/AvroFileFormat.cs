@@ -14,7 +14,7 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
         // Nothing is sent from a file that is refused, so that the corrected file creates no duplicates.
-        using (var trial = new Reader(file, _context, new LeftOut(file.Name, null, isTolerant, [])))
+        using (var trial = new Reader(file, _context, new LeftOut(file, null, isTolerant, [])))
         {
             while (trial.TryRead(out _))
             {
@@ -22,7 +22,7 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
             }
         }
 
-        return new Reader(file, _context, new LeftOut(file.Name, notes, isTolerant, []));
+        return new Reader(file, _context, new LeftOut(file, notes, isTolerant, []));
     }
 
     private sealed class Reader(OpenedFile file, ISourceTaskContext context, LeftOut leftOut) : RecordReader
@@ -120,7 +120,7 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
             var bad = new DataException($"{file.Name}, record {_number + 1}: {cause.Message}", cause);
             while (_number < _lastOfBlock)
             {
-                leftOut.Add(bad, ++_number <= _readBefore);
+                leftOut.Add(bad, ++_number);
             }
         }
     }

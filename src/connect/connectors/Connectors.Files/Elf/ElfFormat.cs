@@ -17,7 +17,7 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
     {
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
         // Nothing is sent from a file that is refused, so that the corrected file creates no duplicates.
-        using (var trial = new Reader(file.Name, Charsets.OpenText(file, encoding), new LeftOut(file.Name, null, isTolerant, [])))
+        using (var trial = new Reader(file.Name, Charsets.OpenText(file, encoding), new LeftOut(file, null, isTolerant, [])))
         {
             while (trial.TryRead(out _))
             {
@@ -25,7 +25,7 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
             }
         }
 
-        return new Reader(file.Name, Charsets.OpenText(file, encoding), new LeftOut(file.Name, notes, isTolerant, notices));
+        return new Reader(file.Name, Charsets.OpenText(file, encoding), new LeftOut(file, notes, isTolerant, notices));
     }
 
     private sealed class Reader(string file, Stream text, LeftOut leftOut) : RecordReader
@@ -71,7 +71,7 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
                 }
                 catch (DataException e)
                 {
-                    leftOut.Add(Bad(e.Message), isSkipped);
+                    leftOut.Add(Bad(e.Message), _number);
                 }
             }
 

@@ -13,6 +13,8 @@ internal sealed class FileNotes(IPluginContext context)
 
     public ILogger Logger => context.Logger;
 
+    public void ReportDropped(string position, string cause) => context.ReportDropped(position, cause);
+
     /// <param name="sentences">Null removes the file's notice.</param>
     public void Tell(string file, string? sentences)
     {

@@ -19,6 +19,7 @@ internal sealed record FilePlace(long Offset, long Length, long Modified, string
     private const string RulesKey = "rules";
     private const string FirstLineKey = "firstLine";
     private const string HeaderKey = "header";
+    private const string PassedKey = "passed";
 
     /// <summary>
     /// Whether the last record that was read reached the end of the file. That record may have been incomplete, if the file has grown since.
@@ -28,6 +29,9 @@ internal sealed record FilePlace(long Offset, long Length, long Modified, string
     public ReadingRules Rules { get; init; } = ReadingRules.Latest;
 
     public TableStart? Table { get; init; }
+
+    /// <summary>As <see cref="OpenedFile.Passed"/>. It is beyond <see cref="Offset"/> where bad records follow the last good one.</summary>
+    public long Passed { get; init; }
 
     // The dictionary is built on demand: every record has an offset, but few offsets are stored.
     private Dictionary<string, object?> Map
@@ -46,6 +50,11 @@ internal sealed record FilePlace(long Offset, long Length, long Modified, string
             if (Table is not null)
             {
                 (map[FirstLineKey], map[HeaderKey]) = (Table.Line, Table.HasNames);
+            }
+
+            if (Passed > Offset)
+            {
+                map[PassedKey] = Passed;
             }
 
             return map;
@@ -74,6 +83,7 @@ internal sealed record FilePlace(long Offset, long Length, long Modified, string
                     _ => ReadingRules.Latest,
                 },
                 Table = offset.GetValueOrDefault(FirstLineKey) is long line ? new(line, offset.GetValueOrDefault(HeaderKey) is true) : null,
+                Passed = offset.GetValueOrDefault(PassedKey) as long? ?? 0,
             }
             : null;
 

@@ -24,6 +24,7 @@ internal sealed class FileReading : IDisposable
         {
             Rules = file.Rules,
             Table = file.Table,
+            Passed = file.Passed,
         };
         if (start > 0)
         {
@@ -65,7 +66,7 @@ internal sealed class FileReading : IDisposable
             records.Add(Make(record, isLast: true));
         }
 
-        Place = Place with { IsFinished = true, IsAtEnd = true };
+        Place = Place with { IsFinished = true, IsAtEnd = true, Passed = File.Passed };
     }
 
     public void Dispose()
@@ -93,7 +94,7 @@ internal sealed class FileReading : IDisposable
 
     private SourceRecord Make(FileRecord record, bool isLast)
     {
-        Place = Place with { Offset = record.Number, IsFinished = isLast };
+        Place = Place with { Offset = record.Number, IsFinished = isLast, Passed = File.Passed };
         var timestamp = _timestamps switch
         {
             TimestampMode.FIELD => record.Timestamp,

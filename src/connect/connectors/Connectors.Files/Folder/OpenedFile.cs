@@ -38,6 +38,9 @@ internal sealed class OpenedFile : IDisposable
     /// </summary>
     public TableStart? Table { get; set; }
 
+    /// <summary>The number of the last record that is known to be sent or reported as dropped. Bad records up to it are not reported again.</summary>
+    public long Passed { get; set; }
+
     /// <summary>
     /// Whether invalid bytes are replaced. If false, a file with invalid bytes is refused, so that the user can correct it before any of it is sent.
     /// </summary>

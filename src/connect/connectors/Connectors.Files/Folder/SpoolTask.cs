@@ -186,7 +186,9 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
                 return false;
             }
 
-            var start = place is not null && IsSameFile(place, file) ? StartAfter(place, file) : 0;
+            var isSame = place is not null && IsSameFile(place, file);
+            var start = isSame ? StartAfter(place!, file) : 0;
+            file.Passed = isSame ? Math.Max(start, place!.Passed) : 0;
             file.Rules = start > 0 ? place!.Rules : ReadingRules.Latest;
             file.Table = start > 0 ? place!.Table : null;
             file.MayBeDamaged = start > 0 || _settings.IsTolerant;
@@ -269,7 +271,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         if (reading.File.HasChanged())
         {
             // The file has changed, so its last record may be incomplete. That record is held back until the file is opened again.
-            _states.Postpone(file, reading.Place, Now);
+            _states.Postpone(file, reading.Place with { Passed = reading.File.Passed }, Now);
         }
         else
         {
@@ -324,6 +326,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         }
 
         Rejected(_context.Logger, file.Path, cause.Message);
+        _context.ReportDropped(file.Name, $"The file is refused: {cause.Message}");
         try
         {
             if (_settings.RejectsInPlace || _context.IsPreview)

@@ -12,7 +12,7 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
-        var value = schemas.Value ?? Guess(file, encoding, new LeftOut(file.Name, isTolerant ? null : notes, isTolerant, notices), cancellation);
+        var value = schemas.Value ?? Guess(file, encoding, new LeftOut(file, isTolerant ? null : notes, isTolerant, notices), cancellation);
         var (key, clock, rounded) = (schemas.KeyOf(value), RecordClock.Of(schemas, value), new RoundedNumbers());
         var data = new JsonData(schemas.Dates, schemas.Value is null ? rounded : null);
         var doubts = notices.Concat(data.Doubts()).Concat(rounded.Doubts());
@@ -28,7 +28,7 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
         return Read();
 
-        JsonRecordReader Read() => new(file, encoding, new LeftOut(file.Name, notes, isTolerant, doubts), Make);
+        JsonRecordReader Read() => new(file, encoding, new LeftOut(file, notes, isTolerant, doubts), Make);
 
         FileRecord Make(long number, ReadOnlyMemory<byte> json)
         {
@@ -97,6 +97,6 @@ internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isT
         });
 
         JsonRecordReader Read(Func<long, ReadOnlyMemory<byte>, FileRecord> make) =>
-            new(file, encoding, new LeftOut(file.Name, notes, isTolerant, notices.Concat(rounded.Doubts())), make);
+            new(file, encoding, new LeftOut(file, notes, isTolerant, notices.Concat(rounded.Doubts())), make);
     }
 }

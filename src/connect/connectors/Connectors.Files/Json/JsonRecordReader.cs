@@ -42,7 +42,7 @@ internal sealed partial class JsonRecordReader(
             }
             catch (DataException e)
             {
-                leftOut.Add(new DataException($"{file.Name}, {e.Message}", e), _number <= _readBefore);
+                leftOut.Add(new DataException($"{file.Name}, {e.Message}", e), _number);
             }
         }
     }

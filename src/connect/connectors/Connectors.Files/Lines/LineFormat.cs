@@ -15,7 +15,7 @@ internal sealed class LineFormat(Encoding? charset, bool isTolerant) : FileForma
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
-        return new Reader(file.Name, Charsets.OpenText(file, encoding), new LeftOut(file.Name, notes, isTolerant, notices));
+        return new Reader(file.Name, Charsets.OpenText(file, encoding), new LeftOut(file, notes, isTolerant, notices));
     }
 
     private sealed class Reader(string file, Stream text, LeftOut leftOut) : RecordReader
@@ -48,7 +48,7 @@ internal sealed class LineFormat(Encoding? charset, bool isTolerant) : FileForma
                 }
                 catch (InvalidDataException)
                 {
-                    leftOut.Add(new DataException($"{file}, line {_number}: it is longer than {LongestLine} bytes."), _number <= _readBefore);
+                    leftOut.Add(new DataException($"{file}, line {_number}: it is longer than {LongestLine} bytes."), _number);
                     _lines.SkipLine();
                 }
             }

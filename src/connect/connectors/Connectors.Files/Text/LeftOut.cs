@@ -11,7 +11,7 @@ namespace Milena.Connectors.Files;
 /// Further notices about the file, shown together with the count of bad records. <see cref="Tell"/> enumerates this sequence again each time, so it
 /// may grow while the file is read.
 /// </param>
-internal sealed partial class LeftOut(string file, FileNotes? notes, bool isTolerant, IEnumerable<string> others)
+internal sealed partial class LeftOut(OpenedFile file, FileNotes? notes, bool isTolerant, IEnumerable<string> others)
 {
     private long _count;
     private string? _first;
@@ -23,19 +23,28 @@ internal sealed partial class LeftOut(string file, FileNotes? notes, bool isTole
     /// </summary>
     public bool ChecksSkipped => isTolerant;
 
-    /// <param name="isSkipped">Whether an earlier run has already read this record. Such a record is counted, but is not logged.</param>
+    /// <param name="cause">Its message begins with the file's name, the place in it and a colon, where the reader knows the place.</param>
+    /// <param name="number">That of the record. One that an earlier run has passed is counted in the notice, but is not reported again.</param>
     /// <exception cref="DataException">Bad records are not tolerated.</exception>
-    public void Add(DataException cause, bool isSkipped)
+    public void Add(DataException cause, long number)
     {
         if (!isTolerant)
         {
             throw cause;
         }
 
-        if (!isSkipped && !_isLogged && notes is not null)
+        if (number > file.Passed && notes is not null)
         {
-            _isLogged = true;
-            Logged(notes.Logger, cause.Message);
+            file.Passed = number;
+            var colon = cause.Message.StartsWith($"{file.Name}, ", StringComparison.Ordinal)
+                ? cause.Message.IndexOf(": ", file.Name.Length, StringComparison.Ordinal)
+                : -1;
+            notes.ReportDropped(colon < 0 ? $"{file.Name}, record {number}" : cause.Message[..colon], cause.Message[(colon + 1)..].TrimStart());
+            if (!_isLogged)
+            {
+                _isLogged = true;
+                Logged(notes.Logger, cause.Message);
+            }
         }
 
         // Report the first bad record at once, because the task may stop before the end of the file.
@@ -55,7 +64,7 @@ internal sealed partial class LeftOut(string file, FileNotes? notes, bool isTole
         var bad = _count == 0 ? null : $"{_count} bad {(_count == 1 ? "record is" : "records are")} left out. The first: {_first}";
         if (string.Join(' ', others.Prepend(bad).Append(last).OfType<string>()) is { Length: > 0 } sentences)
         {
-            notes?.Tell(file, sentences);
+            notes?.Tell(file.Name, sentences);
         }
     }
 

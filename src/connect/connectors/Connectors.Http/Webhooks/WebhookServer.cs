@@ -13,7 +13,8 @@ internal sealed record WebhookRequest(string Topic, WebhookBody Body, IReadOnlyL
 
 /// <summary>Accepts requests on one port, and answers each when its record is in the topic.</summary>
 /// <param name="deliver">Completes when the record is in the topic, and throws if it will not get there.</param>
-internal sealed class WebhookServer(WebhookSettings settings, Func<WebhookRequest, CancellationToken, Task> deliver) : IAsyncDisposable
+internal sealed class WebhookServer(WebhookSettings settings, IPluginContext task, Func<WebhookRequest, CancellationToken, Task> deliver)
+    : IAsyncDisposable
 {
     /// <summary>A high limit, because idle connections cost little.</summary>
     private const int MostConnections = 1000;
@@ -78,6 +79,12 @@ internal sealed class WebhookServer(WebhookSettings settings, Func<WebhookReques
         try
         {
             var (status, message) = await TakeAsync(context);
+            if (status is 400 or 413 or 415)
+            {
+                // The body is at fault, so a retry cannot bring the record. Other errors pass, or mean that the request is no record at all.
+                task.ReportDropped($"POST {context.Request.Path} from {context.Connection.RemoteIpAddress}", message);
+            }
+
             await AnswerAsync(context, status, message);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)

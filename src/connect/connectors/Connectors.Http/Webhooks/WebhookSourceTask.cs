@@ -24,7 +24,7 @@ internal sealed class WebhookSourceTask : SourceTask
     {
         var settings = WebhookSettings.From(config);
         _taken = Channel.CreateBounded<Delivery>(new BoundedChannelOptions(settings.MaxRequests) { SingleReader = true });
-        _server = new WebhookServer(settings, DeliverAsync);
+        _server = new WebhookServer(settings, context, DeliverAsync);
         await _server.StartAsync(cancellation);
         context.Tell("webhook", $"Listens on {_server.Address.GetLeftPart(UriPartial.Authority)}.");
     }

@@ -16,6 +16,9 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
     private readonly int[] _share = Array.ConvertAll(
         (config.Settings.GetValueOrDefault(SourceConfig.Share) ?? "0/1").Split('/'), text => int.Parse(text, CultureInfo.InvariantCulture));
 
+    /// <summary>The objects of the last listing that are not the sink's; null before the first.</summary>
+    private HashSet<string>? _others;
+
     /// <summary>By <see cref="SunkObject.Series"/>.</summary>
     public Dictionary<string, ReadPosition> Positions { get; } = [];
 
@@ -70,7 +73,7 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         var (objects, others) = _names.In(listing);
         context.Tell(
             "objects",
-            others.Count > 0 ? $"Objects whose names are not the sink's are not read: {others.Count}, such as {others[0]}."
+            others.Count > 0 ? $"Objects whose names are not the sink's are not read: {others.Count}, such as {others[0].Name}."
             : objects.Count == 0 ? $"There are no objects below '{string.Join("', '", _names.Prefixes)}' in {bucket.Where}."
             : null);
         objects.RemoveAll(one => !IsOwn(one));
@@ -79,6 +82,19 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
             Positions[one.Series] = ReadPosition.Of(await context.FindOffsetAsync(ReadPosition.PartitionOf(one.Series), cancellation));
         }
 
+        ReportOthers(others);
         return objects;
+    }
+
+    /// <summary>Only the first task reports them. An earlier run has reported those that are older than the objects that it has read.</summary>
+    private void ReportOthers(List<ListedObject> others)
+    {
+        var readUntil = _others is null ? Positions.Values.Select(position => position.Written).DefaultIfEmpty().Max() : 0;
+        var added = others.FindAll(other => _others?.Contains(other.Name) != true && other.Written.ToUnixTimeMilliseconds() > readUntil);
+        _others = [.. others.Select(other => other.Name)];
+        if (added.Count > 0 && _share[0] == 0)
+        {
+            context.ReportDropped(added[^1].Name, "The object is not read, because its name is none that the sink gives.", added.Count);
+        }
     }
 }

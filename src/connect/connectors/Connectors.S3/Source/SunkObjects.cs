@@ -66,16 +66,16 @@ internal sealed class SunkObjects
     /// <summary>What to list.</summary>
     public IReadOnlyList<string> Prefixes { get; }
 
-    /// <returns>The objects in the order of their offsets, and the names that are none of the sink's.</returns>
-    public (List<SunkObject> Objects, List<string> Others) In(IEnumerable<ListedObject> listing)
+    /// <returns>The objects in the order of their offsets, and those whose names are none of the sink's.</returns>
+    public (List<SunkObject> Objects, List<ListedObject> Others) In(IEnumerable<ListedObject> listing)
     {
-        var (found, others) = (new Dictionary<(string, long), SunkObject>(), new List<string>());
+        var (found, others) = (new Dictionary<(string, long), SunkObject>(), new List<ListedObject>());
         // Where a sink has written the same records again in another format, the newer object counts. Folders are listed without bytes.
         foreach (var listed in listing.Where(one => one.Size > 0).OrderBy(one => one.Written))
         {
             if (_name.Match(listed.Name) is not { Success: true, Groups: var name })
             {
-                others.Add(listed.Name);
+                others.Add(listed);
                 continue;
             }
 

@@ -4,6 +4,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Security.Authentication;
 using Microsoft.Extensions.Logging;
 using Milena.Connect.Api;
@@ -26,17 +27,19 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     private readonly ConcurrentDictionary<Task, Socket> _connections = [];
     private readonly ReceivedMessages _messages;
     private readonly SslServerAuthenticationOptions? _tls;
-    private readonly ILogger _log;
+    private readonly IPluginContext _context;
     private readonly Socket _socket;
     private readonly Task _listening;
     private volatile Exception? _failure;
+    private uint _droppedDatagrams;
+    private bool _countsDrops = true;
 
     /// <param name="isStream">TCP rather than UDP.</param>
     /// <param name="tls">Null for plain text.</param>
     /// <exception cref="ConnectException">The port cannot be bound.</exception>
-    public SyslogListener(IPEndPoint address, bool isStream, SslServerAuthenticationOptions? tls, ReceivedMessages messages, ILogger log)
+    public SyslogListener(IPEndPoint address, bool isStream, SslServerAuthenticationOptions? tls, ReceivedMessages messages, IPluginContext context)
     {
-        (_messages, _tls, _log) = (messages, tls, log);
+        (_messages, _tls, _context) = (messages, tls, context);
         _socket = new Socket(address.AddressFamily, isStream ? SocketType.Stream : SocketType.Dgram, isStream ? ProtocolType.Tcp : ProtocolType.Udp);
         try
         {
@@ -61,6 +64,38 @@ internal sealed partial class SyslogListener : IAsyncDisposable
 
     /// <exception cref="SocketException">The listener has ended.</exception>
     public Task CheckAsync() => _failure is { } failure ? Task.FromException(failure) : Task.CompletedTask;
+
+    /// <summary>Reports the datagrams that the system has dropped since the last call. Only Linux counts them for a socket.</summary>
+    public void ReportDroppedDatagrams()
+    {
+        // SO_MEMINFO gives nine counters, and the last is that of drops.
+        const int SocketLevel = 1, MemoryInfo = 55, Counters = 9;
+        if (!OperatingSystem.IsLinux() || _socket.SocketType != SocketType.Dgram || !_countsDrops)
+        {
+            return;
+        }
+
+        Span<uint> counters = stackalloc uint[Counters];
+        try
+        {
+            _socket.GetRawSocketOption(SocketLevel, MemoryInfo, MemoryMarshal.AsBytes(counters));
+        }
+        catch (SocketException e)
+        {
+            _countsDrops = false;
+            NoDropCount(_context.Logger, e.Message);
+            return;
+        }
+
+        if (counters[^1] != _droppedDatagrams)
+        {
+            _context.ReportDropped(
+                $"UDP {_socket.LocalEndPoint}",
+                "Messages came faster than the topic took them, and the receive buffer was full. TCP makes senders wait.",
+                counters[^1] - _droppedDatagrams);
+            _droppedDatagrams = counters[^1];
+        }
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -90,7 +125,9 @@ internal sealed partial class SyslogListener : IAsyncDisposable
             var connection = await _socket.AcceptAsync(_ending.Token);
             if (_connections.Count >= MostConnections)
             {
-                TooMany(_log, NameOf(connection.RemoteEndPoint), MostConnections);
+                TooMany(_context.Logger, NameOf(connection.RemoteEndPoint), MostConnections);
+                _context.ReportDropped(
+                    $"TCP from {NameOf(connection.RemoteEndPoint)}", $"The connection is closed unread, because {MostConnections} are open.");
                 connection.Dispose();
                 continue;
             }
@@ -105,6 +142,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     {
         await Task.Yield();
         var from = NameOf(connection.RemoteEndPoint);
+        var pendingBytes = 0L;
         try
         {
             await using var network = new NetworkStream(connection, ownsSocket: true);
@@ -122,6 +160,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
                     }
                 }
 
+                pendingBytes = buffer.Length;
                 reader.AdvanceTo(buffer.Start, buffer.End);
                 if (read.IsCompleted)
                 {
@@ -132,7 +171,11 @@ internal sealed partial class SyslogListener : IAsyncDisposable
         catch (Exception e)
             when (e is IOException or SocketException or AuthenticationException or OperationCanceledException && !_ending.IsCancellationRequested)
         {
-            Lost(_log, from, e.GetBaseException().Message);
+            Lost(_context.Logger, from, e.GetBaseException().Message);
+            if (pendingBytes > 0)
+            {
+                _context.ReportDropped($"TCP from {from}", $"The connection broke after {pendingBytes} bytes of a message.");
+            }
         }
     }
 
@@ -153,4 +196,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The connection of {Sender} has ended: {Reason}")]
     private static partial void Lost(ILogger log, string sender, string reason);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "Dropped datagrams are not counted on this system: {Reason}")]
+    private static partial void NoDropCount(ILogger log, string reason);
 }
