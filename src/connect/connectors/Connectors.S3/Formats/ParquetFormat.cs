@@ -92,9 +92,10 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
             }
 
             await using var writer = await ParquetWriter.CreateAsync(row.Schema, to, options, cancellationToken: cancellation);
+            var footer = new ParquetFooter(writer);
             if (table is not null)
             {
-                ParquetFieldIds.Set(writer, [.. table.Stored.IdsOf(schema)]);
+                footer.SetFieldIds([.. table.Stored.IdsOf(schema)]);
             }
 
             var (count, began) = (0, 0L);
@@ -114,6 +115,8 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
             {
                 await WriteGroupAsync(writer, row, cancellation);
             }
+
+            footer.RestorePaths();
         }
 
         private static async Task WriteGroupAsync(ParquetWriter writer, ParquetRow row, CancellationToken cancellation)
