@@ -16,7 +16,7 @@ public class GuessedTypeTests
 
     private static readonly string[] NumberFormats =
     [
-        .. from whole in new[] { "0", "#,##0", "#" }
+        .. from whole in new[] { "0", "#,##0", "#", "#,###" }
            from decimals in new[] { "", ".0", ".00", ".000", ".######", ".0#####" }
            select whole + decimals,
     ];
@@ -177,7 +177,7 @@ public class GuessedTypeTests
         bool WritesWithExponents()
         {
             var parts = cells.Zip(values).ToLookup(pair => pair.First.ContainsAny('e', 'E'), pair => (Cell: pair.First, Value: pair.Second!));
-            var plain = parts[false].Select(pair => Math.Abs(Convert.ToDouble(pair.Value, Plain))).ToList();
+            var plain = parts[false].Select(pair => Math.Abs(Convert.ToDouble(pair.Value, Plain))).Where(size => size > 0).ToList();
             return parts[true].Any() && NumberFormats.Any(format => parts[false].All(pair => Write(pair.Value, format) == pair.Cell))
                 && ExponentFormats.Any(format => parts[true].All(pair => Write(pair.Value, format) == pair.Cell))
                 && parts[true].Select(pair => Math.Abs((double)pair.Value))
