@@ -19,6 +19,15 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
             .Zip(header.GetProperty("columnTypes").EnumerateArray(), (name, type) => new SqlColumn(name.GetString()!, type.GetString()!))];
     }
 
+    /// <summary>Raised with each new <see cref="Warning"/>, while the rows are read.</summary>
+    public event Action<string>? Warned;
+
+    /// <summary>
+    /// How many records the query has dropped because of an error, and the last cause; null for none. It is final when all rows are read.
+    /// ksqlDB sends no warnings.
+    /// </summary>
+    public string? Warning { get; private set; }
+
     /// <summary>The id by which the server knows the query while it runs.</summary>
     public string? Id { get; }
 
@@ -40,6 +49,11 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
             {
                 _hasEnded = true;
                 throw Connection.ErrorOf(json);
+            }
+            else if (json.TryGetProperty("warning", out var warning))
+            {
+                Warning = warning.ToString();
+                Warned?.Invoke(Warning);
             }
 
             // Other objects are control messages for ksqlDB's own clients.

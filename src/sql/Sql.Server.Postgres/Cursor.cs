@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Sql.Postgres;
 using Milena.Sql.Server.Running;
 
@@ -13,6 +14,7 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
     /// <summary>The move to the next row. It stays at the end and after a failure, so that a failed cursor does not look complete.</summary>
     private Task<bool>? _next;
     private bool _isClosed;
+    private long _warnedTotal;
 
     public IReadOnlyList<ResultColumn> Columns => columns;
 
@@ -23,6 +25,23 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
 
     /// <summary>Whether it is a push query without a limit.</summary>
     public bool IsEndless { get; init; }
+
+    /// <summary>The records that the query has left out; null if it reads none.</summary>
+    public DropCounter? Dropped { get; init; }
+
+    /// <returns>The warning about dropped records; null if none was dropped since the last call.</returns>
+    public string? TakeWarning()
+    {
+        if (Dropped is null || Dropped.Total == _warnedTotal)
+        {
+            return null;
+        }
+
+        var report = Dropped.Report();
+        _warnedTotal = report.Total;
+        // A zero would end the text in the message.
+        return report.ToString().Replace('\0', ' ');
+    }
 
     /// <summary>Begins to compute the next row, unless that has begun.</summary>
     /// <returns>False at the end.</returns>

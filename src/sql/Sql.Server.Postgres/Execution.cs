@@ -83,6 +83,11 @@ internal sealed class Execution(ClientSession session, Planning planning, Output
             }
         }
 
+        if (rows.TakeWarning() is { } warning)
+        {
+            output.Report("WARNING", States.Warning, warning);
+        }
+
         return count;
     }
 

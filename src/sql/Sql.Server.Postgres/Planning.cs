@@ -78,9 +78,15 @@ internal sealed class Planning(ClientSession session, TopicSampler sampler)
         {
             using var link = cancellation.Register(ending.Cancel);
             var context = ContextOf(arguments.Create(), ending.Token);
+            if (query is Pull pull)
+            {
+                var answer = await AskAsync(pull.Select, context);
+                return new Cursor(ColumnsOf(answer), answer.Rows, context, ending) { Dropped = answer.Dropped };
+            }
+
             if (query is not Push push)
             {
-                var (columns, rows) = query is Pull pull ? await AskAsync(pull.Select, context) : Shown((Show)query);
+                var (columns, rows) = Shown((Show)query);
                 return new Cursor(columns, rows, context, ending);
             }
 
@@ -91,6 +97,7 @@ internal sealed class Planning(ClientSession session, TopicSampler sampler)
             {
                 IsPush = true,
                 IsEndless = stream.Limit is null,
+                Dropped = stream.Dropped,
             };
             // From its first move on, the query counts against ksql.max.push.queries, and SHOW QUERIES lists it.
             _ = cursor.HasNextAsync();
@@ -109,7 +116,7 @@ internal sealed class Planning(ClientSession session, TopicSampler sampler)
         switch (statement)
         {
             case Pull pull:
-                return (await AskAsync(pull.Select, context)).Columns;
+                return ColumnsOf(await AskAsync(pull.Select, context));
             case Push push:
                 return DescribePush(PushTexts.Bound(push.Text, context.Parameters));
             case Show show:
@@ -129,14 +136,16 @@ internal sealed class Planning(ClientSession session, TopicSampler sampler)
         }
     }
 
-    private async Task<(IReadOnlyList<ResultColumn> Columns, IAsyncEnumerable<object?[]> Rows)> AskAsync(Select select, PgContext context)
+    private static List<ResultColumn> ColumnsOf(PullQueries.Answer answer) =>
+        [.. answer.Columns.Select(column => new ResultColumn(column.Name, column.Type))];
+
+    private async Task<PullQueries.Answer> AskAsync(Select select, PgContext context)
     {
         using var thread = SpareThread.Add();
         await ((PgCatalog)context.Catalog).LoadAsync(select);
         // Planning may block on a lookup in the schema registry.
-        var answer = await Task.Run(
+        return await Task.Run(
             () => session.Node.Ask(select, new PgDialect(context), session.Settings.OfQueries, session.Rights), context.Cancellation);
-        return ([.. answer.Columns.Select(column => new ResultColumn(column.Name, column.Type))], answer.Rows);
     }
 
     private List<ResultColumn> DescribePush(string text)

@@ -1,17 +1,69 @@
+using Milena.Model;
+using Milena.Sql.Parsing;
+
 namespace Milena.Sql;
+
+/// <summary>What went wrong with one row.</summary>
+/// <param name="Drop">Why the row is left out, without any of its values; null if the row goes on.</param>
+/// <param name="Error">The failure of an expression, if there is one. It may quote values.</param>
+internal sealed record RowProblem(DropCause? Drop, Exception? Error, object?[]? Row);
 
 /// <summary>Reports what goes wrong with single rows, such as an expression that fails and becomes null.</summary>
 /// <remarks>The listener is ambient, so that evaluating a row costs nothing more as long as nothing goes wrong.</remarks>
 internal static class RowProblems
 {
-    private static readonly AsyncLocal<Action<string, Exception?, object?[]>?> Listener = new();
+    private static readonly AsyncLocal<Action<RowProblem>?> Listener = new();
+
+    /// <summary>The last failure on this thread. It tells a condition that has failed from one that is false.</summary>
+    [ThreadStatic]
+    private static Failure? _failure;
 
     /// <summary>Sets the listener for the calling method, and for the work that it starts from now on.</summary>
-    /// <param name="listener">Gets a sentence, its cause if there is one, and the row.</param>
-    public static void Listen(Action<string, Exception?, object?[]> listener) => Listener.Value = listener;
+    public static void Listen(Action<RowProblem> listener) => Listener.Value = listener;
 
-    public static void Failed(Exception error, object?[] row) =>
-        Listener.Value?.Invoke("An expression cannot be computed, and counts as null.", error, row);
+    /// <summary>Reports an expression that has failed, and counts as null.</summary>
+    /// <param name="expression">Null if it is not known.</param>
+    public static void Failed(Exception error, object?[] row, Expression? expression)
+    {
+        _failure = new Failure(error, row, expression);
+        Report(new RowProblem(null, error, row));
+    }
 
-    public static void LeftOut(string why, object?[] row) => Listener.Value?.Invoke(why, null, row);
+    /// <summary>Call it where a query asks whether a value is null: the query has then handled the failure itself.</summary>
+    public static void ClearFailure() => _failure = null;
+
+    /// <summary>Call it right after an expression has left a row out.</summary>
+    /// <returns>Null unless a part of the expression has failed for this row.</returns>
+    public static RowProblem? TakeFailure(object?[]? row, Expression? expression)
+    {
+        if (_failure is not { } failure || !ReferenceEquals(failure.Row, row))
+        {
+            return null;
+        }
+
+        _failure = null;
+        return new RowProblem(new DropCause("an expression cannot be computed", FieldsOf(failure.Expression ?? expression)), failure.Error, row);
+    }
+
+    /// <summary>Reports a row that is left out because an expression has no value for it.</summary>
+    public static void LeftOut(string cause, Expression expression, object?[]? row) =>
+        Report(new RowProblem(new DropCause(cause, FieldsOf(expression)), TakeFailure(row, expression)?.Error, row));
+
+    /// <param name="problem">Null for none.</param>
+    public static void Report(RowProblem? problem)
+    {
+        if (problem is not null)
+        {
+            Listener.Value?.Invoke(problem);
+        }
+    }
+
+    /// <summary>The columns that an expression reads, without those that the planner has made up.</summary>
+    private static string? FieldsOf(Expression? expression)
+    {
+        var names = expression?.All.OfType<ColumnReference>().Select(column => column.Name).Where(name => !name.StartsWith('$')).Distinct().ToList();
+        return names is { Count: > 0 } ? string.Join(", ", names) : null;
+    }
+
+    private sealed record Failure(Exception Error, object?[] Row, Expression? Expression);
 }

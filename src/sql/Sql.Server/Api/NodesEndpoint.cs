@@ -90,6 +90,10 @@ internal static class NodesEndpoint
     public static Task StatisticsAsync(HttpContext context, SqlNode node) =>
         ApiJson.AnswerAsync(context, JsonSerializer.SerializeToUtf8Bytes(node.Statistics, ErrorsJson.Default.Statistics));
 
+    /// <summary><c>GET /droppedRecords</c>: what this node's queries have dropped. Other nodes add it to their own counts.</summary>
+    public static Task DroppedAsync(HttpContext context, SqlNode node) =>
+        ApiJson.AnswerAsync(context, JsonSerializer.SerializeToUtf8Bytes(node.Dropped, ErrorsJson.Default.Dropped));
+
     private static void WriteList<T>(Utf8JsonWriter writer, string name, IEnumerable<T> items, Action<T> write)
     {
         writer.WriteStartArray(name);

@@ -33,7 +33,7 @@ internal abstract class ResponseFormat
 
     public virtual void WriteError(Utf8JsonWriter writer, ApiException error) => ApiJson.WriteError(writer, error);
 
-    /// <summary>Writes the final message of a push query; null if the format has none.</summary>
+    /// <summary>Writes the final message of a query; null if the format has none.</summary>
     public virtual Action<Utf8JsonWriter>? Farewell(string message) => null;
 
     private static void WriteValues(Utf8JsonWriter writer, RowStream stream, ResultRow row)

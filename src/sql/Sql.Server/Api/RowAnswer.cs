@@ -47,6 +47,8 @@ internal static class RowAnswer
         var cancellation = context.RequestAborted;
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
         context.Response.ContentType = format.MediaType;
+        var warnings = new DropWarnings(context, stream.Dropped);
+        warnings.WriteCount();
         var output = context.Response.BodyWriter;
         using var writer = new Utf8JsonWriter(output, Options);
         // A client that reads lines must see a row before the next row arrives. So a push query writes the separator after each row, not before.
@@ -58,6 +60,14 @@ internal static class RowAnswer
             writer.Flush();
             writer.Reset();
             Put(output, separatesBehind || format.End == format.Between ? format.Between : "");
+        }
+
+        void Warn(bool isLast = false)
+        {
+            if (warnings.IsDue(isLast))
+            {
+                Write(warnings.Write);
+            }
         }
 
         Write(json => format.WriteHeader(json, stream), isFirst: true);
@@ -73,12 +83,25 @@ internal static class RowAnswer
                     await output.FlushAsync(cancellation);
                 }
 
+                // A query that drops all records has no row that a warning could precede.
+                while (warnings.AreWanted && !next.IsCompleted)
+                {
+                    await ((Task)next).WaitAsync(DropWarnings.Interval, CancellationToken.None)
+                        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    if (!next.IsCompleted)
+                    {
+                        Warn();
+                        await output.FlushAsync(cancellation);
+                    }
+                }
+
                 if (!await next)
                 {
                     break;
                 }
 
                 next = null;
+                Warn();
                 if (current().IsGone && !format.HasGoneRows)
                 {
                     continue;
@@ -89,6 +112,11 @@ internal static class RowAnswer
             }
 
             message = stream.GoesOn && count == stream.Limit ? "Limit Reached" : message;
+            Warn(isLast: true);
+            if (!stream.GoesOn && stream.Dropped.Total > 0 && format.Farewell(stream.Dropped.Report().ToString()) is { } warning)
+            {
+                Write(warning);
+            }
         }
         catch (Exception e) when (SqlRoutes.ErrorOf(e) is { } error)
         {
@@ -102,6 +130,7 @@ internal static class RowAnswer
         }
 
         Put(output, format.End == format.Between ? "" : format.End);
+        warnings.WriteCount();
         await output.FlushAsync(cancellation);
     }
 

@@ -52,6 +52,11 @@ internal static class SocketEndpoint
                 }
             }
 
+            if (!stream.GoesOn && stream.Dropped.Total > 0)
+            {
+                await SendAsync(socket, ResponseFormat.Objects.Farewell(stream.Dropped.Report().ToString())!, ending.Token);
+            }
+
             await CloseAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)

@@ -49,6 +49,8 @@ internal static class SqlRoutes
             .WithMetadata(new OpenToEverybody());
         routes.MapGet(OtherNodes.StatisticsPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.StatisticsAsync)))
             .WithMetadata(new OpenToEverybody());
+        routes.MapGet(OtherNodes.DroppedPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.DroppedAsync)))
+            .WithMetadata(new OpenToEverybody());
         routes.MapGet("/is_valid_property/{property}", context => HandleAsync(context, node, ServerEndpoints.IsValidAsync)).WithMetadata(asksItself);
     }
 

@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Entities;
@@ -25,4 +26,6 @@ internal interface IQueryView
 /// <param name="ByNode">RUNNING, ERROR, PAUSED or UNRESPONSIVE, by the address of each node.</param>
 /// <param name="Group">The consumer group whose members share the work.</param>
 /// <param name="Errors">The most recent errors.</param>
-internal sealed record QueryStatus(IReadOnlyDictionary<string, string> ByNode, string Group, IReadOnlyList<QueryError> Errors);
+/// <param name="Dropped">Of all nodes that answer; null for a paused query.</param>
+internal sealed record QueryStatus(
+    IReadOnlyDictionary<string, string> ByNode, string Group, IReadOnlyList<QueryError> Errors, DropReport? Dropped = null);

@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Model;
 using Milena.Schemas;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
@@ -22,7 +23,10 @@ internal sealed class QueryAnswers(IQueryView queries)
         query.Id,
         (status?.ByNode ?? new Dictionary<string, string>()).Values.CountBy(one => one).ToDictionary(),
         isPersistent ? Persistent : "PUSH",
-        StateOf(status?.ByNode) ?? IsRunning);
+        StateOf(status?.ByNode) ?? IsRunning)
+    {
+        DroppedRecords = DroppedOf(status),
+    };
 
     public Entity List(string text, Catalog catalog) =>
         new QueryList(text, [.. All(catalog).Select(one => Running(one.Query, queries.StatusOf(one.Query.Id), one.IsPersistent))]);
@@ -138,6 +142,8 @@ internal sealed class QueryAnswers(IQueryView queries)
             "",
             null);
 
+    private static DropReport? DroppedOf(QueryStatus? status) => status?.Dropped is { Total: > 0 } dropped ? dropped : null;
+
     private static string? StateOf(IReadOnlyDictionary<string, string>? byNode) =>
         byNode is not { Count: > 0 } ? null : byNode.Values.Contains(Error) ? Error : IsRunning;
 
@@ -174,7 +180,10 @@ internal sealed class QueryAnswers(IQueryView queries)
             status?.Errors ?? [],
             [],
             status?.Group ?? "",
-            StateOf(status?.ByNode));
+            StateOf(status?.ByNode))
+        {
+            DroppedRecords = DroppedOf(status),
+        };
     }
 
     private IEnumerable<(Plan Query, bool IsPersistent)> All(Catalog catalog) =>

@@ -1,3 +1,6 @@
+using System.Text.Json.Serialization;
+using Milena.Model;
+
 namespace Milena.Sql.Server.Entities;
 
 internal sealed record QueryList(string StatementText, IReadOnlyList<RunningQuery> Queries) : Entity(StatementText);
@@ -8,7 +11,12 @@ internal sealed record QueryList(string StatementText, IReadOnlyList<RunningQuer
 /// <param name="State">ERROR or RUNNING, because older clients know no other states.</param>
 internal sealed record RunningQuery(
     string QueryString, IReadOnlyList<string> Sinks, IReadOnlyList<string> SinkKafkaTopics, string Id, IReadOnlyDictionary<string, int> StatusCount,
-    string QueryType, string State);
+    string QueryType, string State)
+{
+    /// <summary>Not a member of ksqlDB's. Absent while the query has dropped nothing.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DropReport? DroppedRecords { get; init; }
+}
 
 internal sealed record QueryDescriptionEntity(string StatementText, QueryDescription QueryDescription) : Entity(StatementText);
 
@@ -31,7 +39,12 @@ internal sealed record QueryDescription(
     IReadOnlyList<QueryError> QueryErrors,
     IReadOnlyList<TaskMetadata> TasksMetadata,
     string ConsumerGroupId,
-    string? State);
+    string? State)
+{
+    /// <summary>Not a member of ksqlDB's. Absent while the query has dropped nothing.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DropReport? DroppedRecords { get; init; }
+}
 
 /// <param name="Timestamp">UTC milliseconds since 1970.</param>
 /// <param name="Type">The origin of the error: USER, SYSTEM or UNKNOWN.</param>

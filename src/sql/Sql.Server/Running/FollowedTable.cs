@@ -53,6 +53,9 @@ internal sealed class FollowedTable : IAsyncDisposable
         _opening is { IsCompletedSuccessfully: true, Result.Ended.IsCompleted: true }
         || (_windowLength > 0 && Stopwatch.GetElapsedTime(_begunAt) > Renewal);
 
+    /// <summary>The records that are in no row, because they have no key or one without a window; null for none.</summary>
+    public KeylessRecords? Keyless { get; private set; }
+
     /// <summary>The time since the last lookup.</summary>
     public TimeSpan IdleFor => Stopwatch.GetElapsedTime(Volatile.Read(ref _askedAt));
 
@@ -190,6 +193,7 @@ internal sealed class FollowedTable : IAsyncDisposable
     {
         if (record.Key is null || record.Key.Length < _windowLength)
         {
+            Keyless = new KeylessRecords((Keyless?.Count ?? 0) + 1, record.Partition, record.Offset);
             return 0;
         }
 

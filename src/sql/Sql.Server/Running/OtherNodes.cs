@@ -24,6 +24,9 @@ internal sealed class OtherNodes(MilenaClient client, string self, SqlOptions op
     /// <summary>The path at which other nodes ask what this node's queries have read and written.</summary>
     public const string StatisticsPath = "/topicStatistics";
 
+    /// <summary>The path at which other nodes ask what this node's queries have dropped.</summary>
+    public const string DroppedPath = "/droppedRecords";
+
     public const string HeartbeatPath = "/heartbeat";
     public const string LagPath = "/lag";
 
@@ -61,6 +64,9 @@ internal sealed class OtherNodes(MilenaClient client, string self, SqlOptions op
     public IReadOnlyDictionary<string, IReadOnlyDictionary<string, QueryError>> Failures { get; private set; } =
         new Dictionary<string, IReadOnlyDictionary<string, QueryError>>();
 
+    /// <summary>For each node that has answered: what its queries have dropped, by their ids.</summary>
+    public IReadOnlyList<IReadOnlyDictionary<string, DropReport>> Dropped { get; private set; } = [];
+
     /// <exception cref="ClientException">The cluster does not answer.</exception>
     public async Task RefreshAsync(IReadOnlyList<Plan> queries, CancellationToken cancellation)
     {
@@ -82,10 +88,12 @@ internal sealed class OtherNodes(MilenaClient client, string self, SqlOptions op
         var silent = nodes.Keys.Union(_met)
             .Where(node => !nodes.ContainsKey(node) || !running.TrueForAll(query => nodes.GetValueOrDefault(node)?.ContainsKey(query) == true))
             .ToList();
+        var dropped = Task.WhenAll(nodes.Keys.Union(_met).Select(node => GetAsync(node, DroppedPath, ErrorsJson.Default.Dropped, cancellation)));
         var answers = await Task.WhenAll(silent.Select(async node =>
             (Node: node, Errors: await GetAsync(node, ErrorsPath, ErrorsJson.Default.IReadOnlyDictionaryStringQueryError, cancellation))));
         Failures = answers.Where(answer => answer.Errors is not null).ToDictionary(answer => answer.Node, answer => answer.Errors!);
         _met = nodes.Keys.Union(Failures.Keys).ToHashSet();
+        Dropped = [.. (await dropped).OfType<IReadOnlyDictionary<string, DropReport>>()];
     }
 
     /// <summary>Whether a node runs queries, or did so earlier and answered the last request.</summary>
@@ -180,8 +188,9 @@ internal sealed class OtherNodes(MilenaClient client, string self, SqlOptions op
             || (error is OperationCanceledException && !cancellation.IsCancellationRequested);
 }
 
-/// <summary>The failures of a node's queries by their ids, and its statistics by topic.</summary>
+/// <summary>The failures and dropped records of a node's queries by their ids, and its statistics by topic.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(IReadOnlyDictionary<string, QueryError>))]
 [JsonSerializable(typeof(IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>>), TypeInfoPropertyName = "Statistics")]
+[JsonSerializable(typeof(IReadOnlyDictionary<string, DropReport>), TypeInfoPropertyName = "Dropped")]
 internal sealed partial class ErrorsJson : JsonSerializerContext;

@@ -30,6 +30,9 @@ internal sealed partial class PersistentQuery(
     /// <summary>What this part has read and written, in all its attempts.</summary>
     public TopicTraffic Traffic { get; } = new(plan.Sink.Topic, TimeProvider.System);
 
+    /// <summary>What this part has dropped, in all its attempts.</summary>
+    public QueryDrops Drops { get; } = new(plan, processingLog, logs.CreateLogger("Milena.Sql"));
+
     /// <summary>Whether the query has failed and waits for its next attempt.</summary>
     public bool HasFailed { get; private set; }
 
@@ -74,8 +77,8 @@ internal sealed partial class PersistentQuery(
             StateDirectory = options.StateDirectory,
             FirstOffsets = plan.Begins is { Count: > 0 } ? FirstOffsetsAsync : null,
         };
-        processingLog?.ListenToRows(plan);
-        await using var application = _application = plan.Topology.Start(client, ApplicationId, processingLog?.Watch(plan, running) ?? running);
+        Drops.ListenToRows(() => TaskContext.Current);
+        await using var application = _application = plan.Topology.Start(client, ApplicationId, Drops.Watch(running));
         HasFailed = false;
         changed();
         SqlMetrics.Add(application, plan.Id);

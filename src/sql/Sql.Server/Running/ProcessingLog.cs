@@ -16,6 +16,8 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
     private long _pendingBytes;
     private long _lost;
 
+    public string Topic => options.Topic;
+
     /// <summary>The statement that creates the stream over the topic; null if none is wanted.</summary>
     public string? Statement => options.Stream is not { } stream ? null
         : $"CREATE STREAM IF NOT EXISTS `{stream.ToUpperInvariant()}` ({ProcessingEntries.Columns}) "
@@ -37,42 +39,12 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
 
     public void NotCreated(Exception error) => NotSetUp(logger, options.Topic, error.Message);
 
-    /// <summary>Adds the handlers that log the records that a query leaves out.</summary>
-    public StreamsOptions Watch(Plan query, StreamsOptions running) => !Logs(query) ? running : running with
-    {
-        OnUnreadable = failed =>
-        {
-            var response = running.OnUnreadable(failed);
-            if (response == ErrorResponse.Continue)
-            {
-                Write(ProcessingEntries.Unreadable(query.Id, failed, options.HasRows));
-            }
+    public void Unreadable(Plan query, FailedRecord failed) => Write(ProcessingEntries.Unreadable(query.Id, failed, options.HasRows));
 
-            return response;
-        },
-        OnDropped = (reason, source) =>
-        {
-            if (reason is not (DroppedRecords.Unreadable or DroppedRecords.Superseded))
-            {
-                var record = source is var (partition, offset) ? $"The record of {partition} at offset {offset}" : "A record";
-                Write(ProcessingEntries.Unprocessed(query.Id, $"{record} is left out: {reason}.", cause: null, row: null));
-            }
-        },
-    };
-
-    /// <summary>Logs the problems with rows in the work that the calling method starts from now on.</summary>
-    public void ListenToRows(Plan query)
-    {
-        if (Logs(query))
-        {
-            RowProblems.Listen((message, cause, row) => Write(ProcessingEntries.Unprocessed(query.Id, message, cause, options.HasRows ? row : null)));
-        }
-    }
+    public void Unprocessed(Plan query, string message, Exception? cause, object?[]? row) =>
+        Write(ProcessingEntries.Unprocessed(query.Id, message, cause, options.HasRows ? row : null));
 
     public void Failed(Plan query, string node, Exception error) => Write(ProcessingEntries.Failure(query.Id, node, error));
-
-    /// <summary>A query that reads the log would find a problem in its own entry again, without end.</summary>
-    private bool Logs(Plan query) => query.Sources.All(source => source.Topic != options.Topic);
 
     private void Write(byte[] entry) => _ = SendAsync(entry);
 

@@ -83,8 +83,12 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, IAsyn
         ? await AskAsync(source, table => table.CountAsync(cancellation), cancellation)
         : (await SpansAsync(source.Topic, range, cancellation)).Sum(span => span.Length);
 
+    public KeylessRecords? FindKeyless(Source table) => _tables.GetValueOrDefault(NameOf(table))?.Value.Keyless;
+
     public async ValueTask DisposeAsync() =>
         await Task.WhenAll(_tables.Values.Select(table => table.Value).Concat(_replaced.Keys).Select(table => table.DisposeAsync().AsTask()));
+
+    private static string NameOf(Source table) => $"{table.Topic} {table.Window?.Kind}";
 
     private List<List<OffsetSpan>> Divide(List<OffsetSpan> spans, bool keepsPartitions) =>
         OffsetSpan.Divide(spans, (int)Math.Clamp(spans.Sum(span => span.Length) / RecordsPerReader, 1, MaxReaders), keepsPartitions);
@@ -92,7 +96,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, IAsyn
     private async Task<T> AskAsync<T>(Source source, Func<FollowedTable, Task<T>> ask, CancellationToken cancellation)
     {
         await DropIdleAsync();
-        var name = $"{source.Topic} {source.Window?.Kind}";
+        var name = NameOf(source);
         while (true)
         {
             var table = _tables.GetOrAdd(name, _ => new Lazy<FollowedTable>(() => new FollowedTable(client, source.Topic, source.Window, Tables)));

@@ -60,13 +60,18 @@ internal sealed class QueryView(string address, ClusterHost host, ReaderQueries 
             var own = starved ?? (running.LastError is { } error ? ErrorOf(error) : null);
             var elsewhere = others.Failures.Where(node => node.Value.ContainsKey(query))
                 .Select(node => node.Value[query] with { ErrorMessage = $"{node.Key}: {node.Value[query].ErrorMessage}" });
-            return new QueryStatus(byNode, running.ApplicationId, own is null ? [.. elsewhere] : [own, .. elsewhere]);
+            var dropped = others.Dropped.Select(node => node.GetValueOrDefault(query)).OfType<DropReport>();
+            return new QueryStatus(
+                byNode,
+                running.ApplicationId,
+                own is null ? [.. elsewhere] : [own, .. elsewhere],
+                DropReport.Sum([running.Drops.Counter.Report(), .. dropped]));
         }
 
         return catalog().Queries.FirstOrDefault(plan => plan.Id == query) is { IsPaused: true } paused
             ? new QueryStatus(
                 others.Known.Keys.Union(others.Failures.Keys).Append(address).ToDictionary(node => node, _ => "PAUSED"), host.GroupOf(paused), [])
-            : readers.Running.Any(plan => plan.Id == query) ? new QueryStatus(new Dictionary<string, string> { [address] = Running }, "", []) : null;
+            : readers.DroppedBy(query) is { } report ? new QueryStatus(new Dictionary<string, string> { [address] = Running }, "", [], report) : null;
     }
 
     public async Task<ILookup<string, HostStatistic>> CountRecordsAsync(CancellationToken cancellation)

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Model;
 using Milena.Security;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
@@ -14,12 +15,15 @@ namespace Milena.Sql.Server.Running;
 /// <param name="changed">Called after a query has started or ended.</param>
 internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processingLog, Action changed, ILoggerFactory logs)
 {
-    private readonly ConcurrentDictionary<string, (Plan Plan, Principal? User, CancellationTokenSource Ending)> _running = [];
+    private readonly ConcurrentDictionary<string, (Plan Plan, Principal? User, CancellationTokenSource Ending, DropCounter Dropped)> _running = [];
 
     public IReadOnlyList<Plan> Running => [.. _running.Values.Select(query => query.Plan)];
 
     /// <summary>The user that started a query; null if there is no such query, or clients need not log in.</summary>
     public Principal? UserOf(string id) => _running.TryGetValue(id, out var query) ? query.User : null;
+
+    /// <returns>Null if there is no such query.</returns>
+    public DropReport? DroppedBy(string id) => _running.TryGetValue(id, out var query) ? query.Dropped.Report() : null;
 
     /// <summary>Ends a query as its client would.</summary>
     /// <returns>False if there is no such query.</returns>
@@ -58,7 +62,8 @@ internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processi
         var plan =
             new Plan(id, planned.Builder.Build(), sink, planned.From.Sources) { Query = select.Query, Text = select.Text, Settings = settings };
         var options = QueryOptions.Of(settings, logs) with { Consumer = QueryOptions.Reading };
-        var run = new SoleRun(plan.Topology, client, id, processingLog?.Watch(plan, options) ?? options);
+        var drops = new QueryDrops(plan, processingLog, logs.CreateLogger("Milena.Sql")) { IsPush = true };
+        var run = new SoleRun(plan.Topology, client, id, drops.Watch(options));
         var atEnd = plan.Sources.Where(source => QueryOptions.BeginsAtEnd(source, settings)).Select(source => source.Topic).ToHashSet();
         try
         {
@@ -66,7 +71,7 @@ internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processi
             var begins = await run.FindBeginAsync(topic => atEnd.Contains(topic) ? OffsetReset.Latest : OffsetReset.Earliest, cancellation);
             return new RowStream(
                 id, [.. planned.Values.Select((column, index) => new ResultColumn(planned.Names[index], column.Type))], GoesOn: true,
-                select.Query.Limit, RowsAsync(plan, rights, token => run.RunAsync(begins, results, token)));
+                select.Query.Limit, RowsAsync(plan, rights, drops, () => run.Context, token => run.RunAsync(begins, results, token)), drops.Counter);
         }
         catch (StreamsException e)
         {
@@ -77,16 +82,18 @@ internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processi
     private async IAsyncEnumerable<ResultRow> RowsAsync(
         Plan plan,
         UserRights rights,
+        QueryDrops drops,
+        Func<TaskContext?> task,
         Func<CancellationToken, IAsyncEnumerable<ResultRow>> run,
         [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        _running[plan.Id] = (plan, rights.Caller?.Principal, ending);
+        _running[plan.Id] = (plan, rights.Caller?.Principal, ending, drops.Counter);
         changed();
         try
         {
             await using var rows = run(ending.Token).GetAsyncEnumerator(CancellationToken.None);
-            while (await HasNextAsync(plan, rows, ending.Token, cancellation))
+            while (await HasNextAsync(drops, task, rows, ending.Token, cancellation))
             {
                 foreach (var source in plan.Sources)
                 {
@@ -104,10 +111,11 @@ internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processi
     }
 
     /// <returns>False at the end of the rows, and if the query was closed. Cancellation by the client's own request throws.</returns>
-    private async Task<bool> HasNextAsync(Plan plan, IAsyncEnumerator<ResultRow> rows, CancellationToken ending, CancellationToken reader)
+    private static async Task<bool> HasNextAsync(
+        QueryDrops drops, Func<TaskContext?> task, IAsyncEnumerator<ResultRow> rows, CancellationToken ending, CancellationToken reader)
     {
         // For each row anew, because an iterator continues in the context of its caller.
-        processingLog?.ListenToRows(plan);
+        drops.ListenToRows(task);
         try
         {
             return await rows.MoveNextAsync();

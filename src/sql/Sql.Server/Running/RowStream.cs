@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.Server.Running;
@@ -16,7 +17,9 @@ internal readonly record struct ResultRow(object?[] Values, bool IsGone = false)
 /// <param name="GoesOn">True for a push query, whose rows continue as long as the client reads.</param>
 /// <param name="Limit">The number of rows after which a push query ends; null for no limit.</param>
 /// <param name="Rows">Throws an <see cref="SqlException"/> if the query fails.</param>
-internal sealed record RowStream(string Id, IReadOnlyList<ResultColumn> Columns, bool GoesOn, int? Limit, IAsyncEnumerable<ResultRow> Rows)
+/// <param name="Dropped">The records that were left out because of an error, as far as the rows were read.</param>
+internal sealed record RowStream(
+    string Id, IReadOnlyList<ResultColumn> Columns, bool GoesOn, int? Limit, IAsyncEnumerable<ResultRow> Rows, DropCounter Dropped)
 {
     public string Schema => string.Join(", ", Columns);
 }

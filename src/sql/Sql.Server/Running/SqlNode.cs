@@ -121,6 +121,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <summary>The errors of this node's failed queries that are waiting to restart, by query id.</summary>
     public IReadOnlyDictionary<string, QueryError> Failures => QueryView.FailuresOf(_host);
 
+    /// <summary>What this node's parts of the persistent queries have read and dropped, by query id.</summary>
+    public IReadOnlyDictionary<string, DropReport> Dropped =>
+        _host.Queries.ToDictionary(query => query.Key, query => query.Value.Drops.Counter.Report());
+
     /// <inheritdoc cref="TopicStatistics"/>
     public IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>> Statistics => TopicStatistics.Of(_host.Queries.Values, Address);
 
@@ -168,7 +172,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
             [.. answer.Columns.Select(column => new ResultColumn(column.Name, column.Type, column.IsKey))],
             GoesOn: false,
             null,
-            answer.Rows.Select(row => new ResultRow(row)));
+            answer.Rows.Select(row => new ResultRow(row)),
+            answer.Dropped);
     }
 
     /// <summary>Answers a pull query in another dialect.</summary>

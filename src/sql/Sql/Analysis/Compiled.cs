@@ -1,3 +1,4 @@
+using Milena.Sql.Parsing;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.Analysis;
@@ -12,6 +13,9 @@ internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate
 
     /// <summary>Gives a type to a quoted literal, NULL or parameter of PostgreSQL's dialect, which takes the type that its place needs.</summary>
     public Func<SqlType, Compiled>? Typed { get; init; }
+
+    /// <summary>The expression, for naming its columns when it fails. Null where that is not needed.</summary>
+    public Expression? Source { get; init; }
 
     public bool IsUntyped => Typed is not null;
 
@@ -35,7 +39,8 @@ internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate
     }
 
     /// <summary>Makes the expression return null if its evaluation fails, so that the enclosing expression can still be evaluated.</summary>
-    public Compiled OrNull() => this with
+    /// <param name="source">The expression; null if it is not known.</param>
+    public Compiled OrNull(Expression? source = null) => this with
     {
         Evaluate = row =>
         {
@@ -47,7 +52,7 @@ internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate
                 when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException
                     or System.Text.RegularExpressions.RegexMatchTimeoutException)
             {
-                RowProblems.Failed(e, row);
+                RowProblems.Failed(e, row, source);
                 return null;
             }
         },

@@ -15,7 +15,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     /// <summary>IN uses a hash set if it has more values than this and all are literals.</summary>
     private const int FewValues = 8;
 
-    public Compiled Condition(Expression expression) => Boolean(expression, "WHERE expression");
+    public Compiled Condition(Expression expression) => Boolean(expression, "WHERE expression") with { Source = expression };
 
     public Compiled Compile(Expression expression) => expression switch
     {
@@ -34,7 +34,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         Like like => LikePattern.Compile(Compile(like.Value), Compile(like.Pattern), like.Escape),
         IsNull isNull => IsNull(Compile(isNull.Value)),
         Case @case => Case(@case),
-        Cast cast => Compile(cast.Value).As(cast.Type).OrNull(),
+        Cast cast => Compile(cast.Value).As(cast.Type).OrNull(cast),
         Subscript subscript => Subscript(Compile(subscript.Value), Compile(subscript.Index)),
         Field field => Field(Compile(field.Value), field.Name),
         ArrayOf array => Array(array),
@@ -67,7 +67,16 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         _ => throw new SqlException($"A literal of {literal.GetType().Name} has no type."),
     };
 
-    private static Compiled IsNull(Compiled value) => new(SqlType.Boolean, row => value.Evaluate(row) is null);
+    private static Compiled IsNull(Compiled value) => new(SqlType.Boolean, row =>
+    {
+        if (value.Evaluate(row) is not null)
+        {
+            return false;
+        }
+
+        RowProblems.ClearFailure();
+        return true;
+    });
 
     private static Compiled Negative(Compiled value) => value.Type is { IsNumber: true } type
         ? new Compiled(
@@ -246,7 +255,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         call = call.Arguments is [Star] ? call with { Arguments = [] } : call;
         // Compile lambdas later, because the types of their parameters follow from the other arguments.
         var plain = call.Arguments.Select(argument =>
-            argument is Lambda ? null : argument is Parsing.Call or Parsing.Field ? Compile(argument).OrNull() : Compile(argument)).ToList();
+            argument is Lambda ? null : argument is Parsing.Call or Parsing.Field ? Compile(argument).OrNull(argument) : Compile(argument)).ToList();
         var types = call.Arguments.Select((argument, index) =>
                 argument is Lambda lambda ? new LambdaType([.. lambda.Parameters.Select(_ => SqlType.String)], SqlType.String) : plain[index]!.Type)
             .ToList();

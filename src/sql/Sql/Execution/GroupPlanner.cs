@@ -137,7 +137,7 @@ internal sealed class GroupPlanner
     {
         var table = _input.Table(builder);
         return (where is null ? table : table.Filter((_, row) => Planner.Holds(where, row)))
-            .GroupBy((_, row) => (HasAll(row) ? Planner.KeyOf(_groups, row)! : null!, row), Store.Keys, _rows, Topic)
+            .GroupBy((_, row) => (HasGroup(row) ? Planner.KeyOf(_groups, row)! : null!, row), Store.Keys, _rows, Topic)
             .Aggregate(
                 Initial,
                 (key, row, state) => Apply(key, row, state, isRemoved: false),
@@ -230,21 +230,11 @@ internal sealed class GroupPlanner
 
     private bool HasGroup(object?[] row)
     {
-        if (HasAll(row))
+        for (var i = 0; i < _groups.Count; i++)
         {
-            return true;
-        }
-
-        RowProblems.LeftOut("A row is left out: an expression of GROUP BY is null.", row);
-        return false;
-    }
-
-    private bool HasAll(object?[] row)
-    {
-        foreach (var group in _groups)
-        {
-            if (Planner.Try(group, row) is null)
+            if (Planner.Try(_groups[i], row) is null)
             {
+                RowProblems.LeftOut("an expression of GROUP BY is null", _query.GroupBy[i], row);
                 return false;
             }
         }

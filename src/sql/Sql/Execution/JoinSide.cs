@@ -23,22 +23,23 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
 
     /// <summary>
     /// The records, keyed by the join expression and co-partitioned with the other side. Records with a null key are dropped,
-    /// because they cannot match.
+    /// because they cannot match. That is reported, unless the result is what SQL means by an inner join with a null column.
     /// </summary>
     /// <param name="topic">The name of the repartition topic, if one is needed.</param>
-    public KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, JoinPartitioning partitioning, string topic)
+    /// <param name="isOuter">Whether the join gives results for rows of this side that have no partner.</param>
+    public KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, JoinPartitioning partitioning, string topic, bool isOuter)
     {
         var rows = input.Stream(builder);
         if (IsKey)
         {
-            var keyed = rows.Filter((key, _) => key is not null);
+            var keyed = rows.Filter((key, row) => HasKey(key, row, isNullReported: row is not null));
             return partitioning.Has(this) ? keyed : keyed.Repartition(keys: partitioning.Keys, values: input.Rows, name: topic);
         }
 
         var on = On;
         return rows.Filter((_, row) => row is not null)
             .SelectKey((_, row) => Planner.KeyOf([on], row)!)
-            .Filter((key, _) => key is not null)
+            .Filter((key, row) => HasKey(key, row, isOuter))
             .Repartition(keys: partitioning.Keys, values: input.Rows, name: topic);
     }
 
@@ -48,4 +49,18 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
         : input.Stream(builder)
             .Repartition(keys: partitioning.Keys, values: input.Rows, name: $"{name}SourceKeyed-SelectKey")
             .ToTable(new Materialized<SqlKey, object?[]> { Name = $"{name}SourceKeyed-Materialize", Keys = partitioning.Keys, Values = input.Rows });
+
+    private bool HasKey(SqlKey? key, object?[]? row, bool isNullReported)
+    {
+        if (key is null && isNullReported)
+        {
+            RowProblems.LeftOut("the key of the join is null", expression, row);
+        }
+        else if (key is null)
+        {
+            RowProblems.Report(RowProblems.TakeFailure(row, expression));
+        }
+
+        return key is not null;
+    }
 }

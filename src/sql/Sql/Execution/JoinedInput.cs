@@ -108,14 +108,14 @@ internal sealed class JoinedInput : Input
             return Table(builder).ToStream();
         }
 
-        var left = _leftSide.Stream(builder, _partitioning, _right.IsTable ? _name : $"{_name}-left");
+        var left = _leftSide.Stream(builder, _partitioning, _right.IsTable ? _name : $"{_name}-left", _clause.Kind is "LEFT" or "OUTER");
         if (_right.IsTable)
         {
             var table = _rightSide.Table(builder, _partitioning);
             return WithKey(_clause.Kind == "LEFT" ? left.LeftJoin(table, Merge) : left.Join(table, Merge));
         }
 
-        var right = _rightSide.Stream(builder, _partitioning, $"{_name}-right");
+        var right = _rightSide.Stream(builder, _partitioning, $"{_name}-right", _clause.Kind is "RIGHT" or "OUTER");
         var (before, after) = _clause.Kind == "RIGHT" ? (_clause.After!.Value, _clause.Before!.Value) : (_clause.Before!.Value, _clause.After!.Value);
 
         // Without a grace period, ksqlDB emits unmatched records at once.
@@ -144,7 +144,17 @@ internal sealed class JoinedInput : Input
             // Rows of the left table look up rows of the right table in the partition that the join's partitioning assigns.
             var (referring, referred) = (_left.Table(builder), _rightSide.Table(builder, _partitioning));
             var on = _leftSide.On;
-            SqlKey? KeyOf(SqlKey key, object?[] row) => Planner.KeyOf([on], row);
+            SqlKey? KeyOf(SqlKey key, object?[] row)
+            {
+                var foreignKey = Planner.KeyOf([on], row);
+                if (foreignKey is null && _clause.Kind != "LEFT")
+                {
+                    RowProblems.Report(RowProblems.TakeFailure(row, _leftSide.Expression));
+                }
+
+                return foreignKey;
+            }
+
             var store = new Materialized<SqlKey, object?[]> { Name = $"{_name}-Materialize", Keys = new KeySerde(KeyTypes), Values = Rows };
             return _clause.Kind == "LEFT"
                 ? referring.LeftJoin(referred, KeyOf, Merge, store, _name)

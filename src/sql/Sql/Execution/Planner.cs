@@ -68,7 +68,7 @@ internal sealed class Planner(
             when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException
                 or System.Text.RegularExpressions.RegexMatchTimeoutException)
         {
-            RowProblems.Failed(e, row);
+            RowProblems.Failed(e, row, value.Source);
             return null;
         }
     }
@@ -84,7 +84,18 @@ internal sealed class Planner(
         return results;
     }
 
-    internal static bool Holds(Compiled? condition, object?[]? row) => condition is null || (row is not null && Try(condition, row) is true);
+    /// <summary>Evaluates a condition. A row that does not satisfy it because a part of it has failed is reported as dropped.</summary>
+    /// <param name="report">Null for the listener of <see cref="RowProblems"/>.</param>
+    internal static bool Holds(Compiled? condition, object?[]? row, Action<RowProblem?>? report = null)
+    {
+        if (condition is null || (row is not null && Try(condition, row) is true))
+        {
+            return true;
+        }
+
+        (report ?? RowProblems.Report)(RowProblems.TakeFailure(row, condition.Source));
+        return false;
+    }
 
     /// <returns>Null if the only key column is null. A key with several columns exists even if all of them are null.</returns>
     internal static SqlKey? KeyOf(IReadOnlyList<Compiled> keys, object?[] row)

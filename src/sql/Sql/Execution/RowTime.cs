@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Patterns;
 using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
@@ -12,12 +13,14 @@ internal sealed class RowTime
     /// <summary>Records with this timestamp are skipped.</summary>
     private static readonly DateTimeOffset NoTime = DateTimeOffset.UnixEpoch.AddMilliseconds(-1);
 
+    private readonly string _name;
     private readonly int _column;
     private readonly bool _isKey;
     private readonly DatePattern? _pattern;
 
     private RowTime(Source source, string name)
     {
+        _name = name;
         var keys = source.Keys.Select(column => column.Name).ToList();
         _isKey = keys.Contains(name);
         _column = _isKey ? keys.IndexOf(name) : source.Values.Select(column => column.Name).ToList().IndexOf(name);
@@ -118,7 +121,7 @@ internal sealed class RowTime
             }
             else
             {
-                RowProblems.LeftOut("A result is left out: the column that TIMESTAMP names has no time from 1970 on.", record.Value);
+                RowProblems.Report(new RowProblem(new DropCause("its result has no time from 1970 on", time._name), null, record.Value));
             }
         }
     }

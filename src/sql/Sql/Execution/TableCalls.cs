@@ -34,14 +34,21 @@ internal sealed class TableCalls
         items.SelectMany(item => item.Value.All).OfType<Call>().Any(call => functions.HasTable(call.Name));
 
     public KStream<SqlKey, object?[]> Expand(KStream<SqlKey, object?[]> rows) =>
-        _calls.Count == 0 ? rows : rows.FlatMapValues(row => row is null ? [] : Expand(row));
+        _calls.Count == 0 ? rows : rows.FlatMapValues(row => row is null ? [] : Expand(row, RowProblems.Report));
 
     /// <summary>The rows that one input row expands to.</summary>
-    public IEnumerable<object?[]> Expand(object?[] row)
+    /// <param name="report">Gets the problem of a row that gives no rows because a call has failed.</param>
+    public IEnumerable<object?[]> Expand(object?[] row, Action<RowProblem?> report)
     {
         // A call that fails counts as an empty list.
         var results = _calls.ConvertAll(call => (List<object?>?)Planner.Try(call.Items, row) ?? []);
-        return Enumerable.Range(0, results.Max(items => items.Count))
+        var count = results.Max(items => items.Count);
+        if (count == 0)
+        {
+            report(RowProblems.TakeFailure(row, null));
+        }
+
+        return Enumerable.Range(0, count)
             .Select(index => (object?[])[.. row, .. results.Select(items => index < items.Count ? items[index] : null)]);
     }
 
@@ -59,7 +66,7 @@ internal sealed class TableCalls
         var arguments = call.Arguments.Select(compiler.Compile).ToArray();
         var (function, parameters, result) = functions.Find(call.Name, [.. arguments.Select(argument => argument.Type)], FunctionKind.Table);
         arguments = [.. arguments.Select((argument, at) => argument.As(parameters[at]))];
-        _calls.Add((text, new Compiled(result, row => ExpressionCompiler.Invoke(function, result, arguments, row))));
+        _calls.Add((text, new Compiled(result, row => ExpressionCompiler.Invoke(function, result, arguments, row)) { Source = call }));
         return _calls.Count - 1;
     }
 }

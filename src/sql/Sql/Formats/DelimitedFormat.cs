@@ -44,7 +44,7 @@ internal sealed class DelimitedFormat : RowFormat
     {
         var fields = Split(Encoding.UTF8.GetString(bytes));
         return fields.Count == Columns.Count
-            ? [.. fields.Select((field, index) => field.Length == 0 ? null : _casts[index](field))]
+            ? [.. fields.Select(ReadField)]
             : throw new FormatException($"Unexpected field count, csvFields:{fields.Count} schemaFields:{Columns.Count}");
     }
 
@@ -57,6 +57,9 @@ internal sealed class DelimitedFormat : RowFormat
         _ when type == SqlType.Double => text => double.Parse((string)text, NumberStyles.Float, CultureInfo.InvariantCulture),
         _ => Casts.Find(SqlType.String, type)!,
     };
+
+    private object? ReadField(string text, int index) =>
+        text.Length == 0 ? null : FieldException.Convert(Columns[index].Name, Columns[index].Type, text, _casts[index]);
 
     /// <summary>A decimal has all places of its type, as in ksqlDB. In a key it keeps the bytes that earlier versions gave it.</summary>
     private string TextOf(object value, SqlType type) =>

@@ -72,11 +72,23 @@ internal sealed class JsonFormat : RowFormat
         {
             var reader = new Utf8JsonReader(RecordJson.Repair(bytes));
             reader.Read();
-            return IsBare ? [JsonValues.Read(ref reader, Columns[0].Type)] : ReadRow(ref reader);
+            return IsBare ? [ReadColumn(ref reader, Columns[0])] : ReadRow(ref reader);
         }
         catch (InvalidOperationException e)
         {
             throw new FormatException("The JSON has a text that is no UTF-8.", e);
+        }
+    }
+
+    private static object? ReadColumn(ref Utf8JsonReader reader, Column column)
+    {
+        try
+        {
+            return JsonValues.Read(ref reader, column.Type);
+        }
+        catch (Exception e) when (FieldException.IsOfValue(e))
+        {
+            throw FieldException.Of(column.Name, column.Type, e);
         }
     }
 
@@ -107,7 +119,8 @@ internal sealed class JsonFormat : RowFormat
             }
 
             var type = Columns[column].Type;
-            row[column] = _names[column].IsNeeded || !JsonValues.IsPlain(ref reader, type) ? JsonValues.Read(ref reader, type) : null;
+            var isRead = _names[column].IsNeeded || !JsonValues.IsPlain(ref reader, type);
+            row[column] = isRead ? ReadColumn(ref reader, Columns[column]) : null;
             isExact[column] = hasName;
             next = column + 1;
         }

@@ -182,7 +182,7 @@ internal static class JsonValues
         {
             case StructType fields:
                 return Expect(json, JsonValueKind.Object, type) is var from
-                    ? fields.Fields.Select(field => Find(from, field.Name) is { } found ? Read(found, field.Type) : null).ToArray()
+                    ? fields.Fields.Select(field => Find(from, field.Name) is { } found ? ReadField(found, field.Name, field.Type) : null).ToArray()
                     : null;
             case ArrayType array:
                 return Expect(json, JsonValueKind.Array, type).EnumerateArray().Select(item => Read(item, array.Item)).ToList();
@@ -208,6 +208,18 @@ internal static class JsonValues
             : type == SqlType.Double ? (object)Number(json, type, text => double.Parse(text, CultureInfo.InvariantCulture))
             : type == SqlType.Bigint || type == SqlType.Timestamp ? (object)Whole<long>(json, type)
             : (object)Whole<int>(json, type);
+    }
+
+    private static object? ReadField(JsonElement json, string name, SqlType type)
+    {
+        try
+        {
+            return Read(json, type);
+        }
+        catch (Exception e) when (FieldException.IsOfValue(e))
+        {
+            throw FieldException.Of(name, type, e);
+        }
     }
 
     /// <summary>Like ksqlDB, cuts the fraction off a number. Unlike it, refuses a number that is too large

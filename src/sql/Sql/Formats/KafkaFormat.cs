@@ -70,7 +70,7 @@ internal sealed class KafkaFormat : RowFormat
             _ when _type == SqlType.Integer && bytes.Length == sizeof(int) => BinaryPrimitives.ReadInt32BigEndian(bytes),
             _ when _type == SqlType.Bigint && bytes.Length == sizeof(long) => BinaryPrimitives.ReadInt64BigEndian(bytes),
             _ when _type == SqlType.Double && bytes.Length == sizeof(double) => BinaryPrimitives.ReadDoubleBigEndian(bytes),
-            _ => throw new FormatException($"{bytes.Length} bytes are no {_type}."),
+            _ => throw FieldException.Of(Columns[0].Name, _type, new FormatException($"{bytes.Length} bytes are no {_type}.")),
         }];
     }
 }

@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.PullQueries;
@@ -12,7 +13,8 @@ internal sealed record AnswerColumn(string Name, SqlType Type, bool IsKey = fals
 /// <param name="Rows">
 /// One value per column in each row. The rows are read and computed during enumeration, which throws an <see cref="SqlException"/> if that fails.
 /// </param>
-internal sealed record Answer(IReadOnlyList<AnswerColumn> Columns, IAsyncEnumerable<object?[]> Rows)
+/// <param name="Dropped">The records that were left out because of an error, as far as the rows were read.</param>
+internal sealed record Answer(IReadOnlyList<AnswerColumn> Columns, IAsyncEnumerable<object?[]> Rows, DropCounter Dropped)
 {
     /// <summary>Its columns, as clients know them.</summary>
     public string Schema => string.Join(", ", Columns);

@@ -21,15 +21,15 @@ internal abstract class FromNode(Scope scope, IReadOnlyList<ScopeColumn> selecta
     /// <summary>Whether a condition names a column, and only columns of this part.</summary>
     public bool Decides(Expression condition) => Names.ColumnsOf(condition) is { Count: > 0 } columns && columns.TrueForAll(Scope.Has);
 
-    protected static Relation Where(Relation rows, IEnumerable<Expression> conditions, FunctionCatalog functions)
+    protected static Relation Where(Relation rows, IEnumerable<Expression> conditions, FunctionCatalog functions, Run run)
     {
         var compiler = functions.CreateCompiler(rows.Scope);
-        return conditions.Aggregate(rows, (result, condition) => result.Where(compiler.Condition(condition)));
+        return conditions.Aggregate(rows, (result, condition) => result.Where(compiler.Condition(condition), run));
     }
 }
 
 /// <summary>A source, subquery or function in FROM or JOIN.</summary>
-internal sealed class FromItem(Relation rows, FunctionCatalog functions) : FromNode(rows.Scope, rows.Selectable)
+internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run) : FromNode(rows.Scope, rows.Selectable)
 {
     /// <summary>Set for a stream or table whose columns have their own names.</summary>
     public SourceRows? Source { get; init; }
@@ -64,7 +64,7 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions) : FromN
             }
         }
 
-        return Where(read, conditions, functions);
+        return Where(read, conditions, functions, run);
     }
 
     private static bool IsOuter(Expression condition) => condition.All.Any(part => part is Computed);

@@ -145,7 +145,7 @@ internal sealed class FromPlanner(QueryPlanner queries, Surroundings around, Fun
             ? queries.Plan(query, within)
             : functions.Dialect.ComputeRows(reference, value => Resolve(value, new Scope([]), "FROM", within), functions, run);
         Use(lateral?.Arguments ?? []);
-        return new FromItem(Named(rows, name, reference), functions) { Lateral = lateral is { IsUsed: true } ? lateral : null };
+        return new FromItem(Named(rows, name, reference), functions, run) { Lateral = lateral is { IsUsed: true } ? lateral : null };
     }
 
     /// <summary>A join in parentheses with a name of its own counts as a subquery.</summary>
@@ -164,7 +164,7 @@ internal sealed class FromPlanner(QueryPlanner queries, Surroundings around, Fun
         var name = reference.Known;
         if (reference.Schema is null && around.Queries.TryGetValue(reference.Name, out var named))
         {
-            return new FromItem(Named(named.Use(around.Outer), name, reference), functions);
+            return new FromItem(Named(named.Use(around.Outer), name, reference), functions, run);
         }
 
         var rows = functions.Dialect.FindSystemTable(reference);
@@ -182,10 +182,10 @@ internal sealed class FromPlanner(QueryPlanner queries, Surroundings around, Fun
         source?.Need(_used.Contains);
         if (around.Outer is null)
         {
-            return new FromItem(rows, functions) { Source = source };
+            return new FromItem(rows, functions, run) { Source = source };
         }
 
         var shared = new SharedRows(rows, run, isFixed: true);
-        return new FromItem(shared.Use(around.Outer) with { Narrow = rows.Narrow }, functions) { Source = source, Shared = shared };
+        return new FromItem(shared.Use(around.Outer) with { Narrow = rows.Narrow }, functions, run) { Source = source, Shared = shared };
     }
 }

@@ -28,7 +28,14 @@ internal interface ITopicReader
 
     /// <summary>Estimates how many records <see cref="SplitAsync"/> returns, so that a join can keep its smaller side in memory.</summary>
     Task<long> CountAsync(Source source, RecordRange range, CancellationToken cancellation) => Task.FromResult(0L);
+
+    /// <summary>The records of a table's topic that the last read has passed over for lack of a key; null for none.</summary>
+    KeylessRecords? FindKeyless(Source table) => null;
 }
+
+/// <param name="Partition">That of the last one.</param>
+/// <param name="Offset">That of the last one.</param>
+internal sealed record KeylessRecords(long Count, int Partition, long Offset);
 
 /// <summary>The records of a stream that can satisfy the conditions of a query.</summary>
 /// <param name="EndOffset">Exclusive.</param>

@@ -35,7 +35,7 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
             : keepsRight
                 ? throw SqlError.Of(SqlError.InvalidColumnReference,
                     "a LATERAL query that reads the left side cannot be in a RIGHT or FULL join; use JOIN or LEFT JOIN")
-            : Joining.Lateral(left.Filter(ofLeft), right.Filter(ofRight), outer, keepsLeft, ofJoin, functions);
-        return Where(rows, after, functions);
+            : Joining.Lateral(left.Filter(ofLeft), right.Filter(ofRight), outer, keepsLeft, ofJoin, functions, run);
+        return Where(rows, after, functions, run);
     }
 }

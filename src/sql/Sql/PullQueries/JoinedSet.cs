@@ -45,7 +45,7 @@ internal sealed class JoinedSet : FromNode
             var right = next.Filter(Take(next.Decides));
             var on = Take(condition => Names.ColumnsOf(condition).TrueForAll(column => known.Has(column) || next.Scope.Has(column)));
             rows = next.Lateral is { } outer
-                ? Joining.Lateral(rows, right, outer, keepsLeft: false, on, _functions)
+                ? Joining.Lateral(rows, right, outer, keepsLeft: false, on, _functions, _run)
                 : new Joining(rows, right, Inner, on, _functions, _run).Rows;
         }
 

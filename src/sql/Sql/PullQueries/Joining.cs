@@ -65,7 +65,7 @@ internal sealed class Joining
     /// <summary>Joins each left row with the rows that a query or function gives for it.</summary>
     /// <param name="outer">The columns of the left side that the right one uses.</param>
     public static Relation Lateral(
-        Relation left, Relation right, OuterColumns outer, bool keepsLeft, IEnumerable<Expression> on, FunctionCatalog functions)
+        Relation left, Relation right, OuterColumns outer, bool keepsLeft, IEnumerable<Expression> on, FunctionCatalog functions, Run run)
     {
         var scope = new Scope([.. left.Scope.Columns, .. right.Scope.Columns]);
         var arguments = outer.Arguments.Select(functions.CreateCompiler(left.Scope).Compile).ToArray();
@@ -81,7 +81,7 @@ internal sealed class Joining
                 await foreach (var other in right.Read())
                 {
                     object?[] both = [.. row, .. other];
-                    if (AllHold(conditions, both))
+                    if (AllHold(conditions, both, run))
                     {
                         hasPartner = true;
                         yield return both;
@@ -96,11 +96,11 @@ internal sealed class Joining
         }
     }
 
-    private static bool AllHold(List<Compiled> conditions, object?[] row)
+    private static bool AllHold(List<Compiled> conditions, object?[] row, Run run)
     {
         foreach (var condition in conditions)
         {
-            if (!Planner.Holds(condition, row))
+            if (!Planner.Holds(condition, row, run.Report))
             {
                 return false;
             }
@@ -152,7 +152,7 @@ internal sealed class Joining
                 cancellation.ThrowIfCancellationRequested();
                 var (left, right) = table.IsLeft ? (table.Rows[index], row) : (row, table.Rows[index]);
                 object?[] both = [.. left, .. right];
-                if (_isNear(left, right) && AllHold(_conditions, both))
+                if (_isNear(left, right) && AllHold(_conditions, both, _run))
                 {
                     hasPartner = true;
                     isJoined?[index] = true;
@@ -183,6 +183,12 @@ internal sealed class Joining
             key[i] = Planner.Try(isLeft ? _equal[i].Left : _equal[i].Right, row);
             if (key[i] is null)
             {
+                // The unmatched rows of an outer side are in the result.
+                if (!Keeps(isLeft))
+                {
+                    _run.Report(RowProblems.TakeFailure(row, null));
+                }
+
                 return false;
             }
         }

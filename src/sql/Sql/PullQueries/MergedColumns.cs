@@ -12,13 +12,14 @@ internal sealed class MergedColumns : FromNode
     private readonly List<(ScopeColumn Left, ScopeColumn Right, ScopeColumn Merged)> _pairs;
     private readonly bool _prefersRight;
     private readonly FunctionCatalog _functions;
+    private readonly Run _run;
 
     private MergedColumns(
-        JoinedPair join, List<(ScopeColumn Left, ScopeColumn Right, ScopeColumn Merged)> pairs, bool prefersRight, FunctionCatalog functions)
+        JoinedPair join, List<(ScopeColumn Left, ScopeColumn Right, ScopeColumn Merged)> pairs, bool prefersRight, FunctionCatalog functions, Run run)
         : base(
             ScopeOf(join.Scope, pairs),
             [.. pairs.Select(pair => pair.Merged), .. join.Selectable.Where(column => !IsIn(pairs, column))]) =>
-        (_join, _pairs, _prefersRight, _functions) = (join, pairs, prefersRight, functions);
+        (_join, _pairs, _prefersRight, _functions, _run) = (join, pairs, prefersRight, functions, run);
 
     /// <param name="name">A name that no source has.</param>
     /// <exception cref="SqlException">A side lacks one of the columns, or has it twice.</exception>
@@ -32,7 +33,7 @@ internal sealed class MergedColumns : FromNode
                 name, pair.Left.Name, Unify(new(pair.Left.Type, _ => null), new(pair.Right.Type, _ => null), functions).Type)))
             .ToList();
         var on = pairs.ConvertAll(pair => new Binary("=", NameOf(pair.Left), NameOf(pair.Right)));
-        return new MergedColumns(new JoinedPair(left, right, clause, on, functions, run), pairs, clause.Kind == "RIGHT", functions);
+        return new MergedColumns(new JoinedPair(left, right, clause, on, functions, run), pairs, clause.Kind == "RIGHT", functions, run);
     }
 
     public override Relation Filter(IReadOnlyList<Expression> conditions)
@@ -44,7 +45,7 @@ internal sealed class MergedColumns : FromNode
         var merged = rows.Map(
             ScopeOf(rows.Scope, _pairs).Columns,
             read => read.Select(row => (object?[])[.. row, .. sides.Select(side => side[first].Evaluate(row) ?? side[second].Evaluate(row))]));
-        return Where(merged with { Selectable = Selectable }, conditions.Where(condition => !_join.Decides(condition)), _functions);
+        return Where(merged with { Selectable = Selectable }, conditions.Where(condition => !_join.Decides(condition)), _functions, _run);
     }
 
     private static (SqlType Type, Compiled[] Values) Unify(Compiled left, Compiled right, FunctionCatalog functions) =>

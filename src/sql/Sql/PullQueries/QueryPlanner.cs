@@ -43,7 +43,8 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
         var result = Plan(query, new Surroundings(ImmutableDictionary<string, SharedRows>.Empty, null));
         return new Answer(
             [.. result.Selectable.Select(column => new AnswerColumn(column.Label ?? column.Name, column.Type, result.Keys.Contains(column.Name)))],
-            ReadAsync(result));
+            ReadAsync(result),
+            run.Dropped);
     }
 
     public Relation Plan(QueryExpression query, Surroundings around)

@@ -73,7 +73,7 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
         return this with { Scope = new Scope(columns), Selectable = selectable, Narrow = names.Count > 0 ? null : Narrow };
     }
 
-    public Relation Where(Compiled condition) => Map(rows => rows.Where(row => Planner.Holds(condition, row)));
+    public Relation Where(Compiled condition, Run run) => Map(rows => rows.Where(row => Planner.Holds(condition, row, run.Report)));
 
     /// <summary>Applies a step that looks at each row by itself. Each reader applies it to its part.</summary>
     public Relation Map(Func<IAsyncEnumerable<object?[]>, IAsyncEnumerable<object?[]>> step)

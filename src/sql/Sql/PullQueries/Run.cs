@@ -1,4 +1,6 @@
 using System.Globalization;
+using Milena.Model;
+using Milena.Sql.Formats;
 using Milena.Sql.Functions;
 
 namespace Milena.Sql.PullQueries;
@@ -19,6 +21,19 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Shar
     private long _bytes;
 
     public ITopicReader Topics => topics;
+
+    /// <summary>The records that the query has left out because of an error.</summary>
+    public DropCounter Dropped { get; } = new(TimeProvider.System);
+
+    /// <summary>Counts a row that is left out; null counts nothing. The cause may quote the row, because the client may read it.</summary>
+    public Action<RowProblem?> Report => field ??= problem =>
+    {
+        if (problem?.Drop is { } drop)
+        {
+            var error = problem.Error is FieldException named ? named.InnerException : problem.Error;
+            Dropped.AddDropped(error is null ? drop : drop with { Cause = $"{drop.Cause}: {error.Message}" });
+        }
+    };
 
     public CancellationToken Cancellation { get; private set; }
 

@@ -83,13 +83,13 @@ internal sealed class SelectPlanner(QueryPlanner queries, Surroundings around, F
             (rows, rewrite) = (grouping.Rows, grouping.Rewrite);
             if (results.Having is { } having)
             {
-                rows = rows.Where(functions.CreateCompiler(rows.Scope).Condition(rewrite(having)));
+                rows = rows.Where(functions.CreateCompiler(rows.Scope).Condition(rewrite(having)), run);
             }
         }
         else if (!functions.Dialect.Rules.HasOwnFunctions && TableCalls.IsIn(results.Items, functions))
         {
             var calls = new TableCalls(results.Items, input.Scope, functions);
-            rows = input.Map(calls.Scope.Columns, read => read.SelectMany(calls.Expand));
+            rows = input.Map(calls.Scope.Columns, read => read.SelectMany(row => calls.Expand(row, run.Report)));
             results.Items = calls.Items;
         }
 

@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Sql.Analysis;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
@@ -8,7 +9,7 @@ using Milena.Streams;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>The rows of a stream or table. Unreadable records are skipped, as in persistent queries.</summary>
+/// <summary>The rows of a stream or table. Unreadable records are skipped and counted, as in persistent queries.</summary>
 internal sealed class SourceRows
 {
     private const string TableScans = "ksql.query.pull.table.scan.enabled";
@@ -121,6 +122,11 @@ internal sealed class SourceRows
         var parts = _keys.Value is { } keys
             ? [keys.ToAsyncEnumerable().SelectMany(key => _run.Topics.ReadAsync(_source, key, cancellation).Where(record => IsOf(record.Key, key)))]
             : await _run.Topics.SplitAsync(_source, range, keepsPartitions, cancellation);
+        if (_source.IsTable && _keys.Value is null && _run.Topics.FindKeyless(_source) is var (count, partition, offset))
+        {
+            _run.Dropped.AddDropped(new DropCause("a table needs keys", Topic: _source.Topic, Partition: partition, Offset: offset), count);
+        }
+
         return [.. parts.Select(part => _source.Decoder is null ? ReadAsync(part, pruning, range.Summaries?.Learn()) : DecodeAsync(part, pruning))];
     }
 
@@ -156,11 +162,9 @@ internal sealed class SourceRows
             }
 
             named.Fill(row, record);
-            if (TryRead(record, row, keys, values, pruning) is not { } isNeeded)
-            {
-                continue;
-            }
+            var isNeeded = TryRead(record, row, keys, values, pruning);
 
+            // A block with a dropped record gets no summary of its values, so that the next query reports the record too.
             learner?.See(record, row, isDecoded: isNeeded);
             if (isNeeded)
             {
@@ -175,18 +179,33 @@ internal sealed class SourceRows
     }
 
     /// <param name="row">May have the values of a record that was left out.</param>
-    /// <returns>Null where the record cannot be read or has no time; false where it is not needed, and its value was not read.</returns>
-    private bool? TryRead(in StoredRecord record, object?[] row, RowFormat keys, RowFormat values, Pruning pruning)
+    /// <returns>False where the record is not needed, cannot be read or has no time.</returns>
+    private bool TryRead(in StoredRecord record, object?[] row, RowFormat keys, RowFormat values, Pruning pruning)
     {
+        object?[]? key = null;
+        RowProblem? problem;
         try
         {
-            var key = ReadKey(record, row, keys);
-            return !pruning.Admits(row) ? false : ReadValue(record, row, key, values) ? true : null;
+            key = ReadKey(record, row, keys);
+            var isNeeded = pruning.Admits(row);
+            if (isNeeded && ReadValue(record, row, key, values))
+            {
+                return true;
+            }
+
+            problem = isNeeded ? new RowProblem(DropCauses.NoTime(_source), null, row) : RowProblems.TakeFailure(row, null);
         }
         catch (Exception e) when (e is not Schemas.RegistryException && !Trouble.IsPassing(e))
         {
-            return null;
+            problem = new RowProblem(DropCauses.Unreadable(_source, isKey: key is null, e), e, row);
         }
+
+        if (problem is not null)
+        {
+            _run.Report(problem with { Drop = problem.Drop! with { Topic = _source.Topic, Partition = record.Partition, Offset = record.Offset } });
+        }
+
+        return false;
     }
 
     private object?[] ReadKey(in StoredRecord record, object?[] row, RowFormat keys)

@@ -13,17 +13,25 @@ internal sealed partial class DroppedRecords(ILogger logger, Action<string, (Top
     /// <summary>An answer within a foreign-key join that a later answer replaces. No input is lost by it.</summary>
     public const string Superseded = "the entry has changed since it asked for its partner";
 
+    public const string NoTime = "its time is before 1970";
+
+    /// <summary>An entry of an inner foreign-key join that refers to nothing, and so has no result.</summary>
+    public const string NoForeignKey = "it has no foreign key";
+
+    public const string NoKeyOrValue = "a join needs keys and values";
+
     private readonly ConcurrentDictionary<string, long> _counts = new();
 
     /// <summary>By reason.</summary>
     public IReadOnlyDictionary<string, long> Counts => _counts;
 
     /// <summary>
-    /// Counts a dropped record. Only the first one per reason is logged, because a topic without keys would otherwise fill the log.
+    /// Counts a dropped record. Only the first one per reason is logged, because a topic without keys would otherwise fill the log. An owner
+    /// that gets each record logs by itself.
     /// </summary>
     public void Note(string reason, (TopicPartition Partition, long Offset)? source)
     {
-        if (_counts.AddOrUpdate(reason, 1, static (_, count) => count + 1) == 1)
+        if (_counts.AddOrUpdate(reason, 1, static (_, count) => count + 1) == 1 && tell is null)
         {
             First(logger, source?.Partition, source?.Offset, reason);
         }

@@ -129,7 +129,7 @@ internal sealed class PartitionQueue<TKey, TValue>(
         }
         else if (record.TimestampMs < 0)
         {
-            context.Drop("its time is before 1970");
+            context.Drop(DroppedRecords.NoTime);
         }
         else
         {

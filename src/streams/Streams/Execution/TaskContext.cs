@@ -13,9 +13,18 @@ internal readonly record struct TaskId(int Part, int Partition)
 internal sealed class TaskContext(
     string applicationId, TaskId id, IOutput output, TimeProvider time, IReadOnlyDictionary<string, IStateStore> globalStores, DroppedRecords dropped)
 {
+    private static readonly AsyncLocal<TaskContext?> Ambient = new();
+
     private readonly Dictionary<string, IStateStore> _stores = [];
     private ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>? _lent;
     private ConsumedRecord<byte[], byte[]>? _inHand;
+
+    /// <summary>The task whose turn it is on the calling thread of an application, for steps that are plain functions.</summary>
+    public static TaskContext? Current
+    {
+        get => Ambient.Value;
+        set => Ambient.Value = value;
+    }
 
     public string ApplicationId => applicationId;
 
@@ -51,6 +60,9 @@ internal sealed class TaskContext(
 
     /// <summary>Where the current record comes from; null for what a punctuation writes.</summary>
     public (TopicPartition Partition, long Offset)? Source { get; set; }
+
+    /// <summary>Whether a step of a table computes with the value that the current record replaces.</summary>
+    public bool IsOnOldValue { get; set; }
 
     /// <summary>The record that the task works on, as it was read, with bytes of its own; null within a punctuation.</summary>
     public ConsumedRecord<byte[], byte[]>? InHand

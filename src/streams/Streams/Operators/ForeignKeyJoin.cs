@@ -54,7 +54,9 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
             return;
         }
 
+        _context.IsOnOldValue = true;
         var before = change.Old.Has ? Maybe.Of(foreignKey(record.Key, change.Old.Value)) : default;
+        _context.IsOnOldValue = false;
         var now = change.New.Has ? Maybe.Of(foreignKey(record.Key, change.New.Value)) : default;
         UInt128? hash = change.New.Has ? HashOf(change.New.Value) : null;
 
@@ -74,7 +76,7 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
         }
         else if (change.New.Has)
         {
-            _context.Drop("it has no foreign key");
+            _context.Drop(DroppedRecords.NoForeignKey);
         }
     }
 
@@ -166,7 +168,7 @@ internal sealed class ForeignKeyReceive<TKey, TOtherKey>(Subscribers<TKey, TOthe
         }
         else if (record.Value.Kind != SubscriptionKind.Answer)
         {
-            _context.Drop("it has no foreign key");
+            _context.Drop(DroppedRecords.NoForeignKey);
             return;
         }
 

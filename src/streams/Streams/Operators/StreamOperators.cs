@@ -8,11 +8,19 @@ internal sealed class PassThrough<TKey, TValue> : Operator<TKey, TValue, TKey, T
 /// <summary>Drops records without a key, because they cannot be partitioned by key.</summary>
 internal sealed class WithKeys<TKey, TValue> : Operator<TKey, TValue, TKey, TValue>
 {
+    private TaskContext _context = null!;
+
+    public override void Open(TaskContext context) => _context = context;
+
     public override void Receive(in Record<TKey, TValue> record)
     {
         if (record.HasKey)
         {
             Forward(record);
+        }
+        else
+        {
+            _context.Drop("repartitioning needs keys");
         }
     }
 }

@@ -69,7 +69,7 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
         switch (Match(record))
         {
             case Outcome.Invalid:
-                _context.Drop("a join needs keys and values");
+                _context.Drop(DroppedRecords.NoKeyOrValue);
                 break;
             case Outcome.NoPartner when standsAlone:
                 Forward(record.With(Maybe.Of(join(record.Key, record.Value, default!))));

@@ -26,7 +26,7 @@ internal sealed class StreamTableJoin<TKey, TValue, TTableKey, TTableValue, TRes
         // A record without a key has no partner. Only a left join emits it.
         if (!record.HasValue || (!key.Has && (!isLeft || record.HasKey)))
         {
-            _context.Drop("a join needs keys and values");
+            _context.Drop(DroppedRecords.NoKeyOrValue);
             return;
         }
 

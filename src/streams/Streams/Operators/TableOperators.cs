@@ -64,14 +64,21 @@ internal sealed class TableDerive<TKey, TSource, TValue>(
     : Operator<TKey, Change<TSource>, TKey, Change<TValue>>
 {
     private KeyValueStore<TKey, TValue>? _store;
+    private TaskContext _context = null!;
 
-    public override void Open(TaskContext context) => _store = store is null ? null : context.Store<KeyValueStore<TKey, TValue>>(store);
+    public override void Open(TaskContext context)
+    {
+        _context = context;
+        _store = store is null ? null : context.Store<KeyValueStore<TKey, TValue>>(store);
+    }
 
     public override void Receive(in Record<TKey, Change<TSource>> record)
     {
         var change = record.Value;
         var value = Derive(record.Key, change.New);
+        _context.IsOnOldValue = true;
         var old = !view.TellsOldValues ? default : _store is null ? Derive(record.Key, change.Old) : _store.Get(record.Key).Maybe;
+        _context.IsOnOldValue = false;
         if (leavesOutNothings && view.TellsOldValues && !old.Has && !value.Has)
         {
             return;
@@ -96,6 +103,10 @@ internal sealed class TableToStream<TKey, TValue> : Operator<TKey, Change<TValue
 internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, (TNewKey Key, TNewValue Value)> select)
     : Operator<TKey, Change<TValue>, TNewKey, Change<TNewValue>>
 {
+    private TaskContext _context = null!;
+
+    public override void Open(TaskContext context) => _context = context;
+
     public override void Receive(in Record<TKey, Change<TValue>> record)
     {
         var change = record.Value;
@@ -105,7 +116,9 @@ internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TV
             return;
         }
 
+        _context.IsOnOldValue = true;
         var (oldKey, oldValue) = Select(record.Key, change.Old);
+        _context.IsOnOldValue = false;
         var (newKey, newValue) = Select(record.Key, change.New);
         if (oldKey.Has && newKey.Has && EqualityComparer<TNewKey>.Default.Equals(oldKey.Value, newKey.Value))
         {

@@ -15,6 +15,12 @@ internal sealed class SoleRun(Topology topology, MilenaClient client, string app
     /// <summary>The longest wait for records, so that actions scheduled by the clock still run on time.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>The number of records that went to the internal topics. It serves as their offset.</summary>
+    private long _written;
+
+    /// <summary>Null until the run has begun.</summary>
+    public TaskContext? Context { get; private set; }
+
     /// <summary>Finds the start offsets. Leaves no resources open.</summary>
     /// <param name="begins">Earliest or latest, for each topic.</param>
     /// <exception cref="StreamsException">A topic is missing.</exception>
@@ -51,6 +57,7 @@ internal sealed class SoleRun(Topology topology, MilenaClient client, string app
         var errors = new ErrorHandling(options.OnUnreadable, options.OnUnprocessed, _ => { });
         var context = new TaskContext(application, new TaskId(0, 0), output, options.Time, new Dictionary<string, IStateStore>(),
             new DroppedRecords(options.Logs.CreateLogger("Milena.Streams"), options.OnDropped));
+        Context = context;
         var task = new StreamTask(topology, TopologyPart.Of(topology).SelectMany(part => part.Nodes), context, errors);
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, options.Consumer);
         var behind = (await consumer.EndOffsetsAsync(begins.Keys, cancellation)).Where(end => end.Value > begins[end.Key]).ToDictionary();
@@ -84,7 +91,13 @@ internal sealed class SoleRun(Topology topology, MilenaClient client, string app
                     }
                 }
 
-                foreach (var record in await consumer.NextBatchAsync(LongestWait, cancellation))
+                var records = await consumer.NextBatchAsync(LongestWait, cancellation);
+                foreach (var (topic, count) in records.CountBy(record => record.Topic))
+                {
+                    options.OnRead?.Invoke(topic, count);
+                }
+
+                foreach (var record in records)
                 {
                     task.Add(record);
                 }
@@ -118,11 +131,11 @@ internal sealed class SoleRun(Topology topology, MilenaClient client, string app
         return false;
     }
 
-    private static void Bring(StreamTask task, WrittenRecord record)
+    private void Bring(StreamTask task, WrittenRecord record)
     {
         var partition = new TopicPartition(record.Topic, 0);
         task.Read(partition);
         task.Add(new ConsumedRecord<byte[], byte[]>(
-            record.Topic, 0, 0, DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Key, record.Value, record.Headers));
+            record.Topic, 0, _written++, DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Key, record.Value, record.Headers));
     }
 }

@@ -253,7 +253,7 @@ internal sealed partial class StreamThread(
 
     private void Bring(IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records)
     {
-        setup.Options.Traffic?.Read(records);
+        setup.Options.Traffic?.Read(records, setup.Options.OnRead);
         // Records of one partition are adjacent, so the queue is looked up only when the partition changes.
         PartitionQueue? queue = null;
         foreach (var record in records)
@@ -300,6 +300,8 @@ internal sealed partial class StreamThread(
                 running.IsAnnounced = true;
                 changed();
             }
+
+            TaskContext.Current = running.Task.Context;
 
             // Handle finished service calls even while the task may not take a record.
             running.Task.GoOnWithCalls();

@@ -18,7 +18,8 @@ internal sealed class TopicTraffic(string sink, TimeProvider time)
 
     public Input Of(string topic) => _inputs.GetOrAdd(topic, static (_, time) => new Input(new(time), new(time), new(time)), time);
 
-    public void Read(IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records)
+    /// <param name="onRead">As <see cref="StreamsOptions.OnRead"/>.</param>
+    public void Read(IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records, Action<string, int>? onRead)
     {
         // Records of one partition are adjacent.
         for (int first = 0, next = 0; first < records.Count; first = next)
@@ -31,6 +32,7 @@ internal sealed class TopicTraffic(string sink, TimeProvider time)
 
             Of(topic).Records.AddBatch(next - first);
             Of(topic).Bytes.AddBatch(bytes);
+            onRead?.Invoke(topic, next - first);
         }
     }
 

@@ -164,7 +164,15 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
 
             // Most documents have the order of the schema.
             var field = (next + tried) % values.Length;
-            values[field] = Read(shape.Parts[field], ref json);
+            try
+            {
+                values[field] = Read(shape.Parts[field], ref json);
+            }
+            catch (Exception e) when (FieldException.IsOfValue(e))
+            {
+                throw FieldException.Of(fields[field].Name, fields[field].Type, e);
+            }
+
             next = field + 1;
         }
 

@@ -62,9 +62,13 @@ internal static class Conversion
         {
             var index = source.Fields.ToList()
                 .FindLastIndex(one => one.Name == field.Name || (!names.Contains(one.Name) && one.Name.ToUpperInvariant() == field.Name));
-            return (Index: index, Convert: index < 0 ? null : Find(source.Fields[index].Type, field.Type));
+            var convert = index < 0
+                ? null
+                : FieldException.Convert(field.Name, field.Type, source.Fields[index].Type, from => Find(from, field.Type));
+            return (field.Name, field.Type, Index: index, Convert: convert);
         }).ToArray();
-        return value =>
-            Array.ConvertAll(fields, field => field.Index >= 0 && ((object?[])value)[field.Index] is { } one ? field.Convert!(one) : null);
+        return value => Array.ConvertAll(fields, field => field.Index >= 0 && ((object?[])value)[field.Index] is { } given
+            ? FieldException.Convert(field.Name, field.Type, given, field.Convert!)
+            : null);
     }
 }

@@ -1,0 +1,64 @@
+using System.Globalization;
+using System.Text.Json.Serialization;
+
+namespace Milena.Model;
+
+/// <summary>The records that a query or a connector's task has dropped: the member <c>droppedRecords</c> of its status.</summary>
+/// <param name="Total">All that were counted.</param>
+/// <param name="Recent">Those within <see cref="Window"/>.</param>
+/// <param name="RecentRead">The records that were read within <see cref="Window"/>, with the dropped ones.</param>
+/// <param name="Last">Null if none was dropped.</param>
+public sealed record DropReport(long Total, long Recent, long RecentRead, DropCause? Last)
+{
+    /// <summary>How long a record counts as recent.</summary>
+    public static TimeSpan Window { get; } = TimeSpan.FromMinutes(15);
+
+    /// <summary>The share of the recent records that were dropped, from 0 to 1.</summary>
+    [JsonIgnore]
+    public double RecentShare => Recent == 0 ? 0 : (double)Recent / Math.Max(Recent, RecentRead);
+
+    /// <summary>The count and the last cause, in sentences.</summary>
+    public override string ToString() => Last is null ? "No record was dropped."
+        : Total == 1 ? $"1 record was dropped: {Last}"
+        : string.Create(CultureInfo.InvariantCulture, $"{Total} records were dropped. The last: {Last}");
+
+    internal static DropReport Sum(IReadOnlyCollection<DropReport> parts) => new(
+        parts.Sum(part => part.Total),
+        parts.Sum(part => part.Recent),
+        parts.Sum(part => part.RecentRead),
+        parts.Select(part => part.Last).MaxBy(cause => cause?.Timestamp));
+}
+
+/// <summary>Why a record was dropped, and where it is. Members that are not known are null.</summary>
+/// <param name="Cause">A clause or a sentence.</param>
+/// <param name="Field">The field that is at fault; several are separated by commas.</param>
+/// <param name="Topic">The topic that has the record.</param>
+/// <param name="Partition">Its partition in that topic.</param>
+/// <param name="Offset">Its offset in that partition.</param>
+/// <param name="Position">Where a record of another system is, such as a file and a line.</param>
+/// <param name="Timestamp">When it was dropped, in UTC milliseconds since 1970.</param>
+public sealed record DropCause(
+    string Cause, string? Field = null, string? Topic = null, int? Partition = null, long? Offset = null, string? Position = null, long Timestamp = 0)
+{
+    /// <summary>A sentence such as <c>topic orders, partition 0, offset 7, field TOTAL: its value cannot be read as INTEGER.</c></summary>
+    public override string ToString()
+    {
+        string?[] parts =
+        [
+            Topic is null ? Position : string.Create(CultureInfo.InvariantCulture, $"topic {Topic}, partition {Partition}, offset {Offset}"),
+            Field is null ? null : $"field {Field}",
+        ];
+        var place = string.Join(", ", parts.OfType<string>());
+        var sentence = $"{Cause.TrimEnd().TrimEnd('.')}.";
+        return place.Length == 0 ? sentence : $"{place}: {sentence}";
+    }
+}
+
+/// <summary>Reads and writes reports as statuses have them.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSerializable(typeof(DropReport))]
+internal sealed partial class DropJson : JsonSerializerContext
+{
+    /// <summary>The member of a status that has the report.</summary>
+    public const string Member = "droppedRecords";
+}

@@ -1,0 +1,107 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Milena.Model;
+using Milena.Sql.Execution;
+using Milena.Streams;
+
+namespace Milena.Sql.Server.Running;
+
+/// <summary>Counts and logs the records that this node's part of a persistent or push query leaves out because of an error.</summary>
+/// <param name="processingLog">Gets each problem; null for none.</param>
+internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog, ILogger logger)
+{
+    /// <summary>The offset that was counted last in each partition. A record counts once, even if it is late for several windows.</summary>
+    private readonly ConcurrentDictionary<TopicPartition, long> _counted = new();
+
+    /// <summary>A query that reads the processing log would find a problem in its own entry again, without end.</summary>
+    private readonly ProcessingLog? _log = plan.Sources.Any(source => source.Topic == processingLog?.Topic) ? null : processingLog;
+
+    public DropCounter Counter { get; } = new(TimeProvider.System);
+
+    /// <summary>Whether the query's internal topics are only in memory, so that a position in them means nothing to users.</summary>
+    public bool IsPush { get; init; }
+
+    /// <summary>Adds the handlers for the records that the topology reads and drops.</summary>
+    public StreamsOptions Watch(StreamsOptions options) => options with
+    {
+        OnUnreadable = failed =>
+        {
+            var response = options.OnUnreadable(failed);
+            if (response == ErrorResponse.Continue)
+            {
+                var record = failed.Record;
+                var cause = DropCauses.Unreadable(SourceOf(record.Topic), failed.IsOfKey, failed.Error);
+                Add(cause, (record.TopicPartition, record.Offset), failed.Error);
+                _log?.Unreadable(plan, failed);
+            }
+
+            return response;
+        },
+        OnDropped = OnDropped,
+        // The records of internal topics were counted in their sources.
+        OnRead = (topic, count) => Counter.AddRead(SourceOf(topic) is null ? 0 : count),
+    };
+
+    /// <summary>Listens for the problems with rows in the work that the calling method starts from now on.</summary>
+    /// <param name="task">Returns the task that has the row.</param>
+    public void ListenToRows(Func<TaskContext?> task) => RowProblems.Listen(problem =>
+    {
+        // A table computes with a row again when the row is replaced.
+        if (task() is { IsOnOldValue: true })
+        {
+            return;
+        }
+
+        if (problem.Drop is { } cause)
+        {
+            Add(cause, task()?.Source, problem.Error);
+        }
+
+        var message = problem.Drop is null ? "An expression cannot be computed, and counts as null." : $"A row is left out: {problem.Drop.Cause}.";
+        _log?.Unprocessed(plan, message, problem.Error, problem.Row);
+    });
+
+    private Source? SourceOf(string? topic) => plan.Sources.FirstOrDefault(source => source.Topic == topic);
+
+    private void OnDropped(string reason, (TopicPartition Partition, long Offset)? position)
+    {
+        if (reason is DroppedRecords.Unreadable or DroppedRecords.Superseded)
+        {
+            return;
+        }
+
+        // No error: a null foreign key matches nothing, and a stream's record without a value is no row. JoinSide reports null keys.
+        if (reason is not (DroppedRecords.NoForeignKey or DroppedRecords.NoKeyOrValue))
+        {
+            Add(reason == DroppedRecords.NoTime ? DropCauses.NoTime(SourceOf(position?.Partition.Topic)) : new DropCause(reason), position, null);
+        }
+
+        var record = position is var (partition, offset) ? $"The record of {partition} at offset {offset}" : "A record";
+        _log?.Unprocessed(plan, $"{record} is left out: {reason}.", cause: null, row: null);
+    }
+
+    private void Add(DropCause cause, (TopicPartition Partition, long Offset)? position, Exception? error)
+    {
+        if (position is var (partition, offset))
+        {
+            if (_counted.GetValueOrDefault(partition, -1) == offset)
+            {
+                return;
+            }
+
+            _counted[partition] = offset;
+            if (!IsPush || SourceOf(partition.Topic) is not null)
+            {
+                cause = cause with { Topic = partition.Topic, Partition = partition.Partition, Offset = offset };
+            }
+        }
+
+        if (Counter.AddDropped(cause))
+        {
+            Dropped(logger, plan.Id, Counter.Report().Total, cause, error is null ? "" : $" {error.Message}");
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The query {Query} drops records, {Count} so far on this node. The last: {Cause}{Detail}")]
+    private static partial void Dropped(ILogger log, string query, long count, DropCause cause, string detail);
+}

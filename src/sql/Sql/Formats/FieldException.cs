@@ -1,0 +1,35 @@
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Formats;
+
+/// <summary>The value of one field does not fit its type.</summary>
+internal sealed class FieldException : FormatException
+{
+    private FieldException(string field, SqlType type, Exception cause)
+        : base($"{field}: {cause.Message}", cause) => (Field, Type) = (field, type);
+
+    /// <summary>The path to the field, such as <c>PARCEL->WEIGHT</c>.</summary>
+    public string Field { get; }
+
+    public SqlType Type { get; }
+
+    /// <summary>Whether an error in converting a value is about that value.</summary>
+    public static bool IsOfValue(Exception error) => error is FormatException or ArithmeticException or ArgumentException or InvalidCastException;
+
+    /// <param name="error">May be about a field within this one.</param>
+    public static FieldException Of(string field, SqlType type, Exception error) =>
+        error is FieldException inner ? new($"{field}->{inner.Field}", inner.Type, inner.InnerException!) : new(field, type, error);
+
+    /// <summary>Converts the value of a field, and names the field if that fails.</summary>
+    public static TResult Convert<T, TResult>(string field, SqlType type, T value, Func<T, TResult> convert)
+    {
+        try
+        {
+            return convert(value);
+        }
+        catch (Exception e) when (IsOfValue(e))
+        {
+            throw Of(field, type, e);
+        }
+    }
+}
