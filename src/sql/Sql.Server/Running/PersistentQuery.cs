@@ -74,6 +74,7 @@ internal sealed partial class PersistentQuery(
             InstanceId = options.NodeName,
             GivesUpPlace = true,
             Retries = _retries,
+            CommitsAtFailure = !usual.ExactlyOnce,
             StateDirectory = options.StateDirectory,
             FirstOffsets = plan.Begins is { Count: > 0 } ? FirstOffsetsAsync : null,
         };

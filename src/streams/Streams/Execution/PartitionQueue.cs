@@ -31,8 +31,8 @@ internal abstract class PartitionQueue(TopicPartition partition)
     /// <summary>The offset of the last record that was given to the steps, even if they failed; null before the first.</summary>
     public long? TakenOffset { get; protected set; }
 
-    /// <summary>The offset of the last record that a failed attempt took; null for none.</summary>
-    public long? RetriedOffset { get; set; }
+    /// <summary>How far the last failed attempt had come; null for none.</summary>
+    public FailedAttempt? Retried { get; set; }
 
     /// <summary>The offset after the last record that the task has processed; null before the first.</summary>
     public long? DoneOffset { get; protected set; }

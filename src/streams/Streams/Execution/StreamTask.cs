@@ -36,7 +36,8 @@ internal sealed class StreamTask
         foreach (var store in nodes.Keys.SelectMany(node => node.Stores).Distinct().Where(IsOwn).Select(name => topology.Stores[name]))
         {
             var changelog = store.IsLogged
-                ? new Changelog(context.Output, names.ChangelogOf(store.Name), context.Id.Partition, context.MaxWaitingBytes, defersAll)
+                ? new Changelog(
+                    context.Output, names.ChangelogOf(store.Name), context.Id.Partition, context.MaxWaitingBytes, defersAll, context.CanUndo)
                 : null;
             if (changelog is not null)
             {
@@ -174,6 +175,7 @@ internal sealed class StreamTask
 
         var next = FindNext();
         next?.Process();
+        KeepChanges();
         return hasGoneOn || next is not null;
     }
 
@@ -197,8 +199,14 @@ internal sealed class StreamTask
     public bool Punctuate()
     {
         FollowWatermarks();
-        return RetryCalls() | Context.Punctuations.CallDue(Context.StreamTimeMs);
+        var hasCalled = RetryCalls() | Context.Punctuations.CallDue(Context.StreamTimeMs);
+        KeepChanges();
+        return hasCalled;
     }
+
+    /// <summary>Takes back what a failed <see cref="Process"/> or <see cref="Punctuate"/> has logged. The task may then only be committed.</summary>
+    /// <remarks>Its times stay: the record comes next, and advances them again. Windows count as emitted only when all that closed were.</remarks>
+    public void Undo() => _changelogs.ForEach(changelog => changelog.Undo());
 
     /// <summary>Puts the record in hand away, and begins the service calls whose retry is due.</summary>
     /// <returns>Whether there were any.</returns>
@@ -289,6 +297,17 @@ internal sealed class StreamTask
         }
 
         return found;
+    }
+
+    private void KeepChanges()
+    {
+        if (Context.CanUndo)
+        {
+            foreach (var changelog in _changelogs)
+            {
+                changelog.Keep();
+            }
+        }
     }
 
     private long DoneOffsetOf(PartitionQueue queue) => Context.Calls.FirstHeld(queue.Partition) ?? queue.DoneOffset ?? 0;

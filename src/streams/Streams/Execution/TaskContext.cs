@@ -49,6 +49,9 @@ internal sealed class TaskContext(
     /// <summary>Whether records may be read again although the changes that they have made to the stores were logged.</summary>
     public bool IsAtLeastOnce { get; init; }
 
+    /// <summary>Whether the changes that one record makes to the changelogs can be taken back.</summary>
+    public bool CanUndo { get; init; }
+
     public Punctuations Punctuations { get; } = new(time);
 
     public ServiceCalls Calls { get; } = new();

@@ -5,11 +5,11 @@ namespace Milena.Streams;
 
 /// <summary>A record that a topology has written, as bytes.</summary>
 internal sealed record WrittenRecord(
-    string Topic, byte[]? Key, byte[]? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers);
+    string Topic, int? Partition, byte[]? Key, byte[]? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers);
 
 /// <summary>
 /// Holds the records that a <see cref="SoleRun"/> writes to its internal topics. Changelog records are discarded, because its
-/// stores are never restored.
+/// stores are never restored. <see cref="ThreadOutput"/> holds results in one too.
 /// </summary>
 internal sealed class SoleOutput : IOutput
 {
@@ -18,7 +18,7 @@ internal sealed class SoleOutput : IOutput
     public int PartitionsOf(string topic) => 1;
 
     public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
-        Written.Enqueue(new WrittenRecord(topic, BytesOf(record.MaybeKey, keys, topic, isKey: true),
+        Written.Enqueue(new WrittenRecord(topic, partition, BytesOf(record.MaybeKey, keys, topic, isKey: true),
             BytesOf(record.MaybeValue, values, topic, isKey: false), record.TimestampMs, record.Headers));
 
     public void Log(

@@ -231,8 +231,10 @@ internal sealed partial class StreamThread(
                 {
                     foreach (var running in _tasks.Values)
                     {
-                        setup.Retries.Note(running.Task);
+                        setup.Retries.Note(running.Task, wasRejected: e is ClientException);
                     }
+
+                    await (e is StreamsException && setup.Options.CommitsAtFailure ? CommitAtFailureAsync() : Task.CompletedTask);
                 }
 
                 throw;
@@ -249,6 +251,22 @@ internal sealed partial class StreamThread(
         await _commits.CommitAsync(_tasks.Values);
         Committed.Add();
         setup.Changed.Notify();
+    }
+
+    /// <summary>Commits the work before the record that has failed, so that the next attempt does not write its results again.</summary>
+    private async Task CommitAtFailureAsync()
+    {
+        // The times of a task that holds results may count windows as emitted that were not sent.
+        var tasks = _tasks.Values.Where(running => !running.Made.Output.IsHolding).ToList();
+        tasks.ForEach(running => running.Task.Undo());
+        try
+        {
+            await _commits.CommitAsync(tasks);
+        }
+        catch (Exception e) when (e is ClientException or TasksTakenException)
+        {
+            NotCommitted(setup.Logger, setup.ApplicationId, e.Message);
+        }
     }
 
     private void Bring(IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records)
@@ -317,7 +335,7 @@ internal sealed partial class StreamThread(
                     await _commits.EnsureAsync();
                 }
 
-                if (!(running.IsRetried ? await RetryAsync(running.Task) : running.Task.Process()))
+                if (!(running.IsRetried ? await RetryAsync(running) : running.Task.Process()))
                 {
                     break;
                 }
@@ -336,7 +354,9 @@ internal sealed partial class StreamThread(
                 }
             }
 
-            _ = setup.IsPaused || running.AwaitsCalls ? running.Task.RetryCalls() : running.Task.Punctuate();
+            _ = setup.IsPaused || running.AwaitsCalls ? running.Task.RetryCalls()
+                : running.IsRetried ? RunHeld(running, running.Task.Punctuate)
+                : running.Task.Punctuate();
             await _commits.MakeRoomAsync(running);
             if (count > 0)
             {
@@ -355,26 +375,52 @@ internal sealed partial class StreamThread(
     }
 
     /// <summary>Processes a record as <see cref="Retries"/> describes.</summary>
-    private async ValueTask<bool> RetryAsync(StreamTask task)
+    private async ValueTask<bool> RetryAsync(RunningTask running)
     {
-        if (task.FindNext() is not { RetriedOffset: { } last } next || next.HeadOffset > last)
+        var task = running.Task;
+        if (task.FindNext() is not { Retried: { } failed } next || next.HeadOffset > failed.Offset)
         {
             return task.Process();
         }
 
-        if (next.HeadOffset == last)
+        var offset = next.HeadOffset;
+        if (offset == failed.Offset)
         {
             await _commits.CommitAsync(_tasks.Values);
-            if (_tasks[task.Id].AwaitsCalls)
+            if (running.AwaitsCalls)
             {
                 // The commit is put off, and has to come before this record.
                 return false;
             }
         }
 
-        var hasProcessed = task.Process();
+        var hasProcessed = offset == failed.Offset ? RunHeld(running, task.Process) : task.Process();
         task.Tell();
+        await (failed.CommitsAfter(offset) ? _commits.CommitAsync(_tasks.Values) : Task.CompletedTask);
         return hasProcessed;
+    }
+
+    /// <summary>Runs work that may fail again after some of its results, and sends them only if it does not.</summary>
+    private bool RunHeld(RunningTask running, Func<bool> work)
+    {
+        if (!setup.Options.CommitsAtFailure)
+        {
+            return work();
+        }
+
+        running.Made.Output.Hold();
+        var result = work();
+        try
+        {
+            running.Made.Output.Release();
+        }
+        catch (ClientException e)
+        {
+            // As when the record's own step sends a result that is too large.
+            running.Task.Context.LeaveOut(e);
+        }
+
+        return result;
     }
 
     private void Resume(RunningTask running, IReadOnlyCollection<TopicPartition> partitions)
@@ -402,7 +448,7 @@ internal sealed partial class StreamThread(
                 foreach (var partition in task)
                 {
                     running.Task.Read(partition);
-                    var retried = running.Task.QueueOf(partition).RetriedOffset = setup.Retries.LastOf(partition);
+                    var retried = running.Task.QueueOf(partition).Retried = setup.Retries.LastOf(partition);
                     running.IsRetried |= retried is not null;
                 }
 
@@ -553,6 +599,9 @@ internal sealed partial class StreamThread(
             changed();
         }
     }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} could not commit before its failure: {Reason}")]
+    private static partial void NotCommitted(ILogger logger, string application, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Reason}")]
     private static partial void Taken(ILogger logger, string reason);

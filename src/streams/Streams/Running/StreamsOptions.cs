@@ -154,6 +154,13 @@ public sealed record StreamsOptions
     /// <summary>Where earlier runs of the application have failed, for an owner that starts it again; null for a first run.</summary>
     internal Retries? Retries { get; init; }
 
+    /// <summary>Whether a thread that fails at a record commits the work before it, as <see cref="Streams.Retries"/> describes.</summary>
+    /// <remarks>
+    /// Only for topologies whose changes all wait in the changelogs' buffers: with a cache, and without held updates, calls of services,
+    /// versioned stores and suppression. Their serdes must not use headers.
+    /// </remarks>
+    internal bool CommitsAtFailure { get; init; }
+
     /// <summary>How records are read. The application overrides auto-commit, the assignors, the offset reset and the instance id.</summary>
     public ConsumerOptions Consumer { get; init; } = new() { MaxBatchRecords = 2000 };
 

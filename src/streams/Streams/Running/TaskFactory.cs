@@ -15,6 +15,7 @@ internal sealed class TaskFactory(ApplicationSetup setup, IReadOnlyDictionary<st
             MaxWaitingBytes = setup.Options.CacheBytes,
             HoldsUpdates = !setup.Options.TellsAtOnce && setup.Options.CacheBytes > 0,
             IsAtLeastOnce = !setup.Options.ExactlyOnce,
+            CanUndo = setup.Options.CommitsAtFailure,
         };
         var errors = new ErrorHandling(
             setup.Options.OnUnreadable, setup.Options.OnUnprocessed, failed => DeadLetters.Write(output.Producer, setup, failed));
@@ -42,6 +43,10 @@ internal sealed class ThreadOutput : IOutput
 {
     private ProducerOutput? _output;
     private Producer? _producer;
+    private SoleOutput? _held;
+
+    /// <summary>Whether results wait for <see cref="Release"/>. After a failure, they are never sent.</summary>
+    public bool IsHolding { get; private set; }
 
     public Producer Producer => _producer ?? throw NoThread();
 
@@ -50,10 +55,38 @@ internal sealed class ThreadOutput : IOutput
     /// <summary>Called before the task processes anything.</summary>
     public void Begin(ProducerOutput output, Producer producer) => (_output, _producer) = (output, producer);
 
+    /// <summary>Keeps the results from now on as bytes, and does not send them.</summary>
+    public void Hold()
+    {
+        _held ??= new SoleOutput();
+        IsHolding = true;
+    }
+
+    /// <summary>Sends the held results.</summary>
+    public void Release()
+    {
+        while (_held is not null && _held.Written.TryDequeue(out var held))
+        {
+            var record = new Record<byte[], byte[]>(Maybe.Of(held.Key!), Maybe.Of(held.Value!), held.TimestampMs, held.Headers);
+            Output.Send(held.Topic, held.Partition, record, Serdes.For<byte[]>(), Serdes.For<byte[]>());
+        }
+
+        IsHolding = false;
+    }
+
     public int PartitionsOf(string topic) => Output.PartitionsOf(topic);
 
-    public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
-        Output.Send(topic, partition, record, keys, values);
+    public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
+    {
+        if (IsHolding)
+        {
+            _held!.Send(topic, partition, record, keys, values);
+        }
+        else
+        {
+            Output.Send(topic, partition, record, keys, values);
+        }
+    }
 
     public void Log(
         string topic, int partition, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs,

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Milena.Client;
@@ -12,15 +13,19 @@ namespace Milena.Streams;
 /// </remarks>
 /// <param name="maxWaitingBytes">Zero writes each change at once.</param>
 /// <param name="defersAll">Whether changes that would be written at once wait for <see cref="Flush"/> too. All of them are written then.</param>
-internal sealed class Changelog(IOutput output, string topic, int partition, long maxWaitingBytes, bool defersAll)
+/// <param name="canUndo">Whether <see cref="Undo"/> may be called.</param>
+internal sealed class Changelog(IOutput output, string topic, int partition, long maxWaitingBytes, bool defersAll, bool canUndo)
 {
     private const string LimitHeader = "milena.limit";
 
     /// <summary>The room for deferred changes, unless the buffer is larger.</summary>
     private const long LeastDeferredBytes = 1 << 20;
 
-    private readonly Dictionary<byte[], (ReadOnlyMemory<byte>? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)>
-        _waiting = new(ByteKeys.Instance);
+    private readonly Dictionary<byte[], Waiting> _waiting = new(ByteKeys.Instance);
+
+    /// <summary>What the changes since <see cref="Keep"/> have replaced in the buffer. Their keys are in <see cref="_undoKeys"/>.</summary>
+    private readonly List<(Range Key, Waiting? Before)> _undo = [];
+    private readonly ArrayBufferWriter<byte> _undoKeys = new();
     private readonly List<(byte[] Key, ReadOnlyMemory<byte>? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)>
         _deferred = [];
     private long _bytes;
@@ -90,8 +95,41 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
         ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null)
     {
         ref var waiting = ref CollectionsMarshal.GetValueRefOrAddDefault(_waiting.GetAlternateLookup<ReadOnlySpan<byte>>(), key, out var isThere);
+        if (canUndo)
+        {
+            var start = _undoKeys.WrittenCount;
+            _undoKeys.Write(key);
+            _undo.Add((start.._undoKeys.WrittenCount, isThere ? waiting : null));
+        }
+
         _bytes += (isThere ? -(waiting.Value?.Length ?? 0) : key.Length) + (value?.Length ?? 0);
-        waiting = (value, timestampMs, headers ?? []);
+        waiting = new Waiting(value, timestampMs, headers ?? []);
+    }
+
+    /// <summary>Makes the changes so far final: <see cref="Undo"/> does not take them back.</summary>
+    public void Keep()
+    {
+        _undo.Clear();
+        _undoKeys.ResetWrittenCount();
+    }
+
+    /// <summary>Takes the buffered changes since <see cref="Keep"/> back. The store still has them, so it must be discarded.</summary>
+    public void Undo()
+    {
+        foreach (var (range, before) in Enumerable.Reverse(_undo))
+        {
+            var key = _undoKeys.WrittenSpan[range].ToArray();
+            if (before is { } earlier)
+            {
+                _waiting[key] = earlier;
+            }
+            else
+            {
+                _waiting.Remove(key);
+            }
+        }
+
+        Keep();
     }
 
     /// <summary>Writes what waits.</summary>
@@ -144,4 +182,6 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
 
         return LimitMs == long.MaxValue ? headers : _told.Headers;
     }
+
+    private readonly record struct Waiting(ReadOnlyMemory<byte>? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers);
 }

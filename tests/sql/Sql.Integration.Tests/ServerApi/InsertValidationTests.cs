@@ -86,7 +86,7 @@ public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<
 
         var written = (await sql.AskAsync("SELECT id FROM written;")).CountBy(row => row).ToDictionary();
         Assert.Equal(["[1]", "[2]", "[3]"], written.Keys.Order(StringComparer.Ordinal));
-        Assert.All(written.Values, count => Assert.InRange(count, 1, 2));
+        Assert.All(written.Values, count => Assert.Equal(1, count));
         Assert.Matches(reason, failures[failures.Keys.Max()]);
     }
 

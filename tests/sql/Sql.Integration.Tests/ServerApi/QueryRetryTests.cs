@@ -1,0 +1,150 @@
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Model;
+using Milena.Schemas;
+using Milena.Support;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>A query that stops at a record and tries again does not write earlier rows again.</summary>
+[Trait("Set", "Full")]
+public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
+{
+    private const int Keys = 20;
+
+    /// <summary>The results' schema, which cannot hold any other <c>MARK</c> than <c>OK</c>.</summary>
+    private const string Results = """
+        {"type":"record","name":"Result","fields":[{"name":"MARK","type":{"type":"enum","name":"Mark","symbols":["OK"]}},{"name":"N","type":"long"}]}
+        """;
+
+    public static TheoryData<string, int> Runs()
+    {
+        var runs = new TheoryData<string, int>();
+        for (var seed = 1; seed <= (Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 10 : 1); seed++)
+        {
+            runs.Add("at_least_once", seed);
+            runs.Add("exactly_once_v2", seed);
+        }
+
+        return runs;
+    }
+
+    /// <remarks>The bad record changes the count before its result fails. When it is skipped, the count must be without it.</remarks>
+    [Theory]
+    [MemberData(nameof(Runs))]
+    public async Task Each_row_is_written_once_and_the_state_lacks_the_failed_record(string guarantee, int seed)
+    {
+        var name = $"{guarantee}{seed}";
+        await using var sql = await StartAsync(name, partitions: 3);
+        var random = new Random(seed);
+        var keys = Enumerable.Range(0, 2000).Select(_ => random.Next(Keys)).ToList();
+        var badAt = random.Next(keys.Count);
+        var values = keys.Select((key, index) => (Key: key, Value: index == badAt ? """{"mark":"BAD"}""" : """{"mark":"OK"}"""));
+        var positions = await Task.WhenAll(values.Select(async record => await sql.Client.SendAsync(name, record.Key, record.Value)));
+        var query = await CreateAsync(
+            sql, name, "TABLE", "id, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks GROUP BY id", ("processing.guarantee", guarantee));
+        await WhenFailedAsync(sql, query, attempts: 3);
+
+        await sql.RunAsync($"PAUSE {query};");
+        var group = (string)(await sql.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["consumerGroupId"]!;
+        var behindBad = new Dictionary<TopicPartition, long> { [new(name, positions[badAt].Partition)] = positions[badAt].Offset + 1 };
+        await Wait.WhenAsync(broker.NextChange, () => sql.Client.Admin.AlterGroupOffsetsAsync(group, behindBad), result => result.Errors.Count == 0);
+        await sql.RunAsync($"RESUME {query};");
+        await sql.WhenCommittedAsync();
+
+        keys.RemoveAt(badAt);
+        var expected = keys.CountBy(key => key).SelectMany(key => Enumerable.Range(1, key.Value).Select(count => $"[{key.Key},{count}]"));
+        var last = await sql.WhenAsync(() => sql.AskAsync("SELECT id, n FROM written;"), rows => rows.Count >= keys.Count);
+        Assert.Equal(expected.Order(StringComparer.Ordinal), last.Order(StringComparer.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("exploded", "STREAM", "id, EXPLODE(SPLIT(mark, ' ')) AS mark, ROWOFFSET AS n FROM marks", "OK OK BAD", 4)]
+    [InlineData(
+        "closed", "TABLE", "id, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY id EMIT FINAL", "BAD", 2)]
+    [InlineData(
+        "regrouped", "TABLE", "id + 1 AS k, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY id + 1 "
+            + "EMIT FINAL", "BAD", 2)]
+    public async Task Results_that_come_with_the_failing_one_are_not_written_in_each_attempt(
+        string name, string kind, string select, string badMark, int rows)
+    {
+        await using var sql = await StartAsync(name, partitions: 1);
+        var start = DateTimeOffset.UtcNow.AddHours(-3);
+        foreach (var (key, mark, hours) in new[] { (1, "OK", 0), (2, "OK", 0), (3, badMark, 0), (4, "OK", 2) })
+        {
+            await sql.Client.SendAsync(name, key, $$"""{"mark":"{{mark}}"}""", timestamp: start.AddHours(hours));
+        }
+
+        await WhenFailedAsync(sql, await CreateAsync(sql, name, kind, select), attempts: 4);
+
+        Assert.Equal(rows, await CountResultsAsync(sql, name));
+    }
+
+    [Fact]
+    public async Task A_result_that_the_broker_rejects_ends_the_repetition_too()
+    {
+        const string Name = "rejected";
+        await using var sql = await StartAsync(Name, partitions: 1);
+        await sql.Client.Admin.CreateTopicAsync($"{Name}_results", 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "5000" });
+        var noise = new byte[6000];
+        new Random(1).NextBytes(noise);
+        foreach (var mark in new[] { "OK", "OK", Convert.ToHexString(noise), "OK" })
+        {
+            await sql.Client.SendAsync(Name, 1, $$"""{"mark":"{{mark}}"}""");
+        }
+
+        var created = await sql.RunAsync(
+            $"SET 'auto.offset.reset' = 'earliest'; CREATE STREAM results WITH (KAFKA_TOPIC='{Name}_results') AS SELECT * FROM marks;");
+        var query = (string)created[^1]!["commandStatus"]!["queryId"]!;
+        await WhenFailedAsync(sql, query, attempts: 2);
+        var count = await CountResultsAsync(sql, Name);
+
+        await WhenFailedAsync(sql, query, attempts: 3);
+
+        Assert.InRange(count, 2, 5);
+        Assert.Equal(count, await CountResultsAsync(sql, Name));
+    }
+
+    private static async Task<long> CountResultsAsync(SqlInTest sql, string name) =>
+        (await sql.Client.Admin.ListOffsetsAsync($"{name}_results", OffsetSpec.Latest)).Sum(end => end.Value.Offset ?? 0);
+
+    /// <returns>The query's id.</returns>
+    private static async Task<string> CreateAsync(SqlInTest sql, string name, string kind, string select, params (string Name, string Value)[] more)
+    {
+        var schema = await sql.Schemas.RegisterAsync($"{name}-given", new SchemaDefinition(SchemaFormat.Avro, Results));
+        var settings = new JsonObject { ["auto.offset.reset"] = "earliest", ["commit.interval.ms"] = "200" };
+        foreach (var (setting, value) in more)
+        {
+            settings[setting] = value;
+        }
+
+        var created = await sql.RunAsync(
+            $"""
+            CREATE {kind} results WITH (KAFKA_TOPIC='{name}_results', VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID={schema.Id}) AS SELECT {select};
+            CREATE STREAM written (id INT KEY, n BIGINT) WITH (KAFKA_TOPIC='{name}_results', VALUE_FORMAT='AVRO');
+            """,
+            settings);
+        return (string)created[0]!["commandStatus"]!["queryId"]!;
+    }
+
+    private static async Task WhenFailedAsync(SqlInTest sql, string query, int attempts)
+    {
+        var times = new HashSet<long>();
+        await sql.WhenAsync(
+            async () =>
+            {
+                var errors = (await sql.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["queryErrors"]!.AsArray();
+                times.UnionWith(errors.Select(error => (long)error!["timestamp"]!));
+                return times.Count;
+            },
+            count => count >= attempts);
+    }
+
+    private async Task<SqlInTest> StartAsync(string name, int partitions)
+    {
+        var pause = TimeSpan.FromMilliseconds(50);
+        var sql = await SqlInTest.StartAsync(broker, $"{name}_", SqlInTest.Defaults with { FirstRetryPause = pause, LongestRetryPause = pause });
+        await sql.RunAsync($"CREATE STREAM marks (id INT KEY, mark STRING) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS={partitions});");
+        return sql;
+    }
+}
