@@ -6,6 +6,7 @@ using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Connect.Runtime.Rest;
 using Milena.Http;
+using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
@@ -22,6 +23,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
     private readonly string _name;
     private readonly IReadOnlyDictionary<string, string?> _settings;
     private readonly Plugin _plugin;
+    private readonly DropCounter _dropped = new(TimeProvider.System);
 
     /// <param name="json">The body of a request that creates the connector, <c>{"name": …, "config": {…}}</c>, or only its settings.</param>
     /// <param name="tell">Receives notes about what the connector does, such as defaults that it has chosen.</param>
@@ -77,6 +79,9 @@ public sealed class ConnectorPreview : IAsyncDisposable
     };
 
     public bool IsSource => _plugin.Kind == PluginKind.Source;
+
+    /// <summary>How many records the source, a transform or a converter has dropped. The notes name the last cause.</summary>
+    public long DroppedRecords => _dropped.Total;
 
     /// <summary>Checks all settings as a worker does.</summary>
     /// <returns>What is wrong; empty where nothing is.</returns>
@@ -148,6 +153,10 @@ public sealed class ConnectorPreview : IAsyncDisposable
             await ending.CancelAsync();
             // Do not wait longer for a plug-in that does not stop: it ends with the program.
             await running.WaitAsync(patience, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (_dropped.Total > 0)
+            {
+                _tell(_dropped.Report().ToString());
+            }
         }
     }
 
@@ -183,7 +192,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
         try
         {
             await using var connector = _plugin.Create<SourceConnector>();
-            using var context = new PreviewContext(_name, _parts);
+            using var context = new PreviewContext(_name, _parts, _dropped);
             await connector.StartAsync(context, connector.Config.Parse(_settings), ending);
             var max = ConnectorSettings.Common.Parse(_settings).GetInt(ConnectorSettings.MaxTasks);
             IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks;

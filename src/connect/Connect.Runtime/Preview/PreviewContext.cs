@@ -1,10 +1,11 @@
 using Microsoft.Extensions.Logging;
 using Milena.Connect.Api;
+using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
 /// <summary>The context of the plug-ins in a preview. It has no offsets, so every source starts from the beginning.</summary>
-internal sealed class PreviewContext(string name, WorkerParts parts) : IConnectorContext, ISourceTaskContext, IDisposable
+internal sealed class PreviewContext(string name, WorkerParts parts, DropCounter dropped) : IConnectorContext, ISourceTaskContext, IDisposable
 {
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SemaphoreSlim _newTasks = new(0);
@@ -19,6 +20,8 @@ internal sealed class PreviewContext(string name, WorkerParts parts) : IConnecto
     public Task Failed => _failed.Task;
 
     public void Tell(string subject, string? sentence) => parts.Tell(name, null, subject, sentence);
+
+    public void ReportDropped(string position, string cause, long count = 1) => dropped.AddDropped(new DropCause(cause, Position: position), count);
 
     public void RequestNewTasks() => _newTasks.Release();
 

@@ -46,6 +46,7 @@ internal sealed class PreviewTask(
                     }
 
                     context.Tell("passed over", failure);
+                    context.ReportDropped(SourceMap.TextOf(record.SourceOffset), $"{place.Stage}: {e.Message}");
                     continue;
                 }
 

@@ -54,7 +54,7 @@ internal sealed class PreviewEndpoint(ConnectRequests requests, TimeSpan recordT
             records.ForEach(record => json.WriteRawValue(record.ToString()));
             json.WriteEndArray();
             json.WriteStartArray("notes");
-            foreach (var note in notes.Distinct().Take(MaxNotes))
+            foreach (var note in notes.Distinct().TakeLast(MaxNotes))
             {
                 json.WriteStringValue(note);
             }

@@ -161,6 +161,7 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         }
 
         status?.WriteRetrying(json);
+        status?.WriteDropped(json);
         if (status is { Notes.IsEmpty: false })
         {
             json.WritePropertyName("notes");

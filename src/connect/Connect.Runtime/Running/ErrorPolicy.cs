@@ -45,7 +45,6 @@ internal sealed partial class ErrorPolicy
     private readonly TimeSpan _maxPause;
     private readonly bool _isLogging;
     private readonly bool _isLoggingRecords;
-    private long _skipped;
 
     public ErrorPolicy(TaskRunner task)
     {
@@ -130,17 +129,15 @@ internal sealed partial class ErrorPolicy
         }
     }
 
-    /// <summary>Notes a skipped record in the task's status, and logs it if the settings ask for that.</summary>
+    /// <summary>Counts a skipped record in the task's status, and logs it if the settings ask for that.</summary>
     /// <param name="describe">Describes the record's position and timestamp.</param>
-    public void Log(RecordFailure failure, Func<string> describe)
+    /// <param name="origin">Where a sink's record is; null for a source's.</param>
+    public void Log(RecordFailure failure, Func<string> describe, RecordOrigin? origin = null)
     {
-        // Only when the count has doubled: each note is a record in the topic of statuses.
-        if (Interlocked.Increment(ref _skipped) is var count && long.IsPow2(count))
-        {
-            var reason = failure.Cause.Message;
-            _task.Tell("bad records", $"Bad records since the task's start: {count} or more. One of them: {reason[..Math.Min(reason.Length, 300)]}");
-        }
-
+        var cause = $"{failure.Stage}: {failure.Cause.Message}";
+        _task.Drops.Add(origin is { } known
+            ? new DropCause(cause, Topic: known.Topic, Partition: known.Partition, Offset: known.Offset)
+            : new DropCause(cause, Position: describe()));
         if (_isLogging)
         {
             ConnectMetrics.NoteLogged(_task.Setup);

@@ -25,7 +25,8 @@ internal sealed class SinkRecords(ErrorPolicy errors, RecordConverters converter
                 record, (one, place) => ConvertAsync(one, place, cancellation), cancellation);
             if (attempt.Failure is { } failure)
             {
-                errors.Log(failure, () => Describe(new RecordOrigin(record.Topic, record.Partition, record.Offset), record.Timestamp));
+                var origin = new RecordOrigin(record.Topic, record.Partition, record.Offset);
+                errors.Log(failure, () => Describe(origin, record.Timestamp), origin);
                 await (deadLetters?.AddAsync(record, failure, cancellation) ?? ValueTask.CompletedTask);
             }
             else if (attempt.Result is { } result)

@@ -98,7 +98,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     {
         var failure = new RecordFailure(ErrorStage.Put, JavaNames.SinkTask, cause);
         Errors.ThrowIfNotTolerated(failure);
-        Errors.Log(failure, () => SinkRecords.Describe(record.Origin, record.Timestamp));
+        Errors.Log(failure, () => SinkRecords.Describe(record.Origin, record.Timestamp), record.Origin);
         if (_deadLetters is not null)
         {
             var original = _deadLetters.OriginalOf(record);
@@ -188,6 +188,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             waiting.CancelAfter(_mustCommit || !_seeks.IsEmpty ? TimeSpan.Zero : _retries.IsFailing ? _retries.RestOfPause(CallEvery) : CallEvery);
             var records = await _consumer.NextBatchAsync(waiting.Token);
             SetTrouble(Troubles.Reads, null);
+            Drops.AddRead(records.Count);
             ConnectMetrics.NoteRead(Setup, records.Count);
             foreach (var topic in records.Select(record => record.Topic).Distinct())
             {

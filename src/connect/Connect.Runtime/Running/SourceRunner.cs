@@ -47,6 +47,13 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
 
     public IAvroReader CreateAvroReader(string schema) => new AvroReader(schema);
 
+    /// <summary>No poll returns these records, so they count as read here.</summary>
+    public override void ReportDropped(string position, string cause, long count = 1)
+    {
+        Drops.AddRead(Math.Max(0, count));
+        base.ReportDropped(position, cause, count);
+    }
+
     public override async ValueTask DisposeAsync()
     {
         await EndAsync("end its plug-in", () => CallAsync(Plugin.DisposeAsync));
@@ -87,6 +94,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
             _retries.Succeeded();
             if (records.Count(record => !record.IsOffsetAlone) is > 0 and var count)
             {
+                Drops.AddRead(count);
                 ConnectMetrics.NotePolled(Setup, count, Setup.Parts.Time.GetElapsedTime(began));
             }
 

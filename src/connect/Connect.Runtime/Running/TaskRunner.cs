@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Connect.Api;
+using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
@@ -21,6 +22,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
         _grace = WorkerTimes.GraceOf(setup.Parts.WorkerSettings);
         FlushInterval = WorkerTimes.FlushIntervalOf(setup.Parts.WorkerSettings);
         Abandoned = _abandoning.Token;
+        Drops = new DropLog(new JobId(setup.Connector, setup.Index), setup.Parts, Logger);
         Errors = new ErrorPolicy(this);
     }
 
@@ -44,6 +46,8 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     /// <summary>The connector's settings, overridden by those of this task.</summary>
     public IReadOnlyDictionary<string, string?> Settings { get; }
 
+    public DropLog Drops { get; }
+
     protected Connector Connector { get; }
 
     protected ErrorPolicy Errors { get; }
@@ -62,6 +66,8 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
     public void TellTrouble(string subject, string? sentence) =>
         Setup.Parts.Note(new JobId(Setup.Connector, Setup.Index), subject, sentence, isTrouble: true);
+
+    public virtual void ReportDropped(string position, string cause, long count = 1) => Drops.Add(new DropCause(cause, Position: position), count);
 
     /// <inheritdoc cref="Troubles.Set"/>
     public void SetTrouble(string subject, string? reason, TimeSpan? patience = null) =>

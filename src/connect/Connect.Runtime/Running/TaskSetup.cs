@@ -46,6 +46,9 @@ internal sealed record WorkerParts(
     /// <summary>Null where no status is kept, as in a preview.</summary>
     public Troubles? Troubles { get; init; }
 
+    /// <summary>Null where no status is kept, as in a preview.</summary>
+    public JobDrops? Drops { get; init; }
+
     /// <summary>Called when a task has committed its offsets.</summary>
     public Action? Committed { get; init; }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Milena.Client;
+using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
@@ -15,6 +16,9 @@ internal sealed record PluginStatus(string State, string Worker, string? Trace, 
 
     /// <summary>What holds up a job that runs; null if nothing does.</summary>
     public Retrying? Retrying { get; init; }
+
+    /// <summary>The records that the job has dropped; null for none.</summary>
+    public DropReport? Dropped { get; init; }
 
     public const string Running = "RUNNING";
     public const string Paused = "PAUSED";
@@ -33,6 +37,16 @@ internal sealed record PluginStatus(string State, string Worker, string? Trace, 
             json.WriteString("reason", retrying.Reason);
             json.WriteBoolean("failed", retrying.HasFailed);
             json.WriteEndObject();
+        }
+    }
+
+    /// <summary>Writes the member <c>droppedRecords</c>, which the topic and the REST API have alike.</summary>
+    public void WriteDropped(Utf8JsonWriter json)
+    {
+        if (Dropped is not null)
+        {
+            json.WritePropertyName(DropJson.Member);
+            JsonSerializer.Serialize(json, Dropped, DropJson.Default.DropReport);
         }
     }
 }
@@ -75,6 +89,7 @@ internal sealed class StatusReplay
             json.WriteNumber("generation", generation);
             json.WriteString("version", status.Version);
             status.WriteRetrying(json);
+            status.WriteDropped(json);
             if (!status.Notes.IsEmpty)
             {
                 json.WriteStartObject("notes");
@@ -127,6 +142,7 @@ internal sealed class StatusReplay
                         Text(retrying, "reason") ?? "",
                         retrying.GetProperty("failed").GetBoolean())
                     : null,
+                Dropped = value.TryGetProperty(DropJson.Member, out var dropped) ? dropped.Deserialize(DropJson.Default.DropReport) : null,
             });
         }
     }

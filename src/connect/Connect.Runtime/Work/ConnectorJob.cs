@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using Milena.Connect.Api;
+using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
@@ -15,6 +16,7 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     private readonly SemaphoreSlim _newTasks = new(1);
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _abandoning = new();
+    private readonly DropLog _drops;
     private readonly TimeSpan _grace;
     private readonly bool _writesInTransactions;
 
@@ -28,6 +30,7 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         _connector = plugin.Create<Connector>();
         _writesInTransactions = plugin.Kind == PluginKind.Source && ExactlyOnce.IsEnabled(parts.WorkerSettings);
         Logger = parts.Logs.CreateLogger($"Milena.Connect.{config.Name}");
+        _drops = new DropLog(new JobId(config.Name, null), parts, Logger);
     }
 
     public string ConnectorName => _config.Name;
@@ -47,6 +50,8 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     public void Tell(string subject, string? sentence) => _parts.Note(new JobId(_config.Name, null), subject, sentence, isTrouble: false);
 
     public void TellTrouble(string subject, string? sentence) => _parts.Note(new JobId(_config.Name, null), subject, sentence, isTrouble: true);
+
+    public void ReportDropped(string position, string cause, long count = 1) => _drops.Add(new DropCause(cause, Position: position), count);
 
     public void RequestNewTasks() => _newTasks.Release();
 

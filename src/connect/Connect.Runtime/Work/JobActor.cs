@@ -12,6 +12,7 @@ internal sealed partial class JobActor : ReceiveActor
     private readonly JobId _id;
     private readonly StatusBoard _board;
     private readonly Troubles _troubles;
+    private readonly JobDrops _drops;
     private readonly ConnectOptions _options;
     private readonly ILogger _logger;
     private JobOrder? _order;
@@ -21,9 +22,9 @@ internal sealed partial class JobActor : ReceiveActor
     private ICancelable? _retry;
     private ICancelable? _probation;
 
-    public JobActor(JobId id, StatusBoard board, Troubles troubles, ConnectOptions options, ILogger logger)
+    public JobActor(JobId id, StatusBoard board, Troubles troubles, JobDrops drops, ConnectOptions options, ILogger logger)
     {
-        (_id, _board, _troubles, _options, _logger) = (id, board, troubles, options, logger);
+        (_id, _board, _troubles, _drops, _options, _logger) = (id, board, troubles, drops, options, logger);
         Receive<JobOrder>(order =>
         {
             var isNew = _order?.Version != order.Version;
@@ -81,13 +82,18 @@ internal sealed partial class JobActor : ReceiveActor
         });
     }
 
-    protected override void PreStart() => ConnectMetrics.NoteJob(_id, 1);
+    protected override void PreStart()
+    {
+        ConnectMetrics.NoteJob(_id, 1);
+        _drops.Begin(_id);
+    }
 
     protected override void PostStop()
     {
         ConnectMetrics.NoteJob(_id, -1);
         _retry?.Cancel();
         _probation?.Cancel();
+        _drops.End(_id);
         _troubles.EndRun(_id);
         _troubles.Set(_id, Troubles.Restarts, null);
         if (_run is { } run)
@@ -101,10 +107,11 @@ internal sealed partial class JobActor : ReceiveActor
         run.Stopping.CancelAsync()
             .ContinueWith(ended => EndsWithError(_logger, ended.Exception!.GetBaseException(), _id), TaskContinuationOptions.OnlyOnFaulted);
 
-    /// <summary>Restarts at a user's wish, and forgets earlier failures.</summary>
+    /// <summary>Restarts at a user's wish, and forgets earlier failures and recent drops.</summary>
     private void BeginAnew()
     {
         _failures = 0;
+        _drops.ClearRecent(_id);
         _troubles.Set(_id, Troubles.Restarts, null);
         Renew();
     }

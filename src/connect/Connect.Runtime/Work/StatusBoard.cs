@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
+using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
@@ -45,6 +46,18 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
         if (_statuses.GetValueOrDefault(job)?.Retrying != retrying)
         {
             Change(job, old => old with { Retrying = retrying });
+        }
+    }
+
+    /// <summary>Does nothing before the job has a state, because it would seem to run.</summary>
+    public void SetDropped(JobId job, DropReport? dropped)
+    {
+        lock (_changing)
+        {
+            if (_statuses.TryGetValue(job, out var status) && status.Dropped != dropped)
+            {
+                Change(job, old => old with { Dropped = dropped });
+            }
         }
     }
 

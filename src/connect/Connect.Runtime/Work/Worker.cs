@@ -28,6 +28,7 @@ internal sealed partial class Worker : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly StatusBoard _board;
+    private readonly JobDrops _drops;
     private readonly MilenaClient _client;
     private readonly ActorSystem _system;
     private readonly Lazy<WorkerParts> _parts;
@@ -49,6 +50,7 @@ internal sealed partial class Worker : IAsyncDisposable
         var providers = new ConfigProviders(options.Settings, sentence => SecretIsInvalid(_logger, sentence));
         Store = new ConnectStore(client, options, _logger);
         _board = new StatusBoard(Store, address, time, _logger);
+        _drops = new JobDrops(_board, Store, time);
         _parts = new Lazy<WorkerParts>(() => new WorkerParts(
             client,
             schemas,
@@ -64,6 +66,7 @@ internal sealed partial class Worker : IAsyncDisposable
             Fence = new TaskFence(client, Store, options.Group),
             OffsetTopic = options.OffsetTopic,
             Troubles = new Troubles(_board, time),
+            Drops = _drops,
             Committed = Store.NotifyCommitted,
         });
         if (options.Hub is not null)
@@ -127,6 +130,7 @@ internal sealed partial class Worker : IAsyncDisposable
         }
 
         await (Packages?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _drops.Dispose();
         await _board.DisposeAsync();
         await Store.DisposeAsync();
     }

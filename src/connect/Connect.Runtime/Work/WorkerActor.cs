@@ -88,7 +88,8 @@ internal sealed partial class WorkerActor : ReceiveActor
             {
                 _jobs[order.Id] = actor = Context.Watch(
                     Context.ActorOf(
-                        Props.Create(() => new JobActor(order.Id, _board, _parts.Troubles!, _options, _parts.Logs.CreateLogger("Milena.Connect")))));
+                        Props.Create(() => new JobActor(
+                            order.Id, _board, _parts.Troubles!, _parts.Drops!, _options, _parts.Logs.CreateLogger("Milena.Connect")))));
             }
 
             actor.Tell(order);

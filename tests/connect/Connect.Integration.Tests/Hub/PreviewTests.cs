@@ -67,6 +67,7 @@ public sealed class PreviewTests : IDisposable
             Source(("transforms", "x"), ("transforms.x.type", Extract), ("transforms.x.field", "price"), ("errors.tolerance", "all"));
         Assert.Empty(await ReadToEndAsync(tolerant, _ => CountOfRefused() == 3));
         Assert.Equal(3, CountOfRefused());
+        Assert.Contains(_told, sentence => sentence.StartsWith("3 records were dropped.", StringComparison.Ordinal));
 
         int CountOfRefused() => _told.Count(sentence => sentence.Contains(Extract, StringComparison.Ordinal));
     }

@@ -1,0 +1,24 @@
+using Microsoft.Extensions.Logging;
+using Milena.Model;
+
+namespace Milena.Connect.Runtime;
+
+/// <summary>Counts the records that one run of a connector or task reads and drops, and logs ever fewer of the drops.</summary>
+internal sealed partial class DropLog(JobId job, WorkerParts parts, ILogger logger)
+{
+    private readonly DropCounter _counter = parts.Drops?.Find(job) ?? new DropCounter(parts.Time);
+
+    public void AddRead(long count) => _counter.AddRead(count);
+
+    public void Add(DropCause cause, long count = 1)
+    {
+        if (_counter.AddDropped(cause, count))
+        {
+            var report = _counter.Report();
+            Dropped(logger, job, report.Total, report.Last!);
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "{Job} drops records, {Count} so far. The last: {Cause}")]
+    private static partial void Dropped(ILogger log, JobId job, long count, DropCause cause);
+}

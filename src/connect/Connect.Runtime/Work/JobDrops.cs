@@ -1,0 +1,85 @@
+using Milena.Model;
+
+namespace Milena.Connect.Runtime;
+
+/// <summary>Keeps the counts of dropped records of this worker's jobs, and copies them into their statuses.</summary>
+/// <remarks>A status is a record in a topic, so it follows its counter by a timer and not at each drop.</remarks>
+internal sealed class JobDrops : IDisposable
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<JobId, DropCounter> _counters = [];
+    private readonly StatusBoard _board;
+    private readonly ConnectStore _store;
+    private readonly TimeProvider _time;
+    private readonly ITimer _timer;
+
+    public JobDrops(StatusBoard board, ConnectStore store, TimeProvider time)
+    {
+        (_board, _store, _time) = (board, store, time);
+        _timer = time.CreateTimer(_ => PublishAll(), null, Interval, Interval);
+    }
+
+    /// <summary>Begins to count for a job that has come to this worker. The total continues that of the job's last status.</summary>
+    public void Begin(JobId job)
+    {
+        lock (_lock)
+        {
+            _counters[job] = new DropCounter(_time, _store.Statuses.Find(job.Connector, job.Task)?.Dropped);
+        }
+    }
+
+    /// <returns>Null if this worker does not have the job.</returns>
+    public DropCounter? Find(JobId job)
+    {
+        lock (_lock)
+        {
+            return _counters.GetValueOrDefault(job);
+        }
+    }
+
+    /// <summary>Lets no record of a job count as recent, which ends its alert.</summary>
+    public void ClearRecent(JobId job)
+    {
+        lock (_lock)
+        {
+            Find(job)?.ClearRecent();
+            Publish(job);
+        }
+    }
+
+    /// <summary>Writes a job's last count. A later one would overwrite the status that the job's next worker writes.</summary>
+    public void End(JobId job)
+    {
+        lock (_lock)
+        {
+            ClearRecent(job);
+            _counters.Remove(job);
+        }
+    }
+
+    public void Dispose() => _timer.Dispose();
+
+    private void PublishAll()
+    {
+        lock (_lock)
+        {
+            foreach (var job in _counters.Keys)
+            {
+                Publish(job);
+            }
+        }
+    }
+
+    private void Publish(JobId job)
+    {
+        if (Find(job)?.Report() is not { } report)
+        {
+            return;
+        }
+
+        // Without recent drops, good records must not change the status.
+        _board.SetDropped(job, report.Total == 0 ? null : report with { RecentRead = report.Recent == 0 ? 0 : report.RecentRead });
+    }
+}

@@ -1,0 +1,74 @@
+using System.Text.Json;
+using Milena.Client;
+using Milena.Connect.Api;
+using Milena.Connect.Integration.Tests.Runtime.Plugins;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+[Trait("Set", "Full")]
+public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
+{
+    [Fact]
+    public async Task Drops_of_each_stage_and_of_the_plug_in_are_counted_in_few_statuses()
+    {
+        const int Broken = 1000;
+        string[] values = [.. Enumerable.Repeat("{broken", Broken), "13", "16", "14", "15"];
+        await Task.WhenAll(values.Select(async value => await connect.Client.SendAsync("mixed", "1", value)));
+        KeepingSink.Hooks["dropping"] = async (context, records) =>
+        {
+            foreach (var record in records)
+            {
+                if (record.Value is 16L)
+                {
+                    context.ReportDropped("somewhere", "16 is too large.");
+                }
+                else if (record.Value is 14L)
+                {
+                    await context.RejectAsync(record, new DataException("14 does not fit."), default);
+                }
+            }
+        };
+        await connect.CreateAsync(
+            "dropping",
+            ("connector.class", typeof(KeepingSink).FullName!),
+            ("topics", "mixed"),
+            ("errors.tolerance", "all"),
+            ("transforms", "refuse"),
+            ("transforms.refuse.type", "org.example.Refuse$Value"),
+            ("transforms.refuse.value", "13"));
+        await connect.CreateAsync(
+            "dropping-source",
+            ("connector.class", typeof(CountingSource).FullName!),
+            ("topic", "numbers"),
+            ("errors.tolerance", "all"),
+            ("transforms", "extract"),
+            ("transforms.extract.type", "ExtractField$Value"),
+            ("transforms.extract.field", "price"));
+
+        var ofSink = await WhenDroppedAsync("dropping", Broken + 3, recent: Broken + 3);
+        var ofSource = await WhenDroppedAsync("dropping-source", 10, recent: 10);
+
+        var last = ofSink.GetProperty("last");
+        Assert.Equal(values.Length, ofSink.GetProperty("recentRead").GetInt32());
+        Assert.Equal(
+            ("TASK_PUT: 14 does not fit.", "mixed", Broken + 2),
+            (last.GetProperty("cause").GetString(), last.GetProperty("topic").GetString(), last.GetProperty("offset").GetInt32()));
+        Assert.Matches("sourceOffset=.*10", ofSource.GetProperty("last").GetProperty("position").GetString());
+        var statuses = await connect.Client.Admin.ListOffsetsAsync("connect-status", OffsetSpec.Latest);
+        Assert.InRange(statuses.Sum(end => end.Value.Offset ?? 0), 1, 100);
+        await connect.WhenLoggedAsync("dropping-0 drops records, 512 so far. The last: topic mixed, partition 0, offset 511: VALUE_CONVERTER");
+
+        await connect.DoAsync("POST", "/connectors/dropping-source/tasks/0/restart");
+        await connect.WhenStatusAsync("dropping-source", status => DroppedOf(status)?.GetProperty("recent").GetInt32() == 0);
+    }
+
+    private static JsonElement? DroppedOf(JsonElement status) =>
+        status.GetProperty("tasks") is var tasks && tasks.GetArrayLength() > 0 && tasks[0].TryGetProperty("droppedRecords", out var dropped)
+            ? dropped
+            : null;
+
+    private async Task<JsonElement> WhenDroppedAsync(string connector, int total, int recent) => DroppedOf(await connect.WhenStatusAsync(
+        connector,
+        status => DroppedOf(status) is { } dropped
+            && (dropped.GetProperty("total").GetInt32(), dropped.GetProperty("recent").GetInt32()) == (total, recent)))!.Value;
+}
