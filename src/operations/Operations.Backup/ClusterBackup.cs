@@ -35,6 +35,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     private static readonly TimeSpan BetweenQuestions = TimeSpan.FromMilliseconds(200);
 
     private readonly AdminClient _admin = client.Admin;
+    private long _skippedOffsets;
 
     /// <summary>Copies everything, or what is new since the last run into this store.</summary>
     /// <param name="isWanted">Selects topics by name. The store's copies of other topics stay unchanged.</param>
@@ -56,6 +57,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         }
 
         var missing = new List<string>();
+        _skippedOffsets = 0;
         var known = (before?.Topics ?? []).ToDictionary(topic => topic.Name);
         var refused = new Dictionary<string, string>();
         var stretches = await PlanAsync(isWanted, known, missing, refused, cancellation).ConfigureAwait(false);
@@ -138,6 +140,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var notes = await DeleteAsync(unused, cancellation).ConfigureAwait(false);
         return refused.Count == 0
             ? new BackupResult(manifest, stretches.Select(one => one.Topic.Name).Distinct().Count(), records, [.. missing, .. notes])
+            {
+                SkippedOffsets = _skippedOffsets,
+            }
             : throw new BackupException(
                 $"{string.Join("\n", refused.Values)}\nThe backup has what earlier runs have copied of {(refused.Count == 1 ? "it" : "them")}, "
                     + "and everything else as it is now.");
@@ -450,6 +455,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                 if (raw.IsDeleted)
                 {
                     missing.Add(damage!);
+                    _skippedOffsets += raw.DeletedOffsets;
                     continue;
                 }
 
@@ -532,4 +538,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 /// <param name="Topics">How many topics the run has read.</param>
 /// <param name="Records">How many records were new.</param>
 /// <param name="Notes">Sentences on what the backup lacks, and other remarks.</param>
-public sealed record BackupResult(BackupManifest Manifest, int Topics, long Records, IReadOnlyList<string> Notes);
+public sealed record BackupResult(BackupManifest Manifest, int Topics, long Records, IReadOnlyList<string> Notes)
+{
+    /// <summary>How many offsets this run was to copy, and the cluster has deleted first.</summary>
+    public long SkippedOffsets { get; init; }
+}

@@ -28,6 +28,12 @@ internal static class BackupCommands
                     new ByteCount(result.Manifest.Topics.Sum(topic => topic.Partitions.Sum(partition => partition.Files.Sum(file => file.Bytes))))),
                 ("notes", result.Notes));
             Write(session, result.Notes);
+            if (result.SkippedOffsets > 0)
+            {
+                throw new CommandException(
+                    $"The backup lacks up to {ErrorText.Count(result.SkippedOffsets, "record")} that the cluster has deleted during the run.",
+                    ExitCodes.Failure);
+            }
         }), "The backup is of one moment: all records that were committed when the command began, and the groups' offsets of that time.") { topics };
         target.AddTo(command);
         return command;

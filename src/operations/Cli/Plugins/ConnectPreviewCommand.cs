@@ -28,7 +28,7 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
         {PluginsHelp}
                              For a connector that is not packed yet: the output folder of its build, such as bin/Release/net10.0
 
-        Exit code: 0 the connector works, 1 its settings are wrong or it fails, 2 the arguments are wrong.
+        Exit code: 0 the connector works, 1 its settings are wrong, it fails or it drops records, 2 the arguments are wrong.
         """;
 
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
@@ -77,6 +77,6 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
             throw new ConnectException($"The connector has failed: {e.Message}", e);
         }
 
-        return shown > 0 ? ExitCodes.Success : ExitCodes.Failure;
+        return shown > 0 && preview.DroppedRecords == 0 ? ExitCodes.Success : ExitCodes.Failure;
     }
 }

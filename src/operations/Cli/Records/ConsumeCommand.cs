@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Milena.Model;
 using Milena.Operations.Records;
 
 namespace Milena.Cli.Records;
@@ -44,10 +45,14 @@ internal static class ConsumeCommand
         {
             using var schemas = RecordOptions.Connect(session, registry);
             var reader = new TopicReader(session.Client, schemas);
+            var undecoded = new DropCounter(TimeProvider.System);
             var query = StartAt(new RecordQuery(session.Get(topic)), session.Get(from)) with
             {
                 Partitions = session.Get(partitions),
-                Filter = new RecordFilter(session.Get(key), session.Get(value), session.Get(header), ConditionOf(session.Get(where))),
+                Filter = new RecordFilter(session.Get(key), session.Get(value), session.Get(header), ConditionOf(session.Get(where)))
+                {
+                    OnUndecoded = record => undecoded.AddDropped(CauseOf(record)),
+                },
                 KeyFormat = RecordOptions.Read(session.Get(keyFormat)),
                 ValueFormat = RecordOptions.Read(session.Get(valueFormat)),
                 MaxRecords = Positive(session.Get(last) ?? session.Get(max) ?? int.MaxValue),
@@ -83,13 +88,34 @@ internal static class ConsumeCommand
                 // Ctrl+C is the normal way to end the command.
             }
 
-            if (output.DamagedBatches > 0)
-            {
-                throw new CommandException(
-                    $"The output lacks records that are damaged or deleted. Ranges skipped: {output.DamagedBatches}.", ExitCodes.Failure);
-            }
+            ThrowIfIncomplete(output.DamagedBatches, undecoded.Report());
         }, "Nothing is committed, and no group notices.")
         { topic, from, last, follow, max, partitions, key, value, header, where, keyFormat, valueFormat, valuesOnly, registry };
+    }
+
+    private static DropCause CauseOf(ShownRecord record) => new(
+        (record.Value is { IsUnread: true } ? record.Value : record.Key)?.Problem ?? "no schema registry answers",
+        Topic: record.Topic,
+        Partition: record.Partition,
+        Offset: record.Offset);
+
+    private static void ThrowIfIncomplete(int damagedRanges, DropReport undecoded)
+    {
+        List<string> gaps = [];
+        if (damagedRanges > 0)
+        {
+            gaps.Add($"The output lacks records that are damaged or deleted. Ranges skipped: {damagedRanges}.");
+        }
+
+        if (undecoded.Total > 0)
+        {
+            gaps.Add($"The filter cannot judge records that are not decoded. {undecoded}");
+        }
+
+        if (gaps.Count > 0)
+        {
+            throw new CommandException(string.Join(' ', gaps), ExitCodes.Failure);
+        }
     }
 
     private static async Task WriteLastAsync(TopicReader reader, RecordQuery query, Action<ShownRecord> write, Session session)

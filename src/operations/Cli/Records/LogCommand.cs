@@ -20,13 +20,13 @@ internal static class LogCommand
         {
             using var schemas = RecordOptions.Connect(session, registry);
             var decoder = new RecordDecoder(schemas);
-            var isDamaged = false;
+            var damaged = 0;
             foreach (var file in session.Get(paths).SelectMany(FilesOf))
             {
                 var (topic, partition) = PartitionOf(file);
                 await foreach (var batch in ReadAsync(file).ConfigureAwait(false))
                 {
-                    isDamaged |= batch.Problem is not null;
+                    damaged += batch.Problem is null ? 0 : 1;
                     if (!session.Get(records) || batch.Problem is not null)
                     {
                         Write(session, file, batch);
@@ -40,7 +40,10 @@ internal static class LogCommand
                 }
             }
 
-            return isDamaged ? ExitCodes.Failure : ExitCodes.Success;
+            if (damaged > 0)
+            {
+                throw new CommandException($"The output lacks the records of damaged batches. Batches skipped: {damaged}.", ExitCodes.Failure);
+            }
         }, "It needs no broker. The exit code is 1 where a batch is damaged.") { paths, records, registry };
     }
 

@@ -32,5 +32,13 @@ public sealed class RecordCondition
         return _root.Holds(parts);
     }
 
+    /// <summary>Whether the condition needs a key or value of the record that could not be decoded.</summary>
+    internal bool NeedsUnread(ShownRecord record)
+    {
+        using var parts = new RecordValues(record);
+        _ = _root.Holds(parts);
+        return parts.HasMetUnread;
+    }
+
     public override string ToString() => Text;
 }

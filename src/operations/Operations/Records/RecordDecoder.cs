@@ -307,7 +307,10 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
 public readonly record struct RawRecord(ConsumedRecord<byte[], byte[]> Record, string? Damage = null)
 {
     /// <summary>Whether this stands for records that were deleted during the read, and not for damaged ones.</summary>
-    public bool IsDeleted { get; init; }
+    public bool IsDeleted => DeletedOffsets > 0;
+
+    /// <summary>How many offsets the deleted range has.</summary>
+    public long DeletedOffsets { get; init; }
 
     public int Bytes
     {

@@ -11,8 +11,41 @@ public sealed record RecordFilter(string? Key = null, string? Value = null, stri
 
     public bool IsEmpty => string.IsNullOrEmpty(Key) && string.IsNullOrEmpty(Value) && string.IsNullOrEmpty(Header) && Condition is null;
 
+    /// <summary>Gets each record that is left out although it may match, because it could not be decoded. Several threads call it.</summary>
+    internal Action<ShownRecord>? OnUndecoded { get; init; }
+
     /// <remarks>A damaged batch passes every filter, because it may hold records that match.</remarks>
-    public bool Accepts(ShownRecord record) => record.Damage is not null || Matches(record);
+    public bool Accepts(ShownRecord record)
+    {
+        if (record.Damage is not null || Matches(record))
+        {
+            return true;
+        }
+
+        if (OnUndecoded is not null && MayMatch(record))
+        {
+            OnUndecoded(record);
+        }
+
+        return false;
+    }
+
+    private bool MayMatch(ShownRecord record)
+    {
+        var (isKeyUnread, isValueUnread) = (record.Key is { IsUnread: true }, record.Value is { IsUnread: true });
+        if (!isKeyUnread && !isValueUnread)
+        {
+            return false;
+        }
+
+        var decidable = this with
+        {
+            Key = isKeyUnread ? null : Key,
+            Value = isValueUnread ? null : Value,
+            Condition = Condition?.NeedsUnread(record) == true ? null : Condition,
+        };
+        return decidable.Matches(record);
+    }
 
     private bool Matches(ShownRecord record) =>
         Contains(record.Key?.Text, Key)

@@ -159,7 +159,7 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
 
         var record = new ConsumedRecord<byte[], byte[]>(topic, lost.Partition.Partition, from, default, null, null, []);
         var reason = $"{lost.Partition}: offsets {from} to {Math.Min(next, to) - 1} were deleted, by retention or on request, before they were read.";
-        return [new RawRecord(record, reason) { IsDeleted = true }];
+        return [new RawRecord(record, reason) { DeletedOffsets = Math.Max(1, Math.Min(next, to) - from) }];
     }
 
     private async Task<long> FindStartAsync(TopicPartition partition, CancellationToken cancellation)

@@ -66,7 +66,7 @@ public sealed class DeletedRecordTests(MilenaFixture milena) : CommandTest(milen
         await using var client = ConnectAndDeleteAfterFirstFetch();
         using var store = new FolderStore(_folder);
         var result = await new ClusterBackup(client, store).RunAsync(name => name == _partition.Topic).InTime();
-        Assert.Equal(3, result.Records);
+        Assert.Equal((3, 5), (result.Records, result.SkippedOffsets));
         Assert.Contains("offsets 1 to 5 were deleted", Assert.Single(result.Notes), StringComparison.Ordinal);
     }
 

@@ -134,6 +134,25 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         Assert.Contains("--registry", Assert.Single(run.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("--where", "total > 1", ExitCodes.Failure)]
+    [InlineData("--value", "total", ExitCodes.Failure)]
+    [InlineData("--where", "key = 'other'", ExitCodes.Success)]
+    [InlineData("--key", "other", ExitCodes.Success)]
+    public async Task A_filter_that_needs_data_which_cannot_be_decoded_counts_it_and_fails(string option, string filter, int exitCode)
+    {
+        var topic = NewName("undecoded");
+        await Client.SendAsync(topic, "key", new byte[] { 0, 0, 0, 0, 7, 2, (byte)'a' });
+        await Client.SendAsync(topic, "other", """{"total":2}""");
+        using var unused = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        unused.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+
+        var run = await RunAsync("consume", topic, "--from", "earliest", option, filter, "--registry", $"http://{unused.LocalEndPoint}");
+
+        Assert.Equal((exitCode, 1), (run.ExitCode, run.Lines.Count));
+        Assert.Equal(exitCode == ExitCodes.Failure, run.Errors.Contains($"1 record was dropped: topic {topic}", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Data_that_does_not_fit_its_schema_is_not_blamed_on_the_registry()
     {

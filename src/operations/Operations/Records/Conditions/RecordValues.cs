@@ -10,6 +10,9 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
 {
     private readonly Dictionary<ShownPart, JsonDocument?> _documents = new(ReferenceEqualityComparer.Instance);
 
+    /// <summary>Whether a path has led into a key or value that could not be decoded.</summary>
+    public bool HasMetUnread { get; private set; }
+
     /// <returns>Null where there is no such value, and for null.</returns>
     public ConditionValue? Find(IReadOnlyList<PathStep> path) => path[0].Name?.ToLowerInvariant() switch
     {
@@ -38,6 +41,7 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
             return null;
         }
 
+        HasMetUnread |= part.IsUnread;
         if (at == path.Count)
         {
             return ConditionValue.Of(part.Text);
