@@ -24,8 +24,9 @@ internal static class ConnectStatus
             WriteAll(session.Output, all);
         }
 
-        return all.Exists(one => FindingOf(one)?.Danger == Danger.Serious) ? ExitCodes.Failure : ExitCodes.Success;
-    }, "With names: also their notices. Without: all of them, in a line each. Ends with 1 if one has failed or is retrying.", Service.Connect)
+        return all.Exists(connector => connector.Condition is Condition.Failed or Condition.Retrying) ? ExitCodes.Failure : ExitCodes.Success;
+    }, "With names: also their notices and dropped records. Without: all of them, in a line each. Ends with 1 if one has failed or is retrying.",
+        Service.Connect)
     { names };
 
     private static void WriteAll(Output output, List<ConnectorStatus> all)
@@ -42,6 +43,7 @@ internal static class ConnectStatus
                 new("tasks", one => one.Tasks.Count),
                 new("running", one => one.Tasks.Count(task => task.Condition == Condition.Running)),
                 new("notices", one => NoticesOf(one).Count),
+                new("dropped", connector => connector.DroppedRecords),
                 // People read the sentences below the table, where they are not cut into a column.
                 .. output.IsJson ? reasons : [],
             ]);
@@ -70,6 +72,7 @@ internal static class ConnectStatus
                 new("task", task => task.Index),
                 new("state", task => WordOf(task.Item.Condition)),
                 new("worker", task => task.Item.Worker),
+                new("dropped", task => task.Item.Dropped?.Total ?? 0),
                 new("reason", task => task.Item.Reason))),
             ("notices", new Table<(int? Task, string Subject, string Text)>(
                 NoticesOf(status),
@@ -79,14 +82,18 @@ internal static class ConnectStatus
         ]);
     }
 
-    private static Finding? FindingOf(ConnectorStatus status) => FailedConnectors.Of(ConnectorFacts.Of(status));
+    private static Finding? FindingOf(ConnectorStatus status) =>
+        FailedConnectors.Of(ConnectorFacts.Of(status)) ?? DroppedRecords.Of(ConnectorFacts.Of(status));
 
     private static string WordOf(Condition condition) => condition.ToString().ToLowerInvariant();
 
     /// <summary>What the connector and its tasks report, such as how a doubtful file is read.</summary>
     private static List<(int? Task, string Subject, string Text)> NoticesOf(ConnectorStatus status) =>
     [
-        .. status.State.Notes.Select(note => ((int?)null, note.Key, note.Value)),
-        .. status.Tasks.SelectMany((task, index) => task.Notes.Select(note => ((int?)index, note.Key, note.Value))),
+        .. NotesOf(status.State).Select(note => ((int?)null, note.Key, note.Value)),
+        .. status.Tasks.SelectMany((task, index) => NotesOf(task).Select(note => ((int?)index, note.Key, note.Value))),
     ];
+
+    private static IEnumerable<KeyValuePair<string, string>> NotesOf(JobState job) =>
+        job.Dropped is null ? job.Notes : job.Notes.Append(new("dropped records", job.Dropped.ToString()));
 }

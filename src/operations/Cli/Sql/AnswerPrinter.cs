@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Milena.Client.Sql;
+using Milena.Operations.Sql;
 
 namespace Milena.Cli.Sql;
 
@@ -44,7 +45,7 @@ internal sealed class AnswerPrinter(Screen screen, OutputFormat format, TableSet
             WriteOther(result);
         }
 
-        foreach (var warning in Answers.ListOf(Answers.PropertyOf(result.Json, "warnings"), warning => Answers.TextOf(warning, "message")))
+        foreach (var warning in SqlAnswers.WarningsOf(result))
         {
             screen.WriteError($"Warning: {warning}");
         }

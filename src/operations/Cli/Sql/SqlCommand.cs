@@ -135,14 +135,19 @@ public sealed class SqlCommand : ICommand
             using (script)
             {
                 var exitCode = await TryAsync(shell.Server, screen, "milena: ", () => shell.RunAsync(script, file, stop.Token));
-                if (exitCode != ExitCodes.Success || shell.HasEnded || stop.IsCancellationRequested)
+                if (exitCode != ExitCodes.Success)
                 {
                     return exitCode;
                 }
             }
+
+            if (shell.HasEnded || stop.IsCancellationRequested)
+            {
+                break;
+            }
         }
 
-        return ExitCodes.Success;
+        return shell.HasDroppedRecords ? ExitCodes.Failure : ExitCodes.Success;
     }
 
     private static async Task<int> TalkAsync(SqlShell shell, Screen screen)

@@ -54,6 +54,9 @@ internal sealed partial class SqlShell : IDisposable
     /// <summary>Whether the user wants to leave.</summary>
     public bool HasEnded { get; set; }
 
+    /// <summary>Whether a query of this session has dropped records.</summary>
+    public bool HasDroppedRecords { get; private set; }
+
     public ShellVariables Variables => _variables;
 
     /// <exception cref="ArgumentException">The address is invalid.</exception>
@@ -173,6 +176,22 @@ internal sealed partial class SqlShell : IDisposable
     {
         await using var query = await Client.OpenQueryAsync(statement, cancellation);
         var printer = new RowPrinter(_screen, Format, Table, query.Columns, GoesOn().IsMatch(statement));
+        string? shownWarning = null;
+        void Warn(string? warning)
+        {
+            if (warning != shownWarning)
+            {
+                (shownWarning, HasDroppedRecords) = (warning, true);
+                _screen.WriteError($"Warning: {warning}");
+            }
+        }
+
+        if (GoesOn().IsMatch(statement))
+        {
+            // A push query may never end, so its first warning is shown at once.
+            query.Warned += warning => Warn(shownWarning ?? warning);
+        }
+
         try
         {
             await using var rows = query.GetAsyncEnumerator(cancellation);
@@ -196,6 +215,7 @@ internal sealed partial class SqlShell : IDisposable
         {
             // Also print the rows that arrived before an error or Ctrl+C.
             printer.End();
+            Warn(query.Warning);
         }
     }
 

@@ -7,7 +7,7 @@ using Milena.Operations.Sql;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <summary>The states of connectors and persistent queries. They are those of the whole cluster.</summary>
+/// <summary>The states and dropped records of connectors and persistent queries. They are those of the whole cluster.</summary>
 internal sealed class WorkMetrics(IClusterAccess cluster, WorkReader work) : IMetricsSource
 {
     private IReadOnlyList<ConnectorStatus> _connectors = [];
@@ -41,6 +41,18 @@ internal sealed class WorkMetrics(IClusterAccess cluster, WorkReader work) : IMe
             {
                 text.Add(1, ("connector", connector.Name), ("task", $"{task}"), ("status", state.Name.ToLowerInvariant()));
             }
+        }
+
+        text.Counter("milena_connect_dropped_records_total", "Records that a connector and its tasks have dropped.");
+        foreach (var connector in _connectors)
+        {
+            text.Add(connector.DroppedRecords, ("connector", connector.Name));
+        }
+
+        text.Counter("milena_sql_dropped_records_total", "Records that a query of SQL has dropped because of an error.");
+        foreach (var query in _queries)
+        {
+            text.Add(query.Dropped?.Total ?? 0, ("query", query.Id));
         }
 
         text.Gauge("milena_sql_query_status", "1 for the state that a query of SQL is in.");

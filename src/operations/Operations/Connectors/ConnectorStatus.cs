@@ -1,4 +1,6 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using Milena.Model;
 
 namespace Milena.Operations.Connectors;
 
@@ -31,6 +33,9 @@ public sealed record JobState(string Name, string Worker, string? Trace, IReadOn
 {
     public const string Failed = "FAILED";
 
+    /// <summary>The records that it has dropped; null for none, and from Kafka's workers.</summary>
+    public DropReport? Dropped { get; init; }
+
     public bool IsFailed => Name == Failed;
 
     public Condition Condition => Name switch
@@ -55,7 +60,10 @@ public sealed record JobState(string Name, string Worker, string? Trace, IReadOn
         job["retrying"] is { } retrying
             ? new Retrying(
                 DateTimeOffset.FromUnixTimeMilliseconds((long)retrying["since"]!), (string)retrying["reason"]!, (bool?)retrying["failed"] ?? false)
-            : null);
+            : null)
+    {
+        Dropped = job[DropJson.Member]?.Deserialize(DropJson.Default.DropReport),
+    };
 }
 
 /// <summary>A connector with its tasks.</summary>
@@ -84,6 +92,9 @@ public sealed record ConnectorStatus(string Name, string Kind, string Class, Job
 
     /// <summary>Since when it retries; null if it does not.</summary>
     public DateTimeOffset? RetryingSince => Condition == Condition.Retrying ? Worst.Retrying!.Since : null;
+
+    /// <summary>How many records the connector and its tasks have dropped.</summary>
+    public long DroppedRecords => Tasks.Prepend(State).Sum(job => job.Dropped?.Total ?? 0);
 
     private JobState Worst => Tasks.Prepend(State).MinBy(job => (job.Condition, job.Retrying?.Since))!;
 

@@ -79,6 +79,7 @@ public static class Checks
         new FullDisks(),
         new FailedConnectors(),
         new FailedQueries(),
+        new DroppedRecords(),
         new HeldUpMirrors(),
         new IncompleteMirrors(),
         new SilentServices(),

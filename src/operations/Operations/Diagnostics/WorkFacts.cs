@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Operations.Connectors;
 using Milena.Operations.Sql;
 
@@ -20,6 +21,9 @@ public sealed record ConnectorFacts(string Name, Condition Condition, string? Re
 {
     private const int MaxReason = 500;
 
+    /// <summary>Of the task that drops the largest share of its records; null if none has dropped any.</summary>
+    public DropReport? Dropped { get; init; }
+
     public static ConnectorFacts Of(ConnectorStatus status) => new(
         status.Name,
         status.Condition,
@@ -27,14 +31,23 @@ public sealed record ConnectorFacts(string Name, Condition Condition, string? Re
             ? $"{reason[..(char.IsHighSurrogate(reason[MaxReason - 1]) ? MaxReason - 1 : MaxReason)]}…"
             : status.Reason,
         status.RetryingSince,
-        status.Group);
+        status.Group)
+    {
+        Dropped = status.Tasks.Prepend(status.State).Select(job => job.Dropped).MaxBy(dropped => dropped?.RecentShare),
+    };
 }
 
 /// <summary>What the checks need to know of a persistent query. Not why it has failed: that may show records, which not all may read.</summary>
 public sealed record QueryFacts(string Id, Condition Condition, string? Group = null)
 {
+    /// <summary>Null if it has dropped no record. The cause quotes none.</summary>
+    public DropReport? Dropped { get; init; }
+
     public static QueryFacts Of(CatalogQuery query) =>
-        new(query.Id, query.HasFailed ? Condition.Failed : query.State == "PAUSED" ? Condition.Paused : Condition.Running, query.Group);
+        new(query.Id, query.HasFailed ? Condition.Failed : query.State == "PAUSED" ? Condition.Paused : Condition.Running, query.Group)
+        {
+            Dropped = query.Dropped,
+        };
 }
 
 /// <summary>The connector or query that reads with a consumer group. Without the group it writes records twice, or skips them.</summary>

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Milena.Client.Sql;
+using Milena.Model;
 
 namespace Milena.Operations.Sql;
 
@@ -40,11 +41,34 @@ internal static class SqlAnswers
     /// <summary>What the server says, with its warnings.</summary>
     public static string? MessageOf(SqlResult result)
     {
-        IEnumerable<string> sentences =
-            [result.Message ?? "", .. Answers.ListOf(Answers.PropertyOf(result.Json, "warnings"), warning => Answers.TextOf(warning, "message"))];
+        var sentences = WarningsOf(result).Prepend(result.Message ?? "");
         var text = string.Join('\n', sentences.Where(sentence => sentence.Length > 0));
         return text.Length > 0 ? text : null;
     }
+
+    /// <summary>The server's warnings, and one for each listed or described query that has dropped records.</summary>
+    public static IEnumerable<string> WarningsOf(SqlResult result)
+    {
+        var json = result.Json;
+        var source = Answers.PropertyOf(json, "sourceDescription");
+        JsonElement[] lists =
+        [
+            Answers.PropertyOf(json, "queries"), Answers.PropertyOf(json, "queryDescriptions"),
+            Answers.PropertyOf(source, "readQueries"), Answers.PropertyOf(source, "writeQueries"),
+        ];
+        var queries = lists.SelectMany(list => Answers.ListOf(list, query => query)).Append(Answers.PropertyOf(json, "queryDescription"));
+        return Answers.ListOf(Answers.PropertyOf(json, "warnings"), warning => Answers.TextOf(warning, "message")).Concat(
+            from query in queries
+            let dropped = DroppedOf(query)
+            where dropped is not null
+            select $"{Answers.TextOf(query, "id")}: {dropped}");
+    }
+
+    /// <returns>Null if the query has dropped no record.</returns>
+    public static DropReport? DroppedOf(JsonElement query) =>
+        Answers.PropertyOf(query, DropJson.Member) is { ValueKind: JsonValueKind.Object } report
+            ? report.Deserialize(DropJson.Default.DropReport)
+            : null;
 
     /// <summary>Formats a value for display: strings unquoted, other values as JSON.</summary>
     public static string? TextOf(JsonElement value) => value.ValueKind switch

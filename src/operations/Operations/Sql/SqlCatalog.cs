@@ -1,6 +1,7 @@
 using System.Collections.ObjectModel;
 using System.Text.Json;
 using Milena.Client.Sql;
+using Milena.Model;
 
 namespace Milena.Operations.Sql;
 
@@ -30,6 +31,9 @@ public sealed record CatalogQuery(
     string Id, string Statement, string State, IReadOnlyList<string> Reads, IReadOnlyList<string> Writes, string? Group, QueryFailure? Failure)
 {
     public bool HasFailed => State is "ERROR" or "UNRESPONSIVE";
+
+    /// <summary>The records that it has dropped on all nodes; null for none, and from ksqlDB.</summary>
+    public DropReport? Dropped { get; init; }
 
     /// <summary>The settings in which it differs from the server.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = ReadOnlyDictionary<string, string>.Empty;
@@ -103,6 +107,7 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
         Settings = Answers.PropertyOf(query, "overriddenProperties") is { ValueKind: JsonValueKind.Object } settings
             ? settings.EnumerateObject().ToDictionary(setting => setting.Name, setting => setting.Value.ToString())
             : [],
+        Dropped = SqlAnswers.DroppedOf(query),
     };
 
     /// <summary>Servers call a paused query RUNNING, as ksqlDB does. Only its states by node say more.</summary>

@@ -19,7 +19,11 @@ public sealed record StatementOutput(
     bool IsRunning,
     TimeSpan Elapsed,
     string? Message,
-    Exception? Failure);
+    Exception? Failure)
+{
+    /// <summary>How many records a query has dropped, and the last cause; null for none.</summary>
+    public string? Warning { get; init; }
+}
 
 /// <summary>Runs a statement, and keeps a bounded part of what it gives.</summary>
 public sealed partial class StatementRun(SqlClient sql, string statement)
@@ -38,6 +42,7 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     private IReadOnlyList<SqlColumn> _columns = [];
     private Exception? _failure;
     private string? _message;
+    private volatile string? _warning;
     private long _characters;
     private long _count;
     private bool _isCut;
@@ -54,7 +59,10 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
         {
             lock (_lock)
             {
-                return new StatementOutput(_columns, [.. _rows], _count, _isCut, _time.IsRunning, _time.Elapsed, _message, _failure);
+                return new StatementOutput(_columns, [.. _rows], _count, _isCut, _time.IsRunning, _time.Elapsed, _message, _failure)
+                {
+                    Warning = _warning,
+                };
             }
         }
     }
@@ -96,6 +104,7 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     private async Task QueryAsync(CancellationToken cancellation)
     {
         await using var query = await sql.OpenQueryAsync(statement, cancellation);
+        query.Warned += warning => _warning = warning;
         Begin(query.Columns);
         await foreach (var row in query.WithCancellation(cancellation))
         {

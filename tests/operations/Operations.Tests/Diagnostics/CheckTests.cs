@@ -47,6 +47,8 @@ public sealed class CheckTests
             Danger.Serious, "is retrying since 1970-01-01 14:02 UTC: it is away.", Connector(Condition.Retrying), Connector(Condition.Paused));
         Finds<FailedConnectors>(Danger.Warning, "does not run yet", Connector(Condition.Unassigned), Connector(Condition.Stopped));
         Finds<FailedQueries>(Danger.Serious, "Q1 has failed.", Query(Condition.Failed), Query(Condition.Running));
+        Finds<DroppedRecords>(Danger.Warning, "Q1 has dropped 11 of 1000 records", Dropping(11), Dropping(10));
+        Finds<DroppedRecords>(Danger.Serious, "The last: field N: it is bad.", Dropping(101), Dropping(0));
         Finds<ExpiringCertificates>(Danger.Warning, "SSL of broker 1 expires on 1970-01-04 12:00 UTC", Certificate(3.5), Certificate(14));
         Finds<ExpiringCertificates>(Danger.Serious, "has expired", Certificate(-1), Certificate(20));
         var late = Group(members: 1, read: 5);
@@ -216,6 +218,9 @@ public sealed class CheckTests
         new() { Connectors = new([new("shop", condition, "it is away", Start.AddMinutes(842), "g")]) };
 
     private static Facts Query(Condition condition) => new() { Queries = new([new("Q1", condition, "g")]) };
+
+    private static Facts Dropping(long recent) =>
+        new() { Queries = new([new("Q1", Condition.Running) { Dropped = new(5000, recent, 1000, new("it is bad", "N")) }]) };
 
     private static Facts Group(int members, long read) =>
         new() { At = Start, Groups = [new(members, new GroupLag("g", [new PartitionLag(new TopicPartition("t", 0), read, 10, Start)]))] };

@@ -1,0 +1,50 @@
+using System.Globalization;
+using Milena.Model;
+
+namespace Milena.Operations.Diagnostics;
+
+/// <summary>Finds queries and connectors that drop more than a small share of their recent records.</summary>
+internal sealed class DroppedRecords : ICheck
+{
+    private const double WarningShare = 0.01;
+    private const double SeriousShare = 0.1;
+
+    public IEnumerable<Finding> Look(Facts facts) => facts.Connectors.Items.Select(Of).Concat(facts.Queries.Items.Select(Of)).OfType<Finding>();
+
+    /// <returns>Null if the connector drops few records or none.</returns>
+    public static Finding? Of(ConnectorFacts connector) => Of(
+        new Subject(SubjectKind.Connector, connector.Name),
+        connector.Dropped,
+        "Correct the data, or the connector's converters, transforms or target. It does not read the dropped records again. "
+            + $"To see each task's count: milena connect status {Checks.Word(connector.Name)}");
+
+    private static Finding? Of(QueryFacts query) => Of(
+        new Subject(SubjectKind.Query, query.Id),
+        query.Dropped,
+        $"{FixOf(query.Dropped?.Last?.Cause ?? "")} It does not read the dropped records again. "
+            + $"To see its count: milena sql -e {Checks.Word($"EXPLAIN {query.Id};")}");
+
+    private static string FixOf(string cause) =>
+        cause.Contains("cannot be read", StringComparison.Ordinal) ? "Correct the producer, or declare the types and formats that the records have."
+        : cause.Contains("window", StringComparison.Ordinal) ? "Give the window a longer GRACE PERIOD, or correct the times of the records."
+        : cause.Contains("no time", StringComparison.Ordinal) ? "Correct the producer, or TIMESTAMP and TIMESTAMP_FORMAT."
+        : "Correct the producer, or handle such records in the query: with IS NOT NULL in a WHERE, or with COALESCE.";
+
+    private static Finding? Of(Subject subject, DropReport? dropped, string remedy)
+    {
+        if (dropped is not { RecentShare: > WarningShare })
+        {
+            return null;
+        }
+
+        var (kind, read) = (subject.Kind.ToString().ToLowerInvariant(), Math.Max(dropped.Recent, dropped.RecentRead));
+        var problem = string.Create(
+            CultureInfo.InvariantCulture,
+            $"The {kind} {subject.Name} has dropped {dropped.Recent} of {read} records within {DropReport.Window.TotalMinutes} min.");
+        return new Finding(dropped.RecentShare > SeriousShare ? Danger.Serious : Danger.Warning, $"{problem} The last: {dropped.Last}", remedy)
+        {
+            About = $"{kind} {subject.Name}",
+            Subject = subject,
+        };
+    }
+}
