@@ -38,7 +38,7 @@ public sealed class ForeignValueTests
     [InlineData("-2147483649")]
     [InlineData("1e40")]
     public void A_number_too_large_for_its_column_is_refused(string number) => Assert.Contains(
-        $"{number} is too large for INTEGER", Assert.Throws<FormatException>(() => ReadJson($"{{\"n\":{number}}}")).Message,
+        $"{number} is too large for INTEGER", Assert.Throws<FieldException>(() => ReadJson($"{{\"n\":{number}}}")).Message,
         StringComparison.Ordinal);
 
     [Fact]

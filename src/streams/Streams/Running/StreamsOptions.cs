@@ -145,7 +145,7 @@ public sealed record StreamsOptions
     /// <summary>Gets the reason and the source of each dropped record, on the thread of its task.</summary>
     internal Action<string, (Model.TopicPartition Partition, long Offset)?>? OnDropped { get; init; }
 
-    /// <summary>Gets the topic and the number of the records that were read together. An application calls it only with <see cref="Traffic"/>.</summary>
+    /// <summary>Gets the topic and the number of records of each read. An application calls it only with <see cref="Traffic"/>.</summary>
     internal Action<string, int>? OnRead { get; init; }
 
     /// <summary>Counts records by topic; null to count none.</summary>

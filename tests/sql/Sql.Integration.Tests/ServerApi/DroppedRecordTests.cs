@@ -48,7 +48,8 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         var listed = (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray().ToDictionary(query => (string)query!["id"]!);
         var ids = created.Select(result => (string)result!["commandStatus"]!["queryId"]!).ToList();
         Assert.Equal(Queries.Select(query => query.Dropped), ids.Select(id => Summarize(listed[id]!["droppedRecords"])));
-        await logs.WhenLoggedAsync($"The query {ids[4]} drops records, 1 so far on this node. The last: topic kinds, partition 0, offset 1, field CODE");
+        await logs.WhenLoggedAsync(
+            $"The query {ids[4]} drops records, 1 so far on this node. The last: topic kinds, partition 0, offset 1, field CODE");
     }
 
     [Fact]

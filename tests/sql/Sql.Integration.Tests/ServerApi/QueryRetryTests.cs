@@ -20,7 +20,7 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
     public static TheoryData<string, int> Runs()
     {
         var runs = new TheoryData<string, int>();
-        for (var seed = 1; seed <= (Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 10 : 1); seed++)
+        foreach (var seed in TestProfile.Seeds(usual: 1, nightly: 10))
         {
             runs.Add("at_least_once", seed);
             runs.Add("exactly_once_v2", seed);
@@ -61,7 +61,8 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
     [Theory]
     [InlineData("exploded", "STREAM", "id, EXPLODE(SPLIT(mark, ' ')) AS mark, ROWOFFSET AS n FROM marks", "OK OK BAD", 4)]
     [InlineData(
-        "closed", "TABLE", "id, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY id EMIT FINAL", "BAD", 2)]
+        "closed", "TABLE", "id, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY id "
+            + "EMIT FINAL", "BAD", 2)]
     [InlineData(
         "regrouped", "TABLE", "id + 1 AS k, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY id + 1 "
             + "EMIT FINAL", "BAD", 2)]
@@ -144,7 +145,8 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
     {
         var pause = TimeSpan.FromMilliseconds(50);
         var sql = await SqlInTest.StartAsync(broker, $"{name}_", SqlInTest.Defaults with { FirstRetryPause = pause, LongestRetryPause = pause });
-        await sql.RunAsync($"CREATE STREAM marks (id INT KEY, mark STRING) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS={partitions});");
+        await sql.RunAsync(
+            $"CREATE STREAM marks (id INT KEY, mark STRING) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS={partitions});");
         return sql;
     }
 }
