@@ -82,51 +82,60 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         }
     }
 
-    [Theory]
-    [InlineData("json", "JSON", "n INT", "INT", """{"n":"130 g"}""", "field N: its value cannot be read as INTEGER")]
-    [InlineData("nested", "JSON", "n STRUCT<h INT>", "INT", """{"n":{"h":[]}}""", "field N->H: its value cannot be read as INTEGER")]
-    [InlineData("wide", "JSON", "n DECIMAL(2, 1)", "INT", """{"n":130}""", "field N: its value cannot be read as DECIMAL(2, 1)")]
-    [InlineData("broken", "JSON", "n INT", "INT", "{", "offset 0: its value cannot be read as JSON")]
-    [InlineData("line", "DELIMITED", "m STRING, n INT", "INT", "a,130 g", "field N: its value cannot be read as INTEGER")]
-    [InlineData("bytes", "KAFKA", "n BIGINT", "INT", "130", "field N: its value cannot be read as BIGINT")]
-    [InlineData("frameless", "AVRO", "n INT", "INT", "130", "offset 0: its value cannot be read as AVRO")]
-    [InlineData("keyed", "JSON", "n INT", "BIGINT", "{}", "field ID: its key cannot be read as BIGINT")]
-    public async Task Pull_and_push_queries_warn_of_an_unreadable_record(
-        string topic, string format, string columns, string keyType, string value, string cause)
+    [Fact]
+    public async Task Pull_and_push_queries_warn_of_an_unreadable_record()
     {
-        await using var sql = await SqlInTest.StartAsync(broker, $"{topic}_");
-        await sql.RunAsync($"CREATE STREAM s (id {keyType} KEY, {columns}) WITH (KAFKA_TOPIC='{topic}', VALUE_FORMAT='{format}', PARTITIONS=1);");
-        await sql.Client.SendAsync(topic, 1, value);
+        (string Topic, string Format, string Columns, string KeyType, string Value, string Cause)[] cases =
+        [
+            ("json", "JSON", "n INT", "INT", """{"n":"130 g"}""", "field N: its value cannot be read as INTEGER"),
+            ("nested", "JSON", "n STRUCT<h INT>", "INT", """{"n":{"h":[]}}""", "field N->H: its value cannot be read as INTEGER"),
+            ("wide", "JSON", "n DECIMAL(2, 1)", "INT", """{"n":130}""", "field N: its value cannot be read as DECIMAL(2, 1)"),
+            ("broken", "JSON", "n INT", "INT", "{", "offset 0: its value cannot be read as JSON"),
+            ("line", "DELIMITED", "m STRING, n INT", "INT", "a,130 g", "field N: its value cannot be read as INTEGER"),
+            ("bytes", "KAFKA", "n BIGINT", "INT", "130", "field N: its value cannot be read as BIGINT"),
+            ("frameless", "AVRO", "n INT", "INT", "130", "offset 0: its value cannot be read as AVRO"),
+            ("keyed", "JSON", "n INT", "BIGINT", "{}", "field ID: its key cannot be read as BIGINT"),
+        ];
+        await using var sql = await SqlInTest.StartAsync(broker, "unreadable_");
         using var client = new SqlClient(sql.Address.AbsoluteUri);
-
-        await using var pull = await client.OpenQueryAsync("SELECT * FROM s;");
-        Assert.Empty(await pull.ToListAsync());
-        Assert.StartsWith($"1 record was dropped: topic {topic}, partition 0, offset 0", pull.Warning, StringComparison.Ordinal);
-        Assert.Contains(cause, pull.Warning, StringComparison.Ordinal);
-
-        if (topic == "json")
+        foreach (var (topic, format, columns, keyType, value, cause) in cases)
         {
-            await AssertPushWarnsAsync(sql, client, cause);
+            await sql.RunAsync(
+                $"CREATE STREAM s_{topic} (id {keyType} KEY, {columns}) WITH (KAFKA_TOPIC='{topic}', VALUE_FORMAT='{format}', PARTITIONS=1);");
+            await sql.Client.SendAsync(topic, 1, value);
+
+            var select = $"SELECT * FROM s_{topic};";
+            await using var pull = await client.OpenQueryAsync(select);
+            Assert.Empty(await pull.ToListAsync());
+            Assert.StartsWith($"1 record was dropped: topic {topic}, partition 0, offset 0", pull.Warning, StringComparison.Ordinal);
+            Assert.Contains(cause, pull.Warning, StringComparison.Ordinal);
         }
+
+        await AssertPushWarnsAsync(sql, client, cases[0].Cause);
     }
 
-    [Theory]
-    [InlineData("a", "SELECT * FROM parcels WHERE grams > 2", null)]
-    [InlineData("b", "SELECT * FROM parcels WHERE CAST(code AS INT) > 0", "field CODE: an expression cannot be computed")]
-    [InlineData("c", "SELECT * FROM parcels WHERE CAST(id AS INT) > 0 AND id = 'c'", "field ID: an expression cannot be computed")]
-    [InlineData("d", "SELECT EXPLODE(GENERATE_SERIES(1, 6 / grams)) FROM parcels", "field GRAMS: an expression cannot be computed")]
-    [InlineData("e", "SELECT * FROM parcels p JOIN timed t ON 6 / p.grams = t.grams WHERE t.id = 'a'", "an expression cannot be computed")]
-    [InlineData("f", "SELECT COUNT(*) FROM timed", "offset 1, field SENT: it has no time")]
-    [InlineData("g", "SELECT COUNT(*) FROM latest", "offset 2: a table needs keys")]
-    public async Task A_pull_query_warns_of_each_kind_of_drop(string name, string select, string? cause)
+    [Fact]
+    public async Task A_pull_query_warns_of_each_kind_of_drop()
     {
-        await using var sql = await SqlInTest.StartAsync(broker, $"pull{name}_");
-        await CreateParcelsAsync(sql, $"pull{name}");
+        (string Select, string? Cause)[] cases =
+        [
+            ("SELECT * FROM parcels WHERE grams > 2", null),
+            ("SELECT * FROM parcels WHERE CAST(code AS INT) > 0", "field CODE: an expression cannot be computed"),
+            ("SELECT * FROM parcels WHERE CAST(id AS INT) > 0 AND id = 'c'", "field ID: an expression cannot be computed"),
+            ("SELECT EXPLODE(GENERATE_SERIES(1, 6 / grams)) FROM parcels", "field GRAMS: an expression cannot be computed"),
+            ("SELECT * FROM parcels p JOIN timed t ON 6 / p.grams = t.grams WHERE t.id = 'a'", "an expression cannot be computed"),
+            ("SELECT COUNT(*) FROM timed", "offset 1, field SENT: it has no time"),
+            ("SELECT COUNT(*) FROM latest", "offset 2: a table needs keys"),
+        ];
+        await using var sql = await SqlInTest.StartAsync(broker, "pulled_");
+        await CreateParcelsAsync(sql, "pulled");
+        foreach (var (select, cause) in cases)
+        {
+            var last = (await sql.PostAsync("/query", new JsonObject { ["ksql"] = $"{select};" })).Json.AsArray()[^1]!;
 
-        var last = (await sql.PostAsync("/query", new JsonObject { ["ksql"] = $"{select};" })).Json.AsArray()[^1]!;
-
-        Assert.Equal(cause is null, last["finalMessage"] is null);
-        Assert.Contains(cause ?? "", (string?)last["finalMessage"] ?? "", StringComparison.Ordinal);
+            Assert.True(cause is null == last["finalMessage"] is null, $"{select}: {last}");
+            Assert.Contains(cause ?? "", (string?)last["finalMessage"] ?? "", StringComparison.Ordinal);
+        }
     }
 
     [Fact]
@@ -152,14 +161,14 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
     /// <summary>The warning comes although no row does, and the status has the count meanwhile.</summary>
     private static async Task AssertPushWarnsAsync(SqlInTest sql, SqlClient client, string cause)
     {
-        await using var push = await client.With("auto.offset.reset", "earliest").OpenQueryAsync("SELECT * FROM s EMIT CHANGES LIMIT 1;");
+        await using var push = await client.With("auto.offset.reset", "earliest").OpenQueryAsync("SELECT * FROM s_json EMIT CHANGES LIMIT 1;");
         var warned = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         push.Warned += warning => warned.TrySetResult(warning);
         var rows = push.ToListAsync().AsTask();
 
         Assert.Contains(cause, await warned.Task.InTime(), StringComparison.Ordinal);
         Assert.Equal(1, (int?)(await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["droppedRecords"]!["total"]);
-        await sql.RunAsync("INSERT INTO s VALUES (2, 2);");
+        await sql.RunAsync("INSERT INTO s_json VALUES (2, 2);");
         Assert.Single(await rows.InTime());
     }
 

@@ -20,10 +20,9 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
     public static TheoryData<string, int> Runs()
     {
         var runs = new TheoryData<string, int>();
-        foreach (var seed in TestProfile.Seeds(usual: 1, nightly: 10))
+        foreach (var seed in TestProfile.Seeds(usual: 1, nightly: 20))
         {
-            runs.Add("at_least_once", seed);
-            runs.Add("exactly_once_v2", seed);
+            runs.Add(seed % 2 == 1 ? "at_least_once" : "exactly_once_v2", seed);
         }
 
         return runs;
