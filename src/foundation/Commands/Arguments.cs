@@ -11,6 +11,13 @@ public sealed class Arguments
     /// </param>
     /// <exception cref="CommandException">An option is unknown, or lacks its value.</exception>
     public Arguments(IReadOnlyList<string> arguments, params string[] options)
+        : this(arguments, options, flags: [])
+    {
+    }
+
+    /// <inheritdoc cref="Arguments(IReadOnlyList{string}, string[])"/>
+    /// <param name="flags">The options that take no value.</param>
+    public Arguments(IReadOnlyList<string> arguments, string[] options, string[] flags)
     {
         for (var at = 0; at < arguments.Count; at++)
         {
@@ -21,11 +28,18 @@ public sealed class Arguments
                 continue;
             }
 
+            if (flags.Contains(argument))
+            {
+                _options.Add(new(argument, ""));
+                continue;
+            }
+
             var equals = argument.IndexOf('=');
             var name = equals < 0 ? argument : argument[..equals];
             if (!options.Contains(name))
             {
-                throw new CommandException($"Unknown option '{name}'. Try --help behind the command");
+                throw new CommandException(
+                    $"Unknown option '{name}'.{Hints.For(name, [.. options, .. flags, "--help"])} Try --help behind the command");
             }
 
             var value = equals >= 0 ? argument[(equals + 1)..]

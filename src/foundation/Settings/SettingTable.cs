@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Milena.Model;
 
 namespace Milena.Settings;
 
@@ -26,8 +27,13 @@ public sealed class SettingTable
     public SettingDefinition? Find(string name) =>
         _byName.GetValueOrDefault(name) ?? (_isOfBrokers ? ListenerSettings.Find(name, _byName) ?? OfProvider(name) : null);
 
-    /// <summary>The known name with the fewest edits from <paramref name="name"/>, for "did you mean".</summary>
-    public string Nearest(string name) => _byName.Keys.MinBy(known => (EditDistance(known, name), known))!;
+    /// <summary>The message about a name that this table does not have, with the nearest one that it has.</summary>
+    /// <param name="others">More names that the user may have meant.</param>
+    public string DescribeUnknown(string name, params IEnumerable<string> others) =>
+        KnownKeys.Describe(name, Spelling.Nearest(name, _byName.Keys.Concat(others)));
+
+    /// <summary>What follows Kafka's own message about an unknown name; empty if no name is near.</summary>
+    public string Suggest(string name) => Spelling.Suggest(name, _byName.Keys) is { Length: > 0 } question ? $".{question}" : "";
 
     private static SettingDefinition? OfProvider(string name) =>
         name.StartsWith("config.providers.", StringComparison.Ordinal)
@@ -58,23 +64,5 @@ public sealed class SettingTable
         var @default = cells[2] switch { "null" or "(required)" => null, "\"\"" => "", var text => text };
         var synonyms = cells.Length > 5 && cells[5].Length > 0 ? cells[5].Split(',') : [];
         return new SettingDefinition(cells[0], Enum.Parse<SettingType>(cells[1], ignoreCase: true), @default, cells[3], synonyms);
-    }
-
-    private static int EditDistance(string a, string b)
-    {
-        var row = Enumerable.Range(0, b.Length + 1).ToArray();
-        for (var i = 1; i <= a.Length; i++)
-        {
-            var diagonal = row[0];
-            row[0] = i;
-            for (var j = 1; j <= b.Length; j++)
-            {
-                var above = row[j];
-                row[j] = Math.Min(Math.Min(row[j] + 1, row[j - 1] + 1), diagonal + (a[i - 1] == b[j - 1] ? 0 : 1));
-                diagonal = above;
-            }
-        }
-
-        return row[b.Length];
     }
 }

@@ -42,7 +42,7 @@ public sealed class StaticSettings
     /// <returns>Null when the setting is known and the value fits it, else one line that says what to do.</returns>
     public static string? Check(string name, string value) => SettingTable.Broker.Find(name) is { } definition
         ? definition.Check(value)
-        : $"Unknown setting '{name}'. The nearest known one is '{SettingTable.Broker.Nearest(name)}'.";
+        : SettingTable.Broker.DescribeUnknown(name);
 
     private static SettingDefinition Definition(string name) =>
         SettingTable.Broker.Find(name) ?? throw new ArgumentException($"There is no broker setting {name}.", nameof(name));

@@ -22,7 +22,7 @@ public static class TopicSettingRules
     {
         if (SettingTable.Topic.Find(name) is not { } definition)
         {
-            return $"Unknown topic config name: {name}";
+            return $"Unknown topic config name: {name}{SettingTable.Topic.Suggest(name)}";
         }
 
         if (definition.Check(value) is { } wrong)

@@ -222,18 +222,19 @@ public static class AlterConfigsDecision
             return null;
         }
 
-        var known = target.Type switch
+        var table = target.Type switch
         {
-            ConfigResourceType.Topic => SettingTable.Topic.Find(change.Name),
-            ConfigResourceType.Group => SettingTable.Group.Find(change.Name),
-            ConfigResourceType.ClientMetrics => SettingTable.ClientMetrics.Find(change.Name),
-            _ => DynamicBrokerSettings.Find(change.Name),
+            ConfigResourceType.Topic => SettingTable.Topic,
+            ConfigResourceType.Group => SettingTable.Group,
+            ConfigResourceType.ClientMetrics => SettingTable.ClientMetrics,
+            _ => SettingTable.Broker,
         };
+        var known = table == SettingTable.Broker ? DynamicBrokerSettings.Find(change.Name) : table.Find(change.Name);
         if (known is not { } definition)
         {
             var hint = target.Type == ConfigResourceType.Broker && change.Name.StartsWith("milena.", StringComparison.Ordinal)
                 ? ". A node reads its milena.* settings from its configuration when it starts."
-                : "";
+                : table.Suggest(change.Name);
             return $"Unknown {target.Type.ToString().ToLowerInvariant()} config name: {change.Name}{hint}";
         }
 

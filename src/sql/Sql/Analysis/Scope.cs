@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Sql.Parsing;
 using Milena.Sql.Types;
 
@@ -46,28 +47,12 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
     private string Suggest(ColumnReference reference)
     {
         var similar = Columns.Where(column =>
-                column.Name.Equals(reference.Name, StringComparison.OrdinalIgnoreCase) || Distance(column.Name, reference.Name) <= 2)
+                column.Name.Equals(reference.Name, StringComparison.OrdinalIgnoreCase) || Spelling.Distance(column.Name, reference.Name) <= 2)
             .Select(column => column.Name)
             .Distinct()
             .ToList();
         return similar.Count > 0 ? $" Did you mean {string.Join(" or ", similar)}?"
             : reference.Source is null && reference.Name.Any(char.IsLower) ? " Texts stand in single quotes."
             : "";
-    }
-
-    /// <summary>The edit distance (Levenshtein) between two names.</summary>
-    private static int Distance(string one, string other)
-    {
-        var row = Enumerable.Range(0, other.Length + 1).ToArray();
-        for (var i = 1; i <= one.Length; i++)
-        {
-            var corner = row[0]++;
-            for (var j = 1; j <= other.Length; j++)
-            {
-                (corner, row[j]) = (row[j], Math.Min(Math.Min(row[j], row[j - 1]) + 1, corner + (one[i - 1] == other[j - 1] ? 0 : 1)));
-            }
-        }
-
-        return row[^1];
     }
 }

@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Sql.Analysis;
 using Milena.Sql.Dialects;
 using Milena.Sql.Execution;
@@ -188,12 +189,7 @@ internal sealed class FunctionCatalog
     private SqlException Unknown(string name) =>
         new($"There is no function named '{name}'.{MissingSql.ForFunction(name) ?? Suggest(name)}");
 
-    private string Suggest(string name) =>
-        _byName.Keys.FirstOrDefault(known =>
-                known.Length > 2
-                    && (known.StartsWith(name, StringComparison.Ordinal) || name.StartsWith(known, StringComparison.Ordinal))) is { } similar
-            ? $" Did you mean {similar}?"
-            : "";
+    private string Suggest(string name) => Spelling.Nearest(name, _byName.Keys) is { } similar ? $" Did you mean {similar}?" : "";
 
     /// <summary>A function with all its overloads.</summary>
     internal sealed class Definition(string name, string description, FunctionKind kind, string category)

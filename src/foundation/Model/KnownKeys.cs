@@ -1,0 +1,49 @@
+using System.IO.Enumeration;
+
+namespace Milena.Model;
+
+/// <summary>The keys that a reader of settings knows. It words the message about any other key, the same for all readers.</summary>
+/// <remarks>It never sees a value, so no message has a secret.</remarks>
+/// <param name="names">A star stands for any text.</param>
+internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = false)
+{
+    private const int MaxShownLength = 200;
+    private const int MaxWordLength = 24;
+
+    private readonly HashSet<string> _names = new(names, ignoreCase ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
+
+    /// <summary>Keys of the product whose names the reader uses, which it accepts and does not act on.</summary>
+    public KnownKeys? WithoutEffect { get; init; }
+
+    /// <summary>The message about a key that is not known.</summary>
+    /// <param name="nearest">Null if no key is near.</param>
+    /// <param name="noun">What the key is, such as a variable.</param>
+    public static string Describe(string key, string? nearest, string noun = "setting") =>
+        $"Unknown {noun} '{Shown(key)}'.{(nearest is null ? "" : $" The nearest known one is '{nearest}'.")}";
+
+    /// <summary>A key as messages show it. A slip in a file can make a value part of its key, or a line of a certificate a key.</summary>
+    public static string Shown(string key)
+    {
+        var start = key.Length - key.AsSpan().TrimStart().Length;
+        var separator = key.AsSpan().Trim().IndexOfAny("=: \t\r\n");
+        var name = separator < 0 ? key : key[..(start + separator)];
+        var length = name.Length > MaxWordLength && !name.AsSpan().ContainsAny("._-") ? 0 : Math.Min(name.Length, MaxShownLength);
+        return length < key.Length ? $"{key[..length]}..." : key;
+    }
+
+    public bool Has(string key) =>
+        _names.Contains(key) || _names.Any(name => name.Contains('*') && FileSystemName.MatchesSimpleExpression(name, key, ignoreCase));
+
+    public bool IsMistyped(string key) => !Has(key) && Spelling.FindMistyped(key, _names) is not null;
+
+    /// <returns>Null if no key is near.</returns>
+    public string? Nearest(string key) => Spelling.Nearest(key, _names.Concat(WithoutEffect?._names ?? []).Where(name => !name.EndsWith('*')));
+
+    /// <returns>Null for a key that has an effect, else a warning.</returns>
+    public string? Check(string key) => Has(key) ? null
+        : WithoutEffect?.Has(key) == true ? $"The setting '{Shown(key)}' has no effect here."
+        : Describe(key, Nearest(key));
+
+    /// <summary>The warnings about some keys, in the order of the keys' names.</summary>
+    public IEnumerable<string> Check(IEnumerable<string> keys) => keys.Order(StringComparer.Ordinal).Select(Check).OfType<string>();
+}
