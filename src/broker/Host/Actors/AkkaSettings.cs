@@ -49,6 +49,19 @@ internal static class AkkaSettings
         .WithFallback(ConfigurationFactory.ParseString("akka.actor.provider = local"))
         .WithFallback(BuiltIn());
 
+    /// <summary>The defaults of the node and of each part of Akka that it uses.</summary>
+    public static IEnumerable<Config> References() =>
+    [
+        BuiltIn(),
+        ConfigurationFactory.Default(),
+        ConfigurationFactory.FromResource<Akka.Remote.RemoteSettings>("Akka.Remote.Configuration.Remote.conf"),
+        ConfigurationFactory.FromResource<Akka.Cluster.Cluster>("Akka.Cluster.Configuration.Cluster.conf"),
+        ClusterSharding.DefaultConfig(),
+        Akka.Cluster.Tools.Singleton.ClusterSingleton.DefaultConfig(),
+        Akka.DistributedData.DistributedData.DefaultConfig(),
+        Akka.Persistence.Persistence.DefaultConfig(),
+    ];
+
     private static Config BuiltIn()
     {
         using var stream = typeof(AkkaSettings).Assembly.GetManifestResourceStream("reference.conf")!;

@@ -92,7 +92,8 @@ public sealed record CommandLine(
             }
             else
             {
-                throw new StartupException($"Unknown option '{name}'. Try: milena --help");
+                var hint = Hints.For(name, [.. options.Keys, "--config", "--set", "--version", "--help"]);
+                throw new StartupException($"Unknown option '{name}'.{(name == "--version" ? "" : hint)} Try: milena --help");
             }
         }
 

@@ -1,7 +1,8 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
-using Akka.Configuration.Hocon;
+using Milena.Host.Configuration.Hocon;
+using Milena.Model;
 using Milena.Settings;
 using Milena.TextFiles;
 using Milena.Wire;
@@ -10,27 +11,31 @@ namespace Milena.Host.Configuration;
 
 /// <summary>The contents of a configuration file, in HOCON or, if its name ends in <c>.properties</c>, in Kafka's format.</summary>
 /// <param name="Settings">By HOCON path or Kafka key, as on the command line.</param>
-/// <param name="Hocon">The whole file, for what it says about Akka; empty where it is Kafka's.</param>
-/// <param name="Unknown">
-/// A warning for each unknown key of a properties file. Kafka accepts unknown keys too, because its plug-ins have their own.
+/// <param name="OfAkka">The file's block <c>akka</c>.</param>
+/// <param name="Warnings">
+/// A sentence for each value that a later line replaces, and for each unknown key of a properties file. Kafka accepts unknown keys too, because its
+/// plug-ins have their own.
 /// </param>
-internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<string, string>> Settings, Config Hocon, IReadOnlyList<string> Unknown)
+internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<string, string>> Settings, Config OfAkka, IReadOnlyList<string> Warnings)
 {
     private const string KafkaExtension = ".properties";
+    private const string KafkaBlock = "kafka";
+    private const string AkkaBlock = "akka";
 
     public static ConfigurationFile None { get; } = new([], Config.Empty, []);
 
     /// <summary>A warning about the file's encoding; null for none.</summary>
     public string? Notice { get; private init; }
 
+    /// <param name="findVariable">The environment, for HOCON's substitutions.</param>
     /// <exception cref="StartupException">The file cannot be read, or what it says is not understood.</exception>
-    public static ConfigurationFile Read(string path, SettingNames names)
+    public static ConfigurationFile Read(string path, SettingNames names, Func<string, string?> findVariable)
     {
         var text = ReadText(path, out var notice);
-        var hasBlocks = HoconBlock().Matches(text).Any(block => names.Blocks.Append("akka").Contains(block.Groups[1].Value));
+        var hasBlocks = HoconBlock().Matches(text).Any(block => names.Blocks.Append(AkkaBlock).Contains(block.Groups[1].Value));
         var file = path.EndsWith(KafkaExtension, StringComparison.OrdinalIgnoreCase) && !hasBlocks
             ? ReadProperties(path, text, names)
-            : ReadHocon(path, text, names);
+            : ReadHocon(path, text, names, findVariable);
         return file with { Notice = notice };
     }
 
@@ -65,7 +70,7 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
             return new ConfigurationFile(
                 [.. known[true].Select(one => KeyValuePair.Create(one.Key, one.Value.Trim()))],
                 Config.Empty,
-                [.. known[false].Select(one => StaticSettings.Check(one.Key, one.Value)!).Distinct()]);
+                [.. known[false].Select(setting => names.DescribeUnknown(setting.Key)).Distinct()]);
         }
         catch (FormatException e)
         {
@@ -73,65 +78,48 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         }
     }
 
-    private static ConfigurationFile ReadHocon(string path, string text, SettingNames names)
+    private static ConfigurationFile ReadHocon(string path, string text, SettingNames names, Func<string, string?> findVariable)
     {
-        Config hocon;
         try
         {
-            hocon = ConfigurationFactory.ParseString(text);
+            var file = new HoconFile(text, findVariable);
+            var blocks = file.Root.Fields;
+            foreach (var (name, value) in blocks)
+            {
+                if (name != AkkaBlock && !names.Blocks.Contains(name))
+                {
+                    throw file.ErrorAt(
+                        value.Position,
+                        $"{KnownKeys.Describe(name, Spelling.FindMistyped(name, names.Blocks.Append(AkkaBlock)), "key")} "
+                            + $"Settings stand under {string.Join(", ", names.Blocks)} or {AkkaBlock}.");
+                }
+
+                if (value is not (Value.Object or Value.Scalar { Text: null }))
+                {
+                    throw file.ErrorAt(value.Position, $"{name} takes a block of settings in braces.");
+                }
+            }
+
+            // Kafka's block comes first, so that the others win where two names mean one setting.
+            List<KeyValuePair<string, string>> settings =
+            [
+                .. from name in names.Blocks.OrderBy(name => name != KafkaBlock)
+                   from leaf in blocks.GetValueOrDefault(name) is Value.Object block ? file.Flatten(block) : []
+                   select KeyValuePair.Create(name == KafkaBlock ? leaf.Key : $"{name}.{leaf.Key}", leaf.Value),
+            ];
+            var akka = blocks.GetValueOrDefault(AkkaBlock) is Value.Object given
+                ? ConfigurationFactory.ParseString($"{AkkaBlock} {HoconFile.Render(given)}")
+                : Config.Empty;
+            return new ConfigurationFile(settings, akka, [.. file.Warnings.Select(warning => $"{path}, {warning}")]);
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (FormatException e)
         {
-            // Akka's parser throws plain exceptions of several types; whatever it says is about the text of the file.
-            throw new StartupException(
-                $"The configuration file {path} is not valid HOCON: {e.Message.ReplaceLineEndings(" ").TrimEnd('.', ' ')}. "
-                    + $"Where it is one of Kafka's, let its name end in {KafkaExtension}.");
-        }
-
-        if (hocon.IsEmpty)
-        {
-            return None;
-        }
-
-        if (hocon.Root.GetObject().Items.Keys.FirstOrDefault(root => root != "akka" && !names.Blocks.Contains(root)) is { } unknown)
-        {
-            throw new StartupException(
-                $"Unknown key '{unknown}' in the configuration file: settings stand under {string.Join(", ", names.Blocks)} or akka. "
-                    + $"Where the file is one of Kafka's, let its name end in {KafkaExtension}.");
-        }
-
-        var own = names.Blocks.Where(block => block != "kafka")
-            .SelectMany(block => Flatten(hocon, block), (block, leaf) => KeyValuePair.Create($"{block}.{leaf.Key}", leaf.Value));
-        return new ConfigurationFile([.. Flatten(hocon, "kafka"), .. own], hocon, []);
-    }
-
-    /// <summary>The leaves below a path; a quoted Kafka key is one name, an unquoted one is put together from its levels.</summary>
-    private static List<KeyValuePair<string, string>> Flatten(Config config, string path)
-    {
-        var leaves = new List<KeyValuePair<string, string>>();
-        if (config.HasPath(path))
-        {
-            Collect(config.GetValue(path), "", leaves);
-        }
-
-        return leaves;
-    }
-
-    private static void Collect(HoconValue value, string prefix, List<KeyValuePair<string, string>> leaves)
-    {
-        if (!value.IsObject())
-        {
-            leaves.Add(new(prefix, value.IsArray() ? string.Join(',', value.GetStringList()) : value.GetString()));
-            return;
-        }
-
-        foreach (var (key, child) in value.GetObject().Items)
-        {
-            Collect(child, prefix.Length == 0 ? key.Trim('"') : $"{prefix}.{key.Trim('"')}", leaves);
+            var advice = HoconBlock().IsMatch(text) ? "" : $" Where the file is one of Kafka's, let its name end in {KafkaExtension}.";
+            throw new StartupException($"The configuration file {path} cannot be used: {e.Message}{advice}");
         }
     }
 
     /// <summary>Matches the start of a HOCON block, which makes no sense in a properties file.</summary>
-    [GeneratedRegex(@"^\s*([a-z]+)\s*\{", RegexOptions.Multiline)]
+    [GeneratedRegex(@"(?:^|[\r\n])[ \t]*([a-z]+)\s*\{")]
     private static partial Regex HoconBlock();
 }

@@ -12,16 +12,30 @@ public sealed class GivenSettings
     private readonly List<KeyValuePair<string, string>> _akka = [];
     private readonly Dictionary<string, ServiceAddress> _addresses = [];
 
+    /// <summary>The variable that has set a key of a section.</summary>
+    private readonly Dictionary<(string Section, string Key), KeyValuePair<string, string>> _variables = [];
+
+    /// <summary>The variables that substitutions of the file name.</summary>
+    private readonly HashSet<string> _substituted = [];
+
     /// <exception cref="StartupException">The file cannot be used, or a key is unknown.</exception>
     internal GivenSettings(CommandLine commandLine, IEnumerable<KeyValuePair<string, string>> environment)
     {
         _names = new SettingNames(commandLine.Modules);
         _sections = _names.Sections.ToDictionary(section => section.Name, _ => new Dictionary<string, string>());
-        File = commandLine.ConfigFile is { } path ? ConfigurationFile.Read(path, _names) : ConfigurationFile.None;
-        Warnings = [.. File.Unknown];
+        File = commandLine.ConfigFile is { } path ? ConfigurationFile.Read(path, _names, FindVariable) : ConfigurationFile.None;
+        Warnings = [.. File.Warnings];
         Take(File.Settings);
-        TakeVariables(environment);
+        var others = TakeVariables(environment);
         Take(commandLine.Settings);
+        Warnings.AddRange(others.Where(variable => !IsReferredTo(variable)).Order(StringComparer.Ordinal)
+            .Select(variable => UnknownVariables.Check(variable, _names)).OfType<string>());
+
+        string? FindVariable(string name)
+        {
+            _substituted.Add(name);
+            return environment.FirstOrDefault(variable => variable.Key == name).Value;
+        }
     }
 
     /// <summary>The settings of the host and its modules, by their full names.</summary>
@@ -43,12 +57,27 @@ public sealed class GivenSettings
 
     internal Config Akka => ConfigurationFactory
         .ParseString(string.Join('\n', _akka.Select(setting => $"{setting.Key} = \"{setting.Value.Replace("\"", "\\\"")}\"")))
-        .WithFallback(File.Hocon);
+        .WithFallback(File.OfAkka);
 
     /// <summary>The ports that are switched on, by their keys.</summary>
     internal IReadOnlyDictionary<string, ServiceAddress> Addresses => _addresses;
 
     public IReadOnlyDictionary<string, string> Section(SettingSection section) => _sections[section.Name];
+
+    /// <summary>Adds the warnings about a section's keys.</summary>
+    /// <param name="check">Takes a key as <c>--set</c> has it, and returns null if it has an effect.</param>
+    public void CheckKeys(SettingSection section, Func<string, string?> check)
+    {
+        foreach (var key in Section(section).Keys.Order(StringComparer.Ordinal))
+        {
+            var (variable, value) = _variables.GetValueOrDefault((section.Name, key));
+            if ((variable is null || !(UnknownVariables.IsServiceLink(variable, value) || IsReferredTo(variable)))
+                && check(section.KeepsPrefix ? key : section.Prefix + key) is { } warning)
+            {
+                Warnings.Add(variable is null ? warning : $"{variable}: {warning}");
+            }
+        }
+    }
 
     /// <returns>Null if the port is switched off.</returns>
     public ServiceAddress? AddressOf(ServicePort port) => _addresses.GetValueOrDefault(port.Key);
@@ -66,6 +95,15 @@ public sealed class GivenSettings
                 // A node without a broker is there for its services alone, so it does not go on without one.
                 _addresses[port.Key] = HasBroker || !port.IsHttp ? address : address with { IsDefault = false };
             }
+        }
+    }
+
+    /// <exception cref="StartupException">A key for the broker is unknown.</exception>
+    internal void CheckKafkaKeys()
+    {
+        if (Kafka.Keys.FirstOrDefault(key => SettingTable.Broker.Find(key) is null) is { } unknown)
+        {
+            throw new StartupException(_names.DescribeUnknown(unknown));
         }
     }
 
@@ -92,8 +130,10 @@ public sealed class GivenSettings
         }
     }
 
-    private void TakeVariables(IEnumerable<KeyValuePair<string, string>> environment)
+    /// <returns>The variables that name no setting.</returns>
+    private List<string> TakeVariables(IEnumerable<KeyValuePair<string, string>> environment)
     {
+        List<string> others = [];
         foreach (var (variable, value) in environment)
         {
             if (SettingNames.KafkaSettingOf(variable) is { } key && SettingTable.Broker.Find(key) is not null)
@@ -106,10 +146,22 @@ public sealed class GivenSettings
             }
             else if (_names.Sections.FirstOrDefault(section => variable.StartsWith(section.VariablePrefix, StringComparison.Ordinal)) is { } found)
             {
-                _sections[found.Name][SettingNames.NameOf(variable[found.VariablePrefix.Length..])] = value;
+                var name = SettingNames.NameOf(variable[found.VariablePrefix.Length..]);
+                _sections[found.Name][name] = value;
+                _variables[(found.Name, name)] = new(variable, value);
+            }
+            else if (!UnknownVariables.IsServiceLink(variable, value))
+            {
+                others.Add(variable);
             }
         }
+
+        return others;
     }
+
+    /// <summary>Whether a substitution reads a variable, or a reference to a provider such as <c>${env:NAME}</c>.</summary>
+    private bool IsReferredTo(string variable) => _substituted.Contains(variable)
+        || Kafka.Values.Concat(Own.Values).Any(value => value.Contains($":{variable}}}", StringComparison.Ordinal));
 
     private void TakeOwn(string key, string value) => (key == NodeKeys.DiskReserve ? Kafka : Own)[key] = value;
 }

@@ -84,7 +84,7 @@ internal static partial class IdleSettings
     [LoggerMessage(Level = LogLevel.Warning, Message = "These settings have no effect in this version of Milena: {Names}")]
     private static partial void HaveNoEffect(ILogger log, string names);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "A setting of the configuration file is ignored. {Sentence}")]
+    [LoggerMessage(Level = LogLevel.Warning, Message = "A setting is ignored. {Sentence}")]
     private static partial void IsUnknown(ILogger log, string sentence);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The configuration file {Sentence}")]

@@ -15,6 +15,7 @@ internal static class KafkaSettings
     public static List<string> Check(GivenSettings given)
     {
         var kafka = given.Kafka;
+        given.CheckKafkaKeys();
         if (kafka.Select(setting => StaticSettings.Check(setting.Key, setting.Value)).FirstOrDefault(error => error is not null) is { } wrong)
         {
             throw new StartupException(wrong);

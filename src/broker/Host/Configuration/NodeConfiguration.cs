@@ -36,6 +36,7 @@ public sealed record NodeConfiguration
         Audit = AuditSettings.Read(own);
         Kafka = KafkaSettings.Complete(given, NodeId, Audit);
         Akka = given.Akka;
+        given.Warnings.AddRange(AkkaKeys.Check(Akka));
         Limits = BrokerLimits.Read(own);
         Repair = DurabilitySettings.ReadRepair(own);
         NewCluster = NewClusterSettings.Read(own);

@@ -20,7 +20,7 @@ internal static class NodeRoles
         var choice = $"The roles of a node are {string.Join(", ", known)}.";
         if (roles.FirstOrDefault(role => !known.Contains(role, StringComparer.OrdinalIgnoreCase)) is { } unknown)
         {
-            throw new StartupException($"Unknown role '{unknown}' in {NodeKeys.Roles}. {choice}");
+            throw new StartupException($"Unknown role '{unknown}' in {NodeKeys.Roles}. {choice}{Hints.For(unknown, known)}");
         }
 
         return roles.Count > 0 ? roles : throw new StartupException($"{NodeKeys.Roles} is empty. {choice}");

@@ -1,4 +1,5 @@
 using Milena.Host.Modules;
+using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 
@@ -16,6 +17,17 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
 
     /// <summary>The blocks that a HOCON file may have, besides <c>akka</c>.</summary>
     public IEnumerable<string> Blocks => ["milena", "kafka", .. Sections.Select(section => section.Name)];
+
+    /// <summary>The keys that begin with <c>milena.</c></summary>
+    public IReadOnlyList<string> Keys => _keys;
+
+    /// <summary>The keys that the block <c>kafka</c> and the variables <c>KAFKA_*</c> may set.</summary>
+    public IEnumerable<string> OfKafka => SettingTable.Broker.All.Select(setting => setting.Name)
+        .Concat(_aliases.Where(alias => alias.Value == $"kafka.{alias.Key}").Select(alias => alias.Key));
+
+    public static string VariableOf(string ownKey) => ownKey.Replace('.', '_').Replace('-', '_').ToUpperInvariant();
+
+    public string DescribeUnknown(string key) => SettingTable.Broker.DescribeUnknown(key, _keys.Concat(_aliases.Keys));
 
     /// <summary>Whether a key belongs to the node, a module or Akka, and not to Kafka's broker.</summary>
     public bool IsOwn(string key) => key.StartsWith(OwnPrefix, StringComparison.Ordinal) || key.StartsWith("akka.", StringComparison.Ordinal)
@@ -37,8 +49,7 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
             return key;
         }
 
-        var nearest = _keys.MaxBy(known => known.Zip(key).TakeWhile(pair => pair.First == pair.Second).Count());
-        throw new StartupException($"Unknown setting '{key}'. The nearest known one is '{nearest}'.");
+        throw new StartupException(DescribeUnknown(key));
     }
 
     /// <summary><c>MILENA_REGISTRY_LISTEN</c> is <c>milena.registry.listen</c>.</summary>
@@ -47,7 +58,7 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
     {
         if (variable.StartsWith("MILENA_", StringComparison.Ordinal))
         {
-            return _keys.Find(key => key.Replace('.', '_').Replace('-', '_').ToUpperInvariant() == variable)
+            return _keys.Find(key => VariableOf(key) == variable)
                 ?? (variable.StartsWith(NodeKeys.Client.VariablePrefix, StringComparison.Ordinal) ? NameOf(variable) : null);
         }
 

@@ -39,7 +39,7 @@ public abstract class NodeModule
     }
 }
 
-/// <summary>The settings of another product, which a node passes on unchecked.</summary>
+/// <summary>The settings of another product. Their module checks them with <see cref="GivenSettings.CheckKeys"/>.</summary>
 /// <param name="Name">Keys that begin with it and a dot belong to the section, and so do variables that begin with it in upper case.</param>
 /// <param name="KeepsPrefix">Whether the product's own names begin with <paramref name="Name"/>.</param>
 public sealed record SettingSection(string Name, bool KeepsPrefix = false)

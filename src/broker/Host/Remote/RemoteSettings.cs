@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
-using System.Text.RegularExpressions;
 using Milena.Host.Configuration;
+using Milena.Model;
 using Milena.Settings;
 using Milena.TextFiles;
 using Milena.Wire;
@@ -9,13 +9,19 @@ namespace Milena.Host.Remote;
 
 /// <summary>How a node without the broker role reaches its cluster, and the services that other nodes run: the settings of a Kafka client.</summary>
 /// <remarks>Not a record, so that no password is in a <see cref="object.ToString"/>.</remarks>
-public sealed partial class RemoteSettings
+public sealed class RemoteSettings
 {
     public const string RegistryUrl = "schema.registry.url";
     public const string ConnectUrl = "connect.url";
     public const string SqlUrl = "ksql.url";
 
     private const string BootstrapServers = "bootstrap.servers";
+
+    private static readonly KnownKeys Known = new(
+        [BootstrapServers, RegistryUrl, ConnectUrl, SqlUrl, "basic.auth.credentials.source", "basic.auth.user.info", .. ClientKeys.Security])
+    {
+        WithoutEffect = new(ClientKeys.All),
+    };
 
     private readonly Dictionary<string, string> _settings;
     private readonly Dictionary<string, Uri> _urls;
@@ -55,12 +61,12 @@ public sealed partial class RemoteSettings
         RefuseWhatNeedsBroker(given);
         var file = given.Own.GetValueOrDefault(NodeKeys.ClientConfig);
         var settings = string.IsNullOrEmpty(file) ? [] : ReadFile(file, given.Warnings);
-        foreach (var key in ClientKeys(given))
+        foreach (var key in OwnKeys(given))
         {
             settings[key[NodeKeys.Client.Prefix.Length..]] = given.Own[key];
         }
 
-        given.Warnings.AddRange(settings.Keys.Where(key => !Understood().IsMatch(key)).Select(DescribeIdle));
+        given.Warnings.AddRange(settings.Keys.Select(Check).OfType<string>());
         if (given.Own.ContainsKey(NodeKeys.Join))
         {
             given.Warnings.Add($"{NodeKeys.Join} has no effect without the role '{NodeRoles.Broker}': this node is a client of its cluster.");
@@ -80,7 +86,7 @@ public sealed partial class RemoteSettings
     /// <exception cref="StartupException">The node has client settings and no roles, and would start a cluster of its own.</exception>
     internal static void CheckOnBroker(GivenSettings given)
     {
-        foreach (var key in ClientKeys(given).Concat(given.Own.Keys.Where(key => key == NodeKeys.ClientConfig)))
+        foreach (var key in OwnKeys(given).Concat(given.Own.Keys.Where(key => key == NodeKeys.ClientConfig)))
         {
             given.Warnings.Add(given.Own.ContainsKey(NodeKeys.Roles)
                 ? $"{key} has no effect on a node with the role '{NodeRoles.Broker}'."
@@ -96,11 +102,11 @@ public sealed partial class RemoteSettings
             : throw new StartupException($"'{text}' is no value for --bootstrap-server: it takes HOST:PORT.");
 
     /// <summary>A worker's file is easily taken for a client's, and the node would then join the default group.</summary>
-    private static string DescribeIdle(string key) => key is "group.id" or "config.storage.topic" or "offset.storage.topic" or "status.storage.topic"
+    private static string? Check(string key) => key is "group.id" or "config.storage.topic" or "offset.storage.topic" or "status.storage.topic"
         ? $"The client setting {key} has no effect. For Connect, use --set connect.{key}=VALUE."
-        : $"The client setting {key} has no effect.";
+        : Known.Check(key);
 
-    private static IEnumerable<string> ClientKeys(GivenSettings given) =>
+    private static IEnumerable<string> OwnKeys(GivenSettings given) =>
         given.Own.Keys.Where(key => key.StartsWith(NodeKeys.Client.Prefix, StringComparison.Ordinal));
 
     /// <summary>Ignoring these would leave a service less protected than its operator believes.</summary>
@@ -146,7 +152,4 @@ public sealed partial class RemoteSettings
         && Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "" }
             ? url
             : throw new FormatException($"{key} must be one URL with http or https and without a user.");
-
-    [GeneratedRegex(@"^(bootstrap\.servers|security\.protocol|(schema\.registry|connect|ksql)\.url|(sasl|ssl|basic\.auth)\..*)$")]
-    private static partial Regex Understood();
 }

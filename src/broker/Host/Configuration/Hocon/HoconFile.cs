@@ -1,0 +1,95 @@
+using Milena.TextFiles;
+
+namespace Milena.Host.Configuration.Hocon;
+
+/// <summary>The values of a file in HOCON, with their places.</summary>
+internal sealed class HoconFile
+{
+    private readonly string _text;
+    private readonly List<string> _warnings = [];
+
+    /// <param name="findVariable">The environment, for substitutions.</param>
+    /// <exception cref="FormatException">The text is not valid. The message begins with line and column.</exception>
+    public HoconFile(string text, Func<string, string?> findVariable)
+    {
+        _text = text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
+        try
+        {
+            Root = new HoconResolver(HoconParser.Parse(_text), findVariable, NoteReplaced).Resolve();
+        }
+        catch (HoconException e)
+        {
+            throw ErrorAt(e.Position, e.Message);
+        }
+    }
+
+    public Value.Object Root { get; }
+
+    /// <summary>A sentence for each value that a later line replaces. It begins with the value's line.</summary>
+    public IReadOnlyList<string> Warnings => _warnings;
+
+    /// <summary>Writes a value in the plainest syntax, which Akka's parser reads correctly.</summary>
+    public static string Render(Value value) => value switch
+    {
+        Value.Object block => $"{{\n{string.Concat(block.Fields.Select(field => $"{Quote(field.Key)} = {Render(field.Value)}\n"))}}}",
+        Value.Array array => $"[{string.Join(",", array.Items.Select(Render))}]",
+        Value.Scalar { Text: { } text } => Quote(text),
+        _ => "null",
+    };
+
+    public FormatException ErrorAt(int position, string message)
+    {
+        var place = TextPlace.Of(_text, position);
+        return new FormatException($"line {place.Line}, column {place.Column}: {message}");
+    }
+
+    /// <summary>The settings within a block. Keys are joined with dots, and the items of an array with commas. Null sets nothing.</summary>
+    /// <exception cref="FormatException">An array has an item that is no text.</exception>
+    public IEnumerable<KeyValuePair<string, string>> Flatten(Value.Object block)
+    {
+        var leaves = new OrderedDictionary<string, Value>();
+        Collect(block, "");
+        return [.. leaves.Select(leaf => KeyValuePair.Create(leaf.Key, TextOf(leaf.Value)))];
+
+        void Collect(Value.Object parent, string prefix)
+        {
+            foreach (var (name, value) in parent.Fields.Where(field => field.Value is not Value.Scalar { Text: null }))
+            {
+                if (value is Value.Object inner)
+                {
+                    Collect(inner, $"{prefix}{name}.");
+                    continue;
+                }
+
+                // In HOCON, "a.b" and a.b are two keys. They are one setting.
+                if (leaves.TryGetValue(prefix + name, out var other))
+                {
+                    NoteReplaced(other, value);
+                }
+
+                leaves[prefix + name] = value;
+            }
+        }
+    }
+
+    private static string Quote(string text) =>
+        $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+
+    /// <summary>Trimmed, as Kafka trims its settings.</summary>
+    private string TextOf(Value value) => string.Join(',', (value is Value.Array array ? array.Items : [value]).Select(item =>
+        (item as Value.Scalar)?.Text?.Trim() ?? throw ErrorAt(value.Position, "Blocks, arrays and null are not supported within this array.")));
+
+    private void NoteReplaced(Value earlier, Value later)
+    {
+        if (earlier is Value.Scalar { Text: null } or Value.Object { Fields.Count: 0 } || later is Value.Scalar { Text: null }
+            || Render(earlier) == Render(later))
+        {
+            return;
+        }
+
+        var line = TextPlace.Of(_text, later.Position).Line;
+        _warnings.Add($"line {TextPlace.Of(_text, earlier.Position).Line}: " + (earlier is Value.Object == later is Value.Object
+            ? $"This setting has no effect, because line {line} sets it too."
+            : $"This setting has no effect, because of line {line}: a key cannot have both a value and keys below it. Quote each whole key."));
+    }
+}

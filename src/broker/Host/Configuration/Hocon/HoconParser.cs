@@ -1,0 +1,204 @@
+namespace Milena.Host.Configuration.Hocon;
+
+/// <summary>Parses the grammar of HOCON, except includes.</summary>
+/// <remarks>Akka's parser skips what it does not expect, so a slip in a file would silently drop the settings behind it.</remarks>
+internal sealed class HoconParser
+{
+    /// <summary>Bounds the recursion, here and in the resolver.</summary>
+    public const int MaxDepth = 100;
+
+    private const string Brackets = "{}[]";
+
+    private readonly HoconScanner _scanner;
+    private int _depth;
+
+    /// <summary>The keys around the scanner's position. Null within an array, where fields have no path.</summary>
+    private string[]? _path = [];
+
+    private HoconParser(string text) => _scanner = new HoconScanner(text);
+
+    /// <inheritdoc cref="HoconScanner" path="/param"/>
+    /// <exception cref="HoconException">The text is not HOCON.</exception>
+    public static IReadOnlyList<Assignment> Parse(string text) => new HoconParser(text).ReadFile();
+
+    private List<Assignment> ReadFile()
+    {
+        _scanner.SkipLines();
+        var fields = ReadFields(hasBraces: _scanner.IsAt("{"));
+        _scanner.SkipLines();
+        return _scanner.IsAtEnd ? fields : throw Unexpected("The end of the file");
+    }
+
+    private List<Assignment> ReadFields(bool hasBraces)
+    {
+        List<Assignment> fields = [];
+        ReadElements(hasBraces ? "{}" : null, () => fields.AddRange(ReadField()));
+        return fields;
+    }
+
+    private Part.Array ReadArray()
+    {
+        List<IReadOnlyList<Part>> items = [];
+        ReadElements("[]", () => items.Add(ReadValue(path: null)));
+        return new Part.Array(items);
+    }
+
+    /// <summary>Reads fields or items, with commas or line ends in between.</summary>
+    /// <param name="brackets">The opening and the closing one; null for a file without braces around it.</param>
+    private void ReadElements(string? brackets, Action readElement)
+    {
+        var start = _scanner.Position;
+        if (++_depth > MaxDepth)
+        {
+            throw new HoconException(start, $"Blocks and arrays are nested more than {MaxDepth} deep.");
+        }
+
+        _scanner.TryTake(brackets?[..1] ?? "");
+        _scanner.SkipLines();
+        var isSeparated = true;
+        while (brackets is null ? !_scanner.IsAtEnd : !_scanner.TryTake(brackets[1..]))
+        {
+            if (_scanner.IsAtEnd)
+            {
+                throw new HoconException(start, $"This '{brackets![0]}' is not closed.");
+            }
+
+            if (_scanner.Next is '}' or ']')
+            {
+                throw new HoconException(_scanner.Position, $"This '{_scanner.Next}' closes nothing.");
+            }
+
+            if (!isSeparated)
+            {
+                throw new HoconException(
+                    _scanner.Position,
+                    "The value cannot go on here. Give each setting its own line, and put quotes around a value with signs such as : = @ or *.");
+            }
+
+            readElement();
+            isSeparated = _scanner.SkipLines();
+            isSeparated |= _scanner.TryTake(",");
+            _scanner.SkipLines();
+        }
+
+        _depth--;
+    }
+
+    private List<Assignment> ReadField()
+    {
+        var start = _scanner.Position;
+        var key = ReadPath();
+        _scanner.SkipLines();
+        var appends = _scanner.TryTake("+=");
+        if (!appends && !_scanner.TryTake("=") && !_scanner.TryTake(":") && !_scanner.IsAt("{"))
+        {
+            throw key[0].StartsWith("include ", StringComparison.Ordinal)
+                ? new HoconException(start, "include is not supported. Put the settings into this file, or give them in the environment.")
+                : new HoconException(start, "An '=' is missing between this key and its value.");
+        }
+
+        _scanner.SkipLines();
+        string[]? path = _path is null ? null : [.. _path, .. key];
+        if (!appends)
+        {
+            return Expand(new Assignment(start, key, ReadValue(path)));
+        }
+
+        var earlier = new Part.Substitution(start, path ?? throw new HoconException(start, "+= is not supported within an array."), IsOptional: true);
+        return [new Assignment(start, key, [earlier, new Part.Array([ReadValue(path: null)])])];
+    }
+
+    /// <summary>Gives each field of a block its own assignment, so that the fields can refer to each other.</summary>
+    private static List<Assignment> Expand(Assignment field)
+    {
+        var parts = field.Parts.Where(part => part is not Part.Blanks).ToList();
+        if (!parts.Exists(part => part is Part.Object) || parts.Exists(part => part is Part.Literal or Part.Array))
+        {
+            return [field];
+        }
+
+        List<Assignment> assignments = [];
+        foreach (var part in parts)
+        {
+            var empty = new Part.Object([]);
+            assignments.Add(field with { Parts = part is Part.Object ? [empty] : [part, empty] });
+            assignments.AddRange((part as Part.Object ?? empty).Fields.Select(inner => inner with { Path = [.. field.Path, .. inner.Path] }));
+        }
+
+        return assignments;
+    }
+
+    private string[] ReadPath()
+    {
+        var start = _scanner.Position;
+        // Null is a name that has not begun. An empty name needs quotes.
+        List<string?> names = [null];
+        var blanks = "";
+        while (_scanner.TakeLiteral() is { } literal)
+        {
+            var pieces = literal.IsQuoted ? [blanks + literal.Text] : (blanks + literal.Text).Split('.');
+            foreach (var (index, piece) in pieces.Index())
+            {
+                if (index > 0)
+                {
+                    names.Add(null);
+                }
+
+                names[^1] = literal.IsQuoted || piece.Length > 0 ? names[^1] + piece : names[^1];
+            }
+
+            blanks = _scanner.TakeBlanks();
+        }
+
+        if (_scanner.Position == start)
+        {
+            throw Unexpected("A key");
+        }
+
+        return names.Contains(null) ? throw new HoconException(start, "This key has a dot too many.")
+            : names.Count + _path?.Length > MaxDepth ? throw new HoconException(start, $"This key has more than {MaxDepth} levels.")
+            : [.. names.OfType<string>()];
+    }
+
+    private List<Part> ReadValue(string[]? path)
+    {
+        var outer = _path;
+        _path = path;
+        List<Part> parts = [ReadPart() ?? throw Unexpected("A value")];
+        while (true)
+        {
+            var blanks = _scanner.TakeBlanks();
+            if (ReadPart() is not { } part)
+            {
+                _path = outer;
+                return parts;
+            }
+
+            parts.AddRange(new Part.Blanks(blanks), part);
+        }
+    }
+
+    private Part? ReadPart() => _scanner.Next switch
+    {
+        '{' => new Part.Object(ReadFields(hasBraces: true)),
+        '[' => ReadArray(),
+        '$' when _scanner.IsAt("${") => ReadSubstitution(),
+        _ => _scanner.TakeLiteral(),
+    };
+
+    private Part.Substitution ReadSubstitution()
+    {
+        var start = _scanner.Position;
+        _scanner.TryTake("${");
+        var isOptional = _scanner.TryTake("?");
+        _scanner.TakeBlanks();
+        var path = ReadPath();
+        return _scanner.TryTake("}")
+            ? new Part.Substitution(start, path, isOptional)
+            : throw new HoconException(start, "This substitution is not closed. A reference to a provider needs quotes: \"${file:PATH:KEY}\".");
+    }
+
+    private HoconException Unexpected(string expected) => new(
+        _scanner.Position,
+        Brackets.Contains(_scanner.Next) ? $"{expected} is expected here, not '{_scanner.Next}'." : $"{expected} is expected here.");
+}

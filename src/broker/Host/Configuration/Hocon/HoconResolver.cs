@@ -1,0 +1,116 @@
+namespace Milena.Host.Configuration.Hocon;
+
+/// <summary>Applies the assignments of a file in their order: fills in substitutions, joins the parts of values, and merges objects.</summary>
+/// <param name="findVariable">The environment, for a substitution that the file does not define.</param>
+/// <param name="replaced">Receives each value that a later assignment discards, and that assignment's value.</param>
+internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<string, string?> findVariable, Action<Value, Value> replaced)
+{
+    private readonly Dictionary<Assignment, Value?> _values = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<Assignment> _resolving = new(ReferenceEqualityComparer.Instance);
+
+    /// <exception cref="HoconException">A substitution has no value, or the parts of a value do not go together.</exception>
+    public Value.Object Resolve() => Apply(assignments, 0, reports: true);
+
+    private Value.Object Apply(IEnumerable<Assignment> fields, int position, bool reports)
+    {
+        var root = new Value.Object(position, []);
+        foreach (var field in fields)
+        {
+            var value = ValueOf(field);
+            var parent = new Value.Object(field.Position, value is null ? [] : new() { [field.Path[^1]] = value });
+            var nested = field.Path[..^1].Reverse().Aggregate(parent, (inner, name) => new Value.Object(field.Position, new() { [name] = inner }));
+            // A substitution is the usual way to extend or override an earlier value.
+            root = (Value.Object)Merge(root, nested, reports && !field.Parts.Any(part => part is Part.Substitution));
+        }
+
+        return root;
+    }
+
+    private Value Merge(Value earlier, Value later, bool reports)
+    {
+        if (earlier is not Value.Object first || later is not Value.Object second)
+        {
+            if (reports)
+            {
+                replaced(earlier, later);
+            }
+
+            return later;
+        }
+
+        var fields = new OrderedDictionary<string, Value>(first.Fields);
+        foreach (var (name, value) in second.Fields)
+        {
+            fields[name] = fields.TryGetValue(name, out var old) ? Merge(old, value, reports) : value;
+        }
+
+        return first with { Fields = fields };
+    }
+
+    /// <returns>Null if the value is only optional substitutions that are not defined.</returns>
+    private Value? ValueOf(Assignment field)
+    {
+        if (!_values.TryGetValue(field, out var value))
+        {
+            _resolving.Add(field);
+            value = _resolving.Count <= HoconParser.MaxDepth
+                ? Join(field.Parts, field.Position)
+                : throw new HoconException(field.Position, $"More than {HoconParser.MaxDepth} substitutions wait for each other.");
+            _resolving.Remove(field);
+            _values[field] = value;
+        }
+
+        return value;
+    }
+
+    private Value? Join(IReadOnlyList<Part> parts, int position)
+    {
+        if (parts is [Part.Literal { Text: "null", IsQuoted: false }])
+        {
+            return new Value.Scalar(position, null);
+        }
+
+        var pieces = parts.Select(part => (IsBlank: part is Part.Blanks, Value: ValueOf(part, position))).ToList();
+        var values = pieces.Where(piece => !piece.IsBlank).Select(piece => piece.Value).OfType<Value>().ToList();
+        return values switch
+        {
+            [] => null,
+            [Value.Scalar only] when parts.Count == 1 => only with { Position = position },
+            _ when values.TrueForAll(value => value is Value.Scalar) =>
+                new Value.Scalar(position, string.Concat(pieces.Select(piece => piece.Value is Value.Scalar scalar ? scalar.Text ?? "null" : ""))),
+            _ when values.TrueForAll(value => value is Value.Array) =>
+                new Value.Array(position, [.. values.Cast<Value.Array>().SelectMany(array => array.Items)]),
+            _ when values.TrueForAll(value => value is Value.Object) => values.Aggregate((first, second) => Merge(first, second, reports: false)),
+            _ => throw new HoconException(
+                position, "The value of this key mixes text, arrays and blocks. Give each setting its own line, and put quotes around brackets."),
+        };
+    }
+
+    private Value? ValueOf(Part part, int position) => part switch
+    {
+        Part.Literal literal => new Value.Scalar(position, literal.Text),
+        Part.Blanks blanks => new Value.Scalar(position, blanks.Text),
+        Part.Array array => new Value.Array(position, [.. array.Items.Select(item => Join(item, position)).OfType<Value>()]),
+        Part.Object block => Apply(block.Fields, position, reports: false),
+        _ => Find((Part.Substitution)part),
+    };
+
+    private Value? Find(Part.Substitution substitution)
+    {
+        var path = substitution.Path;
+        var relevant = assignments.Where(field => field.Path.Zip(path).All(names => names.First == names.Second)).ToList();
+        if (relevant.Exists(field => field.Path.Length > path.Length && _resolving.Contains(field)))
+        {
+            throw new HoconException(substitution.Position, "This substitution refers to a block that needs its value.");
+        }
+
+        // A field that refers to itself sees the value that it had before.
+        var value = path.Aggregate(
+            (Value?)Apply(relevant.TakeWhile(field => !_resolving.Contains(field)), substitution.Position, reports: false),
+            (outer, name) => (outer as Value.Object)?.Fields.GetValueOrDefault(name));
+        value ??= findVariable(string.Join('.', path)) is { } text ? new Value.Scalar(substitution.Position, text) : null;
+        return value is not null || substitution.IsOptional
+            ? value
+            : throw new HoconException(substitution.Position, "Neither this file nor the environment has a value for this substitution.");
+    }
+}

@@ -1,0 +1,41 @@
+namespace Milena.Host.Configuration.Hocon;
+
+/// <summary>One <c>path = value</c> of a file. A block is an empty object, followed by the assignments within it.</summary>
+/// <param name="Position">The index of the key in the text.</param>
+/// <param name="Parts">What stands side by side in the value.</param>
+internal sealed record Assignment(int Position, string[] Path, IReadOnlyList<Part> Parts);
+
+/// <summary>A piece of a value, as it is written.</summary>
+internal abstract record Part
+{
+    public sealed record Literal(string Text, bool IsQuoted) : Part;
+
+    /// <summary>Blanks between two parts. They count in a string, and not between arrays or objects.</summary>
+    public sealed record Blanks(string Text) : Part;
+
+    public sealed record Substitution(int Position, string[] Path, bool IsOptional) : Part;
+
+    public sealed record Array(IReadOnlyList<IReadOnlyList<Part>> Items) : Part;
+
+    /// <param name="Fields">Their paths begin at this object.</param>
+    public sealed record Object(IReadOnlyList<Assignment> Fields) : Part;
+}
+
+/// <summary>A value without substitutions.</summary>
+/// <param name="Position">The index in the text of the key that set it.</param>
+internal abstract record Value(int Position)
+{
+    /// <param name="Text">Null for <c>null</c>. Numbers and booleans stay as they are written.</param>
+    public sealed record Scalar(int Position, string? Text) : Value(Position);
+
+    public sealed record Array(int Position, IReadOnlyList<Value> Items) : Value(Position);
+
+    public sealed record Object(int Position, OrderedDictionary<string, Value> Fields) : Value(Position);
+}
+
+/// <summary>A mistake in a file. The message quotes no value, because that may be a secret.</summary>
+/// <param name="position">Its index in the text.</param>
+internal sealed class HoconException(int position, string message) : Exception(message)
+{
+    public int Position { get; } = position;
+}

@@ -1,0 +1,55 @@
+using System.Text.RegularExpressions;
+using Milena.Model;
+
+namespace Milena.Host.Configuration;
+
+/// <summary>Tells a mistyped variable of a node from the variables that other programs have in the same environment.</summary>
+internal static partial class UnknownVariables
+{
+    /// <summary>Commands, builds and compose files read these.</summary>
+    private static readonly string[] OfOtherPrograms =
+        ["MILENA_SERVER", "MILENA_SCHEMA_REGISTRY", "MILENA_REGISTRY_LOGIN", "MILENA_REGISTRY_TOKEN", "MILENA_IMAGE"];
+
+    /// <summary>Whether Kubernetes has set a variable for a service, whose name may be <c>milena</c>, <c>kafka</c> or <c>connect</c>.</summary>
+    public static bool IsServiceLink(string variable, string value) =>
+        ServiceLink().IsMatch(variable) || (variable.EndsWith("_PORT", StringComparison.Ordinal) && value.Contains("://", StringComparison.Ordinal));
+
+    /// <param name="variable">It names no setting.</param>
+    /// <returns>A warning; null if the variable is probably not meant for the node.</returns>
+    public static string? Check(string variable, SettingNames names)
+    {
+        if (variable.StartsWith("MILENA_", StringComparison.OrdinalIgnoreCase))
+        {
+            return OfOtherPrograms.Contains(variable) ? null : Describe(variable, FindNearest(variable["MILENA_".Length..], names));
+        }
+
+        if (SettingNames.KafkaSettingOf(variable) is not { } key)
+        {
+            return null;
+        }
+
+        // Clients and Kafka's scripts have many variables with this prefix. Bitnami's image has CFG_ behind it.
+        var name = key.StartsWith("cfg.", StringComparison.Ordinal) ? key["cfg.".Length..] : key;
+        return Spelling.FindMistyped(name, names.OfKafka) is { } nearest ? Describe(variable, VariableOfKafka(nearest)) : null;
+    }
+
+    /// <summary>Kafka's settings count too, because their prefix is easily mistaken.</summary>
+    private static string? FindNearest(string name, SettingNames names)
+    {
+        var variables = names.OfKafka.ToDictionary(key => key, VariableOfKafka);
+        foreach (var key in names.Keys)
+        {
+            variables[key["milena.".Length..]] = SettingNames.VariableOf(key);
+        }
+
+        return Spelling.Nearest(name, variables.Keys) is { } nearest ? variables[nearest] : null;
+    }
+
+    private static string VariableOfKafka(string key) => "KAFKA_" + key
+        .Replace("_", "__", StringComparison.Ordinal).Replace("-", "___", StringComparison.Ordinal).Replace('.', '_').ToUpperInvariant();
+
+    private static string Describe(string variable, string? nearest) => KnownKeys.Describe(variable, nearest, "variable");
+
+    [GeneratedRegex(@"_(SERVICE_(HOST|PORT(_\w+)?)|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?)$")]
+    private static partial Regex ServiceLink();
+}

@@ -1,0 +1,139 @@
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using Milena.Host.Configuration.Hocon;
+using Milena.Support;
+
+namespace Milena.MultiNode.Tests.Startup.Hocon;
+
+public sealed class HoconFileTests
+{
+    private static readonly int Seeds = TestProfile.IsNightly ? 10_000 : 200;
+
+    [Theory]
+    [InlineData("a {\n  b = 1\n}\n}\nc = secret", "line 4, column 1: This '}' closes nothing.")]
+    [InlineData("a {\n  b = 1\nc {\n  d = secret\n}", "line 1, column 3: This '{' is not closed.")]
+    [InlineData("a = [1, 2\nb = secret", "line 2, column 3: The value cannot go on here.")]
+    [InlineData("a = \"secret\n\"b\" = 1", "line 1, column 5: This quote is not closed on its line.")]
+    [InlineData("a = \"\"\"secret\nb = 1", "line 1, column 5: These triple quotes are not closed.")]
+    [InlineData("# a\r\"a\" \"secret\"\rb = 1", "line 2, column 1: An '=' is missing")]
+    [InlineData("a = 1\r\nb secret", "line 2, column 1: An '=' is missing")]
+    [InlineData("a { b = }", "line 1, column 9: A value is expected here, not '}'.")]
+    [InlineData("a =\nb = secret", "line 2, column 3: The value cannot go on here.")]
+    [InlineData("a =\nb { c = secret }", "line 1, column 1: The value of this key mixes")]
+    [InlineData("a = secret:9092", "line 1, column 11: The value cannot go on here.")]
+    [InlineData("a = \"C:\\secret\"", "line 1, column 8: This backslash begins no escape.")]
+    [InlineData("a..b = secret", "line 1, column 1: This key has a dot too many.")]
+    [InlineData("a = 1,, b = secret", "line 1, column 7: A key is expected here.")]
+    [InlineData("{ a = 1 } b = secret", "line 1, column 11: The end of the file is expected here.")]
+    [InlineData("a = ${secret}", "line 1, column 5: Neither this file nor the environment")]
+    [InlineData("a = ${b}\nb = ${a}", "line 2, column 5: Neither this file nor the environment")]
+    [InlineData("a { b = ${a} }", "line 1, column 9: This substitution refers to a block that needs its value.")]
+    [InlineData("a = ${file:/secret:key}", "line 1, column 5: This substitution is not closed.")]
+    [InlineData("a = 1\ninclude \"secret.conf\"", "line 2, column 1: include is not supported.")]
+    [InlineData("include required(file(\"secret.conf\"))", "line 1, column 1: include is not supported.")]
+    [InlineData("a = [{ b = secret }]", "line 1, column 1: Blocks, arrays and null are not supported within this array.")]
+    public void A_slip_is_refused_with_its_place_and_without_a_value(string text, string message)
+    {
+        var error = Assert.Throws<FormatException>(() => Read(text));
+
+        Assert.StartsWith(message, error.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", error.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("# one\ra {\r  b = 1\r}\r\uFEFFc = 2", "a.b=1 c=2")]
+    [InlineData("""{ "a": { "b": [1, true], "c": "\u00e9" } }""", "a.b=1,true a.c=é")]
+    [InlineData("a = ${b.c}/x\nb { c = 1 }\nb.c = ${b.c}2", "a=12/x b.c=12")]
+    [InlineData("a = 1, a = ${?UNSET}, b = 1, b = ${?RACK}, c = ${?UNSET}", "a=1 b=north")]
+    [InlineData("a += 1\na += 2\nb = ${a} [3]", "a=1,2 b=1,2,3")]
+    [InlineData("a = null\na { b += 1, b += 2 }", "a.b=1,2")]
+    [InlineData("a { x = 1 }\nb = ${a} { y = ${b.x} }", "a.x=1 b.x=1 b.y=1")]
+    [InlineData("a { x = 1 }\na = null\na { y = 2, z = null, n = \"null\" }", "a.y=2 a.n=null")]
+    [InlineData("a = \"${file:/etc/key}\", b = 1, b = 1", "a=${file:/etc/key} b=1")]
+    public void All_of_HOCON_but_includes_is_read(string text, string settings)
+    {
+        var file = new HoconFile(text, name => name == "RACK" ? "north" : null);
+
+        Assert.Equal(settings, string.Join(' ', file.Flatten(file.Root).Select(setting => $"{setting.Key}={setting.Value}")));
+        Assert.Empty(file.Warnings);
+    }
+
+    [Theory]
+    [InlineData("a { b = 1 }\na { b = 2 }", "a.b", "line 1: This setting has no effect, because line 2 sets it too.")]
+    [InlineData("\"a.b\" = 1\na.b = 2", "a.b", "line 1: This setting has no effect, because line 2 sets it too.")]
+    [InlineData("a = 1\na.b = 2", "a.b", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
+    [InlineData("a.b = 1\na = 2", "a", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
+    public void A_value_that_a_later_line_replaces_is_a_warning(string text, string key, string warning)
+    {
+        var file = new HoconFile(text, _ => null);
+
+        Assert.Equal([new(key, "2")], file.Flatten(file.Root));
+        Assert.StartsWith(warning, Assert.Single(file.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void No_depth_overflows_the_stack()
+    {
+        Assert.Throws<FormatException>(() => Read($"a = {new string('[', 100_000)}"));
+        Assert.Throws<FormatException>(() => Read($"{string.Join('.', Enumerable.Repeat('a', 100_000))} = 1"));
+        Assert.Throws<FormatException>(() => Read(string.Concat(Enumerable.Range(0, 1000).Select(n => $"k{n} = ${{?k{n + 1}}}\n"))));
+    }
+
+    /// <remarks>Released versions read files with Akka's parser, and it still gets the block <c>akka</c>.</remarks>
+    [Fact]
+    public void A_valid_file_means_what_it_means_to_Akka()
+    {
+        for (var seed = 0; seed < Seeds; seed++)
+        {
+            var (text, settings) = new RandomHocon(seed).Plain();
+            var expected = settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value)).ToList();
+
+            Assert.Equal(expected, Read(text));
+            Assert.Equal(expected, ReadWithAkka(text));
+            Assert.Equal(expected, ReadWithAkka(HoconFile.Render(new HoconFile(text, _ => null).Root)));
+        }
+    }
+
+    [Fact]
+    public void After_a_slip_the_file_is_refused_or_warned_of_or_has_the_settings_of_all_other_lines()
+    {
+        var accepted = 0;
+        for (var seed = 0; seed < Seeds; seed++)
+        {
+            var random = new RandomHocon(seed);
+            var (text, settings) = random.Plain();
+            foreach (var (changed, at) in Enumerable.Range(0, 30).Select(_ => random.Slip(text)))
+            {
+                List<KeyValuePair<string, string>> read = [];
+                if (Record.Exception(() => read = Read(changed)) is { } error)
+                {
+                    Assert.Matches(@"^line \d+, column \d+: ", Assert.IsType<FormatException>(error).Message);
+                    continue;
+                }
+
+                // A slip in a block's name renames its keys, so the value is looked for under the last number of its key.
+                var lost = settings.Where(setting => at < text.LastIndexOf('\n', setting.Start) || at > text.IndexOf('\n', setting.End))
+                    .Where(setting => !read.Exists(found => found.Value == setting.Value && found.Key.EndsWith(NameOf(setting.Key))));
+                var isWarned = new HoconFile(changed, _ => null).Warnings.Count > 0;
+                Assert.True(isWarned || !lost.Any(), $"Seed {seed} loses {string.Join(", ", lost)}:\n{changed}");
+                accepted++;
+            }
+        }
+
+        Assert.InRange(accepted, Seeds * 5, Seeds * 25);
+
+        static string NameOf(string key) => key[key.Replace("sub-key", "sub-???").LastIndexOf('k')..];
+    }
+
+    private static List<KeyValuePair<string, string>> Read(string text)
+    {
+        var file = new HoconFile(text, _ => null);
+        return [.. file.Flatten(file.Root)];
+    }
+
+    private static IEnumerable<KeyValuePair<string, string>> ReadWithAkka(string text) => LeavesOf(ConfigurationFactory.ParseString(text).Root, "");
+
+    private static IEnumerable<KeyValuePair<string, string>> LeavesOf(HoconValue value, string key) => value.IsObject()
+        ? value.GetObject().Items.SelectMany(item => LeavesOf(item.Value, $"{key}.{item.Key}"))
+        : [new(key[1..], value.IsArray() ? string.Join(',', value.GetStringList()) : value.GetString() ?? "")];
+}

@@ -1,0 +1,65 @@
+using System.Diagnostics;
+using System.Text;
+using System.Text.RegularExpressions;
+using Milena.Host.Configuration.Hocon;
+using Milena.Support;
+
+namespace Milena.MultiNode.Tests.Startup.Hocon;
+
+/// <summary>Generated files, judged by Typesafe Config, the library that defines HOCON.</summary>
+[Trait("Set", "Full")]
+public sealed class TypesafeComparisonTests
+{
+    private const string Refused = "refused";
+
+    private static readonly string Library = Environment.GetEnvironmentVariable("TYPESAFE_CONFIG") ?? "/usr/share/java/typesafe-config.jar";
+
+    /// <remarks>Milena also takes a plus as text and a carriage return as the end of a line. Typesafe drops text behind an array.</remarks>
+    [SkippableFact]
+    public async Task Files_with_a_slip_are_read_and_refused_alike() => Assert.Empty(await DifferencesAsync(
+        from seed in Enumerable.Range(0, 20_000)
+        let random = new RandomHocon(seed)
+        let text = random.Slip(random.Plain().Text).Text.Replace('+', '-').Replace('\r', '\n')
+        where !Regex.IsMatch(text, @"[\]}] *[./x]|[./x] *[\[{]")
+        select text));
+
+    /// <remarks>In Typesafe, a later value hides a wrong one. So only files that both accept are compared.</remarks>
+    [SkippableFact]
+    public async Task Substitutions_and_merges_have_the_same_result() => Assert.DoesNotContain(
+        await DifferencesAsync(Enumerable.Range(0, 20_000).Select(seed => new RandomHocon(seed).Tangled())),
+        difference => difference.Ours != Refused && difference.Theirs != Refused);
+
+    private static async Task<List<(string Text, string Ours, string Theirs)>> DifferencesAsync(IEnumerable<string> files)
+    {
+        Skip.IfNot(TestProfile.IsNightly && File.Exists(Library), "it needs PROFILE=nightly, and Debian's libtypesafe-config-java");
+        var texts = files.ToList();
+        var judge = Checkout.PathOf("tests", "cluster", "MultiNode.Tests", "Startup", "Hocon", "Judge.java");
+        var input = string.Concat(texts.Select(text => $"{Convert.ToBase64String(Encoding.UTF8.GetBytes(text))}\n"));
+        var result = await ExternalProgram.RunAsync(new ProcessStartInfo("java", ["-cp", Library, judge]), Encoding.ASCII.GetBytes(input));
+        var theirs = result.EnsureSuccess().TrimEnd().Split('\n').Select(line => Encoding.UTF8.GetString(Convert.FromBase64String(line))).ToList();
+        Assert.Equal(texts.Count, theirs.Count);
+        Assert.InRange(theirs.Count(meaning => meaning == Refused), texts.Count / 100, texts.Count * 9 / 10);
+        return [.. texts.Zip(texts.Select(MeaningOf), theirs).Where(file => file.Third != "broken" && file.Second != file.Third)];
+    }
+
+    private static string MeaningOf(string text)
+    {
+        try
+        {
+            return Show(new HoconFile(text, _ => null).Root);
+        }
+        catch (FormatException)
+        {
+            return Refused;
+        }
+    }
+
+    private static string Show(Value value) => value switch
+    {
+        Value.Object block =>
+            $"{{{string.Join(',', block.Fields.Keys.Order(StringComparer.Ordinal).Select(key => $"{key}={Show(block.Fields[key])}"))}}}",
+        Value.Array array => $"[{string.Join(',', array.Items.Select(Show))}]",
+        Value.Scalar { Text: { } text } => $"'{text}'",
+        _ => "null",
+    };
+}
