@@ -159,9 +159,13 @@ public sealed class SqlClient : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _connection.Dispose();
 
+    /// <returns>A warning if the setting has no effect; ksqlDB sends none.</returns>
     /// <exception cref="SqlClientException">The server has no such setting, or does not let it be changed.</exception>
-    internal Task CheckPropertyAsync(string property, CancellationToken cancellation) =>
-        _connection.GetAsync($"is_valid_property/{Uri.EscapeDataString(property)}", cancellation);
+    internal async Task<string?> CheckPropertyAsync(string property, CancellationToken cancellation)
+    {
+        var response = await _connection.GetAsync($"is_valid_property/{Uri.EscapeDataString(property)}?warning=true", cancellation);
+        return response.ValueKind == JsonValueKind.Object && response.TryGetProperty("warning", out var warning) ? warning.GetString() : null;
+    }
 
     internal Task<JsonElement> DescribeAsJsonAsync(string source, CancellationToken cancellation) =>
         AskAsync($"DESCRIBE {SqlNames.InStatement(source)};", "sourceDescription", cancellation);

@@ -20,7 +20,11 @@ public sealed class SqlModule : NodeModule
 
     public override IReadOnlyList<string> Meters => [StreamsMetrics.Name, SqlMetrics.Name];
 
-    public override object ReadSettings(GivenSettings given) => new SqlSettings(given.Section(Server));
+    public override object ReadSettings(GivenSettings given)
+    {
+        given.CheckKeys(Server, SqlOptions.CheckKey);
+        return new SqlSettings(given.Section(Server));
+    }
 
     public override IEnumerable<string> StateTopics(NodeConfiguration configuration)
     {

@@ -142,6 +142,10 @@ internal sealed class Execution(ClientSession session, Planning planning, Output
                 foreach (var (name, value) in set.Values)
                 {
                     session.Change(name, value, set.IsLocal);
+                    if (value is not null && SessionSettings.Check(name) is { } warning)
+                    {
+                        output.Report("WARNING", States.Warning, warning);
+                    }
                 }
 
                 return set.Tag;

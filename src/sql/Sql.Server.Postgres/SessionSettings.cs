@@ -98,6 +98,12 @@ internal sealed partial record SessionSettings(
         _ => throw Invalid(name, text),
     };
 
+    /// <summary>The warning about a name that is meant for queries; null for none. Applications keep their own values under other names.</summary>
+    public static string? Check(string name) =>
+        KnownSettings.Has(name) || (name.Contains('.', StringComparison.Ordinal) && KnownSettings.Session.IsMistyped(name))
+            ? KnownSettings.Session.Check(name)
+            : null;
+
     public static SqlException Unknown(string name) => SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\"");
 
     /// <param name="value">Null for the initial one.</param>

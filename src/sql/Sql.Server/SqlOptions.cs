@@ -101,6 +101,10 @@ public sealed record SqlOptions
     /// <summary>The group that ksqlDB used for the query, if the query was taken over.</summary>
     internal string GroupBefore(Plan plan) => $"_confluent-ksql-{ServiceId}query_{plan.Group}";
 
+    /// <summary>Checks the name of a setting in a server's configuration.</summary>
+    /// <returns>A warning; null if the setting has an effect.</returns>
+    public static string? CheckKey(string name) => KnownSettings.Server.Check(name);
+
     /// <param name="settings">By ksqlDB's names. Those that begin with <c>ksql.streams.</c> are those of Kafka Streams.</param>
     /// <exception cref="FormatException">A value is of the wrong kind.</exception>
     public static SqlOptions Of(IReadOnlyDictionary<string, string> settings)

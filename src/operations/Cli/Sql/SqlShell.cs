@@ -225,7 +225,11 @@ internal sealed partial class SqlShell : IDisposable
         if (Set().Match(statement) is { Success: true } set)
         {
             var property = TextOf(set.Groups[1]);
-            await Client.CheckPropertyAsync(property, cancellation);
+            if (await Client.CheckPropertyAsync(property, cancellation) is { } warning)
+            {
+                _screen.WriteError($"Warning: {warning}");
+            }
+
             _properties[property] = TextOf(set.Groups[2]);
         }
         else if (Unset().Match(statement) is { Success: true } unset)

@@ -111,9 +111,16 @@ internal static class ServerEndpoints
     public static Task IsValidAsync(HttpContext context, SqlNode node)
     {
         var name = context.PathValue("property")!;
-        return KnownSettings.Has(name)
-            ? ApiJson.AnswerAsync(context, "true"u8.ToArray())
-            : throw new ApiException(ApiException.BadRequest, $"'{name}' is not a known property. SHOW PROPERTIES lists them.");
+        if (!KnownSettings.Has(name))
+        {
+            var hint = KnownSettings.Session.Nearest(name) is { } nearest ? $" Did you mean '{nearest}'?" : "";
+            throw new ApiException(ApiException.BadRequest, $"'{name}' is not a known property. SHOW PROPERTIES lists them.{hint}");
+        }
+
+        // ksqlDB's clients expect a boolean, so only a client that asks for it gets the warning.
+        return context.Request.Query["warning"] == "true" && KnownSettings.Session.Check(name) is { } warning
+            ? AnswerAsync(context, writer => writer.WriteString("warning", warning))
+            : ApiJson.AnswerAsync(context, "true"u8.ToArray());
     }
 
     internal static Task AnswerAsync(HttpContext context, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) => ApiJson.AnswerAsync(

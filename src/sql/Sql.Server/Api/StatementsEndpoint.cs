@@ -73,6 +73,14 @@ internal static class StatementsEndpoint
             await WriteRowsAsync();
         }
 
+        // Clients find a statement's response by its index, so a warning about SET gets its own only where there is no other.
+        if (entities.Count == 0)
+        {
+            var names = session.Settings.Keys.Except(request.Settings.Keys);
+            entities.AddRange(KnownSettings.Session.Check(names).Select(
+                warning => JsonSerializer.SerializeToUtf8Bytes(new WarningEntity("SET", warning), EntityJson.Relaxed.Entity)));
+        }
+
         await ApiJson.AnswerAsync(context, ApiJson.Bytes(writer =>
         {
             writer.WriteStartArray();
@@ -158,12 +166,14 @@ internal static class StatementsEndpoint
                     ? JsonSerializer.SerializeToUtf8Bytes(entity, EntityJson.Relaxed.Entity)
                     : null;
             default:
-                return EntityOf(statement, await node.SubmitAsync(statement, session.Settings, rights, cancellation));
+                var outcome = await node.SubmitAsync(statement, session.Settings, rights, cancellation);
+                var ofSystem = statement is AlterSystem alter ? KnownSettings.CheckSystem(alter.Name) : null;
+                return EntityOf(statement, outcome, [outcome.Warning, ofSystem, .. KnownSettings.Session.Check(session.Settings.Keys)]);
         }
     }
 
     /// <exception cref="SqlException">The statement could not be carried out.</exception>
-    private static byte[] EntityOf(Statement statement, Outcome outcome) =>
+    private static byte[] EntityOf(Statement statement, Outcome outcome, IEnumerable<string?> warnings) =>
         outcome.Status == Outcome.Error ? throw new SqlException(outcome.Message) : ApiJson.Bytes(writer =>
         {
             writer.WriteStartObject();
@@ -175,7 +185,7 @@ internal static class StatementsEndpoint
             writer.WriteEndObject();
             writer.WriteNumber("commandSequenceNumber", outcome.Number);
             writer.WriteStartArray("warnings");
-            if (outcome.Warning is { } warning)
+            foreach (var warning in warnings.OfType<string>())
             {
                 writer.WriteStartObject();
                 writer.WriteString("message", warning);

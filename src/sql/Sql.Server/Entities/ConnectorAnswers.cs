@@ -36,12 +36,10 @@ internal sealed class ConnectorAnswers(IConnectWorker worker)
         config["name"] = create.Name;
         var info = await TryAsync("Failed to create connector", () => worker.CreateAsync(create.Name, config, cancellation));
         var wanted = create.IsSource ? "source" : "sink";
-        return new CreatedConnector(text, info)
-        {
-            Warnings = info.Type is "source" or "sink" && info.Type != wanted
-                ? [new Warning($"{create.Name} is a {info.Type} connector, and no {wanted}.")]
-                : []
-        };
+        Warning[] ofType = info.Type is "source" or "sink" && info.Type != wanted
+            ? [new Warning($"{create.Name} is a {info.Type} connector, and no {wanted}.")]
+            : [];
+        return new CreatedConnector(text, info) { Warnings = [.. ofType, .. info.Warnings ?? []] };
     }
 
     public async Task<Entity> DropAsync(string text, DropConnector drop, CancellationToken cancellation)

@@ -29,7 +29,12 @@ internal sealed record ConnectorDescription(
     : Entity(StatementText);
 
 /// <summary>A connector's configuration and tasks, as Kafka Connect reports them.</summary>
-internal sealed record ConnectorInfo(string Name, IReadOnlyDictionary<string, string> Config, IReadOnlyList<ConnectorTask> Tasks, string? Type);
+internal sealed record ConnectorInfo(string Name, IReadOnlyDictionary<string, string> Config, IReadOnlyList<ConnectorTask> Tasks, string? Type)
+{
+    /// <summary>Milena's worker sends them. They become the statement's warnings.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWriting)]
+    public IReadOnlyList<Warning>? Warnings { get; set; }
+}
 
 internal sealed record ConnectorTask(string Connector, int Task);
 

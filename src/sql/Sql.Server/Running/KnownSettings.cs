@@ -1,8 +1,12 @@
+using Milena.Model;
+
 namespace Milena.Sql.Server.Running;
 
 /// <summary>The names that settings may have: ksqlDB's own, and those of Kafka Streams and its clients.</summary>
 internal static class KnownSettings
 {
+    public const string DenyList = "ksql.properties.overrides.denylist";
+
     private static readonly string[] Prefixes = ["ksql.", "consumer.", "producer.", "topic."];
 
     private static readonly HashSet<string> OfStreams = new(StringComparer.OrdinalIgnoreCase)
@@ -22,6 +26,53 @@ internal static class KnownSettings
         "task.timeout.ms", "topology.optimization", "transaction.timeout.ms", "windowstore.changelog.additional.retention.ms",
     };
 
+    /// <summary>Those of Kafka Streams that have an effect, without the prefix.</summary>
+    private static readonly string[] UsedOfStreams =
+    [
+        "auto.offset.reset", "commit.interval.ms", "consumer.heartbeat.interval.ms", "heartbeat.interval.ms", "max.task.idle.ms",
+        "num.stream.threads", "processing.guarantee", "repartition.purge.interval.ms", "replication.factor", "transaction.timeout.ms",
+    ];
+
+    /// <summary>Those that have an effect on a statement.</summary>
+    private static readonly string[] OfStatements =
+    [
+        .. WithAndWithoutPrefix(UsedOfStreams), "ksql.assert.schema.default.timeout.ms", "ksql.assert.topic.default.timeout.ms",
+        "ksql.fail.on.deserialization.error", "ksql.functions.collect_list.limit", "ksql.functions.collect_set.limit", "ksql.hidden.topics",
+        "ksql.output.topic.name.prefix", "ksql.persistence.default.format.key", "ksql.persistence.default.format.value",
+        "ksql.persistence.wrap.single.values", "ksql.query.pull.limit.clause.enabled", "ksql.query.pull.max.bytes.held",
+        "ksql.query.pull.max.rows.held", "ksql.query.pull.range.scan.enabled", "ksql.query.pull.table.scan.enabled",
+        "ksql.timestamp.throw.on.invalid",
+    ];
+
+    /// <summary>Those that only a server's configuration can set.</summary>
+    private static readonly string[] OfServers =
+    [
+        "ksql.advertised.listener", "ksql.connect.request.timeout.ms", "ksql.connect.url", "ksql.extension.dir", "ksql.internal.topic.replicas",
+        "ksql.logging.processing.rows.include", "ksql.logging.processing.stream.auto.create", "ksql.logging.processing.stream.name",
+        "ksql.logging.processing.topic.auto.create", "ksql.logging.processing.topic.name", "ksql.logging.processing.topic.partitions",
+        "ksql.logging.processing.topic.replication.factor", "ksql.max.push.queries", DenyList, "ksql.queries.file",
+        "ksql.query.retry.backoff.initial.ms", "ksql.query.retry.backoff.max.ms", "ksql.server.command.response.timeout.ms", "ksql.service.id",
+        "ksql.streams.state.dir", "ksql.udfs.enabled",
+    ];
+
+    /// <summary>For a node's configuration.</summary>
+    public static KnownKeys Server { get; } = new([.. OfStatements, .. OfServers])
+    {
+        WithoutEffect = new([.. WithAndWithoutPrefix(OfStreams), "bootstrap.servers", "listeners", "ksql.schema.registry.url"]),
+    };
+
+    /// <summary>For SET, and the properties of a request.</summary>
+    public static KnownKeys Session { get; } = new(OfStatements, ignoreCase: true)
+    {
+        WithoutEffect = new([.. WithAndWithoutPrefix(OfStreams), .. OfServers], ignoreCase: true),
+    };
+
+    /// <summary>Whether a name is accepted, with or without an effect.</summary>
     public static bool Has(string name) =>
         OfStreams.Contains(name) || Array.Exists(Prefixes, prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>The warning about a name in ALTER SYSTEM; null for none.</summary>
+    public static string? CheckSystem(string name) => name == DenyList ? null : Session.Check(name);
+
+    private static IEnumerable<string> WithAndWithoutPrefix(IEnumerable<string> names) => names.Concat(ClientKeys.Under("ksql.streams.", names));
 }

@@ -101,7 +101,7 @@ internal static class QueryOptions
     public static void CheckGiven(IReadOnlyDictionary<string, string> given, SqlSettings server)
     {
         var own = new SqlSettings(given);
-        var denied = (server["ksql.properties.overrides.denylist"] ?? "")
+        var denied = (server[KnownSettings.DenyList] ?? "")
             .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             .Where(name => own[name] is not null)
             .ToList();

@@ -48,7 +48,7 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
     {
         try
         {
-            return TextFile.Decode(await File.ReadAllBytesAsync(path, cancellation), Comments.Sql, notice => IsGuessed(logger, path, notice));
+            return TextFile.Decode(await File.ReadAllBytesAsync(path, cancellation), Comments.Sql, notice => HasNotice(logger, path, notice));
         }
         catch (EncodingException e)
         {
@@ -62,6 +62,11 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
         {
             case SetProperty { Value: { } value } set:
                 _settings[set.Name] = value;
+                if (KnownSettings.Session.Check(set.Name) is { } warning)
+                {
+                    HasNotice(logger, path, warning);
+                }
+
                 return;
             case SetProperty unset:
                 _settings.Remove(unset.Name);
@@ -104,7 +109,7 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{File}: {Notice}")]
-    private static partial void IsGuessed(ILogger log, string file, string notice);
+    private static partial void HasNotice(ILogger log, string file, string notice);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "SQL statement {Number} of {File} waits, and is tried again: {Reason}")]
     private static partial void Waiting(ILogger log, int number, string file, string reason);

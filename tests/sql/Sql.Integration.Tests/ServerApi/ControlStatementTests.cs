@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Milena.Client.Sql;
 using Milena.Sql.Server;
 using Milena.Support;
 
@@ -29,6 +30,24 @@ public sealed class ControlStatementTests(BrokerFixture broker) : IClassFixture<
         var group = answers[1]!["sourceDescription"]!["queryOffsetSummaries"]![0]!;
         Assert.EndsWith($"query_{query["id"]}", (string?)group["groupId"], StringComparison.Ordinal);
         Assert.Contains(answers[3]!["topics"]!.AsArray(), topic => (string?)topic!["name"] == "parts-1" && (int?)topic["consumerGroupCount"] == 1);
+    }
+
+    [Fact]
+    public async Task A_setting_without_effect_is_a_warning_that_shifts_no_response()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, nameof(A_setting_without_effect_is_a_warning_that_shifts_no_response));
+        const string Warning = "Unknown setting 'ksql.streams.auto.ofset.reset'. The nearest known one is 'ksql.streams.auto.offset.reset'.";
+        const string Set = "SET 'ksql.streams.auto.ofset.reset' = 'earliest';";
+
+        Assert.Empty(await sql.RunAsync("SET 'KSQL.streams.auto.offset.reset' = 'earliest';"));
+        Assert.Equal(Warning, (string?)Assert.Single(await sql.RunAsync(Set))!["message"]);
+        var created = Assert.Single(
+            await sql.RunAsync($"{Set} CREATE STREAM a (n INT) WITH (KAFKA_TOPIC='set', VALUE_FORMAT='JSON', PARTITIONS=1);"));
+        Assert.Equal(Warning, (string?)Assert.Single(created!["warnings"]!.AsArray())!["message"]);
+        using var client = new SqlClient($"{sql.Address}");
+        Assert.Equal(Warning, await client.CheckPropertyAsync("ksql.streams.auto.ofset.reset", Wait.Token()));
+        var altered = Assert.Single(await sql.RunAsync("ALTER SYSTEM 'ksql.service.id' = 'other';"));
+        Assert.Equal("The setting 'ksql.service.id' has no effect here.", (string?)Assert.Single(altered!["warnings"]!.AsArray())!["message"]);
     }
 
     [Fact]
