@@ -31,6 +31,7 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
 
     public override object ReadSettings(GivenSettings given)
     {
+        given.CheckKeys(Worker, key => ConnectOptions.CheckKey($"{Worker.Name}.", key));
         var folders = SettingValues.Paths(given.Own.GetValueOrDefault(PluginPath, ""));
         return new ConnectSettings(
             given.Section(Worker).ToDictionary(setting => setting.Key, string? (setting) => setting.Value),

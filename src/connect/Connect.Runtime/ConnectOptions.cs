@@ -22,12 +22,17 @@ public sealed record ConnectOptions
         };
     }
 
+    /// <summary>Checks a key of a worker in a node's configuration, where it begins with a prefix.</summary>
+    /// <returns>A warning; null if the setting has an effect.</returns>
+    public static string? CheckKey(string prefix, string key) => WorkerKeys.OfNode(prefix).Check(key);
+
     /// <summary>Creates the options of a standalone worker, as in <c>connect-standalone.properties</c>.</summary>
     /// <param name="settings">They may refer to secrets of their own <c>config.providers</c>.</param>
-    /// <param name="warn">Receives a sentence about each file of secrets that is not in Unicode.</param>
+    /// <param name="warn">Receives a sentence about each key without effect, and each file of secrets that is not in Unicode.</param>
     /// <exception cref="Api.ConfigException">A setting is missing, or does not work without a group of workers.</exception>
     public static ConnectOptions OfStandalone(IReadOnlyDictionary<string, string?> settings, Action<string> warn)
     {
+        WorkerKeys.Standalone.Check(settings.Keys).ToList().ForEach(warn);
         settings = new ConfigProviders(settings, warn).Resolve(settings);
         if (ExactlyOnce.IsEnabled(settings))
         {

@@ -17,6 +17,12 @@ public abstract class Connector : IAsyncDisposable
     public abstract ConfigDefinition Config { get; }
 
     /// <summary>
+    /// The keys that the connector reads from <see cref="ConfigValues.Settings"/>, and that <see cref="Config"/> does not define. A star stands for
+    /// any text, as in <c>header.*</c>. The worker warns of every other unknown key.
+    /// </summary>
+    public virtual IEnumerable<string> OtherKeys => [];
+
+    /// <summary>
     /// The databases that installed packages bring, the newest version of each. The worker sets it when it creates the connector. Each
     /// enumeration shows what is installed at that time.
     /// </summary>

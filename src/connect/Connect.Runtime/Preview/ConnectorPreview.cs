@@ -83,13 +83,19 @@ public sealed class ConnectorPreview : IAsyncDisposable
     /// <summary>How many records the source, a transform or a converter has dropped. The notes name the last cause.</summary>
     public long DroppedRecords => _dropped.Total;
 
-    /// <summary>Checks all settings as a worker does.</summary>
+    /// <summary>Checks all settings as a worker does. Warnings become notes.</summary>
     /// <returns>What is wrong; empty where nothing is.</returns>
     public async Task<IReadOnlyList<string>> FindProblemsAsync(CancellationToken cancellation)
     {
         try
         {
-            return [.. (await Validation.CheckAsync(_parts, _settings, cancellation)).SelectMany(result => result.Errors).Distinct()];
+            var (results, warnings) = await Validation.CheckAsync(_parts, _settings, cancellation);
+            foreach (var warning in warnings)
+            {
+                _tell(warning.Message);
+            }
+
+            return [.. results.SelectMany(result => result.Errors).Distinct()];
         }
         catch (RefusedException e)
         {

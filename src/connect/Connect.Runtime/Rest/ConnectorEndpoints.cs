@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Milena.Client;
+using Milena.Connect.Api;
 using Milena.Http;
 
 namespace Milena.Connect.Runtime.Rest;
@@ -85,7 +86,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
     /// <param name="body">As that of <c>POST /connectors</c>.</param>
     /// <exception cref="RefusedException">The connector exists, or its settings are wrong.</exception>
-    public Task<Stored> CreateAsync(JsonElement body, CancellationToken cancellation)
+    public async Task<Stored> CreateAsync(JsonElement body, CancellationToken cancellation)
     {
         var settings = body.TryGetProperty("config", out var config)
             ? ConnectRequests.SettingsOf(config)
@@ -101,7 +102,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
                 _ => throw ConnectRequests.BadRequest($"'{text}' is no initial state. There are RUNNING, PAUSED and STOPPED."),
             }
             : TargetState.Started;
-        return StoreAsync(name, _ => settings, state, mayExist: false, cancellation);
+        var stored = await StoreAsync(name, _ => settings, state, mayExist: false, cancellation);
+        return stored with { Warnings = [.. ConnectorKeys.CheckRequest(body), .. stored.Warnings] };
     }
 
     public async Task GetAsync(HttpContext context)
@@ -194,7 +196,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         return settings;
     }
 
-    private static void WriteInfo(Utf8JsonWriter json, Worker worker, ConnectorConfig connector, ShownSettings shown)
+    private static void WriteInfo(
+        Utf8JsonWriter json, Worker worker, ConnectorConfig connector, ShownSettings shown, params IReadOnlyList<ConfigProblem> warnings)
     {
         json.WriteStartObject();
         json.WriteString("name", connector.Name);
@@ -208,6 +211,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
         json.WriteEndArray();
         json.WriteString("type", ConnectRequests.TypeOf(worker, connector.Settings));
+        Validation.WriteWarnings(json, warnings);
         json.WriteEndObject();
     }
 
@@ -221,7 +225,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
     private static Task AnswerAsync(HttpContext context, Stored stored)
     {
-        var (worker, connector, isNew) = stored;
+        var (worker, connector, isNew, warnings) = stored;
         if (isNew)
         {
             context.Response.Headers.Location =
@@ -230,7 +234,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
         // A new connector divides its work after this answer.
         return ConnectRequests.AnswerAsync(
-            context, json => WriteInfo(json, worker, isNew ? connector with { Tasks = [] } : connector, new ShownSettings(context, worker)),
+            context, json => WriteInfo(json, worker, isNew ? connector with { Tasks = [] } : connector, new ShownSettings(context, worker), warnings),
             isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK);
     }
 
@@ -260,15 +264,13 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
             settings[ConnectorSettings.Name] = name;
             // Validate outside the lock: a connector may call a server that does not answer, and changes to other connectors must not wait for that.
-            if (!MirroredConnectors.ChangesOnlyMark(old, settings))
-            {
-                await Validation.ThrowIfInvalidAsync(worker, name, settings, cancellation);
-            }
-
+            var warnings = MirroredConnectors.ChangesOnlyMark(old, settings)
+                ? []
+                : await Validation.ThrowIfInvalidAsync(worker, name, settings, cancellation);
             await ConnectRequests.CreateTopicsAsync(worker, cancellation);
             if (await TryWriteAsync(worker, name, settings, initial, old, cancellation) is { } written)
             {
-                return new Stored(worker, written, IsNew: old is null);
+                return new Stored(worker, written, IsNew: old is null, warnings);
             }
         }
     }
@@ -312,5 +314,5 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     }
 
     /// <summary>A connector as a request has left it.</summary>
-    public sealed record Stored(Worker Worker, ConnectorConfig Connector, bool IsNew);
+    public sealed record Stored(Worker Worker, ConnectorConfig Connector, bool IsNew, IReadOnlyList<ConfigProblem> Warnings);
 }

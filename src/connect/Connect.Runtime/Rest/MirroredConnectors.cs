@@ -7,7 +7,7 @@ namespace Milena.Connect.Runtime.Rest;
 /// <remarks>The mirror marks its copy with a setting, whose value begins with <c>ready:</c> once the original has stopped.</remarks>
 internal static class MirroredConnectors
 {
-    private const string Token = "milena.mirror.token";
+    public const string Token = "milena.mirror.token";
 
     /// <summary>Makes a copy this cluster's own, before it is started or a user changes its offsets.</summary>
     /// <exception cref="RefusedException">The mirror has not released it.</exception>

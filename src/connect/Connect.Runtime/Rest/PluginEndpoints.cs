@@ -64,7 +64,7 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         }
 
         settings.TryAdd(ConnectorSettings.Class, name);
-        var results = await Validation.CheckAsync(worker.Parts, settings, context.RequestAborted);
+        var (results, warnings) = await Validation.CheckAsync(worker.Parts, settings, context.RequestAborted);
         await ConnectRequests.AnswerAsync(context, json =>
         {
             json.WriteStartObject();
@@ -89,6 +89,7 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
             }
 
             json.WriteEndArray();
+            Validation.WriteWarnings(json, warnings);
             json.WriteEndObject();
         });
     }

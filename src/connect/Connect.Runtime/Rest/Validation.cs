@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Milena.Connect.Api;
 using Milena.Http;
 
@@ -11,8 +12,9 @@ internal static class Validation
     /// <summary>The time limit for a connector whose validation calls a server.</summary>
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(90);
 
+    /// <returns>The warnings.</returns>
     /// <exception cref="RefusedException">The settings are invalid. The message lists all errors.</exception>
-    public static async Task ThrowIfInvalidAsync(
+    public static async Task<IReadOnlyList<ConfigProblem>> ThrowIfInvalidAsync(
         Worker worker, string name, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
     {
         if (name.Length == 0)
@@ -25,17 +27,21 @@ internal static class Validation
             throw ConnectRequests.BadRequest($"The connector's name has the control character U+{(int)name.First(char.IsControl):X4}. Remove it.");
         }
 
-        var errors = (await CheckAsync(worker.Parts, settings, cancellation)).SelectMany(result => result.Errors).Distinct().ToList();
+        var (results, warnings) = await CheckAsync(worker.Parts, settings, cancellation);
+        var errors = results.SelectMany(result => result.Errors).Distinct().ToList();
         if (errors.Count > 0)
         {
             throw ConnectRequests.BadRequest(
                 $"The connector's settings have {(errors.Count == 1 ? "an error" : $"{errors.Count} errors")}:\n{string.Join('\n', errors)}\n"
-                    + "PUT /connector-plugins/CLASS/config/validate tells which setting each belongs to.");
+                    + "PUT /connector-plugins/CLASS/config/validate tells which setting each belongs to."
+                    + string.Concat(warnings.Select(warning => $"\nWarning: {warning.Message}")));
         }
+
+        return warnings;
     }
 
     /// <exception cref="RefusedException">The settings name an unknown connector.</exception>
-    public static async Task<IReadOnlyList<ConfigResult>> CheckAsync(
+    public static async Task<(IReadOnlyList<ConfigResult> Results, IReadOnlyList<ConfigProblem> Warnings)> CheckAsync(
         WorkerParts parts, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
     {
         try
@@ -66,12 +72,34 @@ internal static class Validation
             }
 
             problems.ForEach(problem => Blame(results, problem, resolved));
-            return [.. results.Select(result => WithoutSecrets(result, settings, resolved))];
+            var warnings = ConnectorKeys.Check(connector, resolved, parts.Plugins, parts.WorkerSettings)
+                .Where(warning => !problems.Exists(error => error.Name == warning.Name));
+            return ([.. results.Select(result => WithoutSecrets(result, settings, resolved))], [.. warnings]);
         }
         catch (ConfigException e)
         {
             throw ConnectRequests.BadRequest(e.Message, e);
         }
+    }
+
+    /// <summary>Adds the member <c>warnings</c> to a response. Kafka's worker has none, so it is left out where it would be empty.</summary>
+    public static void WriteWarnings(Utf8JsonWriter json, IReadOnlyList<ConfigProblem> warnings)
+    {
+        if (warnings.Count == 0)
+        {
+            return;
+        }
+
+        json.WriteStartArray("warnings");
+        foreach (var warning in warnings)
+        {
+            json.WriteStartObject();
+            json.WriteString("name", warning.Name);
+            json.WriteString("message", warning.Message);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
     }
 
     /// <summary>Runs the connector's own validation on another thread, because it may call a server and block.</summary>

@@ -6,22 +6,27 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>
 /// Reads the Java client's settings that Milena's client also has: <c>producer.*</c> and <c>consumer.*</c> of a worker, and
-/// <c>.override.*</c> of a connector. Other settings have no effect, and <see cref="Ignored"/> names them.
+/// <c>.override.*</c> of a connector. Other settings have no effect, and get a warning.
 /// </summary>
 internal static class ClientSettings
 {
     public const string ProducerPrefix = "producer.override.";
     public const string ConsumerPrefix = "consumer.override.";
     public const string AdminPrefix = "admin.override.";
-
-    private const string WorkersProducer = "producer.";
-    private const string WorkersConsumer = "consumer.";
+    public const string WorkersProducer = "producer.";
+    public const string WorkersConsumer = "consumer.";
 
     /// <summary>Shorter than Kafka's 45 s, because the partitions of a killed task wait this long for another task.</summary>
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>A connector cannot override these: it would go to another cluster, or have other rights, than its configuration says.</summary>
     private static readonly HashSet<string> OfIdentity = ["bootstrap.servers", "sasl.jaas.config", "ssl.keystore.location", "ssl.keystore.key"];
+
+    /// <summary>The keys that have an effect on a producer, without a prefix.</summary>
+    public static IEnumerable<string> ProducerKeys => OfProducer.Keys.Concat(OfClient.Keys);
+
+    /// <summary>The keys that have an effect on a consumer, without a prefix.</summary>
+    public static IEnumerable<string> ConsumerKeys => OfConsumer.Keys.Concat(OfClient.Keys);
 
     /// <param name="worker">Applies where the connector has no override.</param>
     /// <exception cref="ConfigException">A value is wrong.</exception>
@@ -43,18 +48,6 @@ internal static class ClientSettings
         connector.Under(prefix).FirstOrDefault(one => OfIdentity.Contains(one.Key) && !string.IsNullOrEmpty(one.Value)).Key is { } name
             ? throw new ConfigException($"{prefix}{name} cannot be set: connectors use the cluster and the login of their worker. Remove it.")
             : Read(connector, prefix, OfClient, Read(worker, prefix == ProducerPrefix ? WorkersProducer : WorkersConsumer, OfClient, usual));
-
-    /// <summary>The names of the client settings that Milena's client does not have, of a connector and of its worker.</summary>
-    public static IEnumerable<string> Ignored(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
-    {
-        var (producer, consumer) = (OfProducer.Keys.Concat(OfClient.Keys), OfConsumer.Keys.Concat(OfClient.Keys));
-        return Others(connector, ProducerPrefix, producer).Concat(Others(connector, ConsumerPrefix, consumer))
-            .Concat(Others(connector, AdminPrefix, []))
-            .Concat(Others(worker, WorkersProducer, producer)).Concat(Others(worker, WorkersConsumer, consumer));
-
-        static IEnumerable<string> Others(IReadOnlyDictionary<string, string?> settings, string prefix, IEnumerable<string> known) =>
-            settings.Under(prefix).Keys.Except(known).Order(StringComparer.Ordinal).Select(name => prefix + name);
-    }
 
     private static T Read<T>(IReadOnlyDictionary<string, string?> settings, string prefix, Dictionary<string, Func<T, string, T>> known, T options)
     {

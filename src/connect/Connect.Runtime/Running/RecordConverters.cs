@@ -6,8 +6,8 @@ namespace Milena.Connect.Runtime;
 /// <summary>The converters of one task: those that its connector names, or else the worker's.</summary>
 internal sealed class RecordConverters : IDisposable
 {
-    private const string Json = "org.apache.kafka.connect.json.JsonConverter";
-    private const string Simple = "org.apache.kafka.connect.storage.SimpleHeaderConverter";
+    public const string Json = "org.apache.kafka.connect.json.JsonConverter";
+    public const string Simple = "org.apache.kafka.connect.storage.SimpleHeaderConverter";
 
     /// <exception cref="ConfigException">A converter is unknown, or a setting of it is wrong.</exception>
     /// <param name="schemas">For converters that write records with a schema. Null if the worker has no registry.</param>

@@ -79,11 +79,6 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
         // Without the worker's client the task can commit nothing, so its plug-in gets no time to stop.
         _clientClosing = Setup.Parts.Client.Cluster.Closing.Register(() => _abandoning.CancelAsync());
-        if (string.Join(", ", ClientSettings.Ignored(Settings, Setup.Parts.WorkerSettings)) is { Length: > 0 } ignored)
-        {
-            NoEffect(Logger, $"{Setup.Connector}-{Setup.Index}", ignored);
-        }
-
         try
         {
             await WorkAsync(started, stopping);
@@ -159,9 +154,6 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
             NotEnded(Logger, e, $"{Setup.Connector}-{Setup.Index}", what);
         }
     }
-
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Task} ignores these settings, which Milena's client does not have: {Settings}")]
-    private static partial void NoEffect(ILogger log, string task, string settings);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Task} ends, and could not {What}")]
     private static partial void NotEnded(ILogger log, Exception cause, string task, string what);

@@ -63,6 +63,12 @@ internal sealed class TopicCreation
         }
     }
 
+    /// <summary>The keys of each group. The others of a group are settings of its topics, which the brokers check.</summary>
+    public static IEnumerable<string> KeysOf(IReadOnlyDictionary<string, string?> settings) =>
+        from name in settings.ListOf(Prefix + Groups).Append(DefaultGroup)
+        from key in new[] { Partitions, Replicas, Include, Exclude, "*" }
+        select $"{Prefix}{name}.{key}";
+
     /// <summary>Completes when the topic exists, or at once if its creation is left to the brokers.</summary>
     /// <exception cref="ClientException">It cannot be created.</exception>
     public ValueTask EnsureAsync(string topic, CancellationToken cancellation) =>

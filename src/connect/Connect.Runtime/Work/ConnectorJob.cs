@@ -60,6 +60,7 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     public async Task RunAsync(Action started, CancellationToken stopping)
     {
         await using var _ = stopping.Register(() => _abandoning.CancelAfter(_grace));
+        ReportUnknownKeys();
         // Tasks wait for the fencing. Do it here too, in case the worker that divided the work was killed before it fenced.
         await FenceAsync(stopping);
         await CallAsync(async () => await _connector.StartAsync(this, _connector.Config.Parse(_settings), stopping));
@@ -91,6 +92,13 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     /// Calls the plug-in on a thread that it may block. A call that never returns blocks neither the connector's stop nor the worker's rebalance.
     /// </summary>
     private Task CallAsync(Func<Task> call) => Task.Run(call, CancellationToken.None).WaitAsync(_abandoning.Token);
+
+    private void ReportUnknownKeys()
+    {
+        var warnings = ConnectorKeys.Check(_connector, _settings, _parts.Plugins, _parts.WorkerSettings).Select(warning => warning.Message).ToList();
+        warnings.ForEach(warning => IgnoresSetting(Logger, _config.Name, warning));
+        Tell(ConnectorKeys.Subject, warnings.Count == 0 ? null : string.Join(' ', warnings));
+    }
 
     private async Task DivideAsync(CancellationToken stopping)
     {
@@ -125,6 +133,9 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The connector {Connector} does not end within {Grace}: the worker goes on without it")]
     private static partial void DoesNotEnd(ILogger log, string connector, TimeSpan grace);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The connector {Connector} ignores a setting. {Warning}")]
+    private static partial void IgnoresSetting(ILogger log, string connector, string warning);
 
     private static bool AreEqual(
         ImmutableArray<ImmutableSortedDictionary<string, string?>> old, IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks) =>

@@ -161,6 +161,9 @@ internal static class ChangeConfig
         },
     ];
 
+    /// <summary>The keys that are no part of the definition, and are refused or read: see <see cref="Connector.OtherKeys"/>.</summary>
+    public static IEnumerable<string> OtherKeys => Missing.Select(start => $"{start}*");
+
     /// <summary>Says in the status which settings are ignored, and whether the converter makes values unreadable.</summary>
     public static void TellNotes(IConnectorContext context, ConfigValues config, IEnumerable<string> withoutEffect)
     {

@@ -9,6 +9,8 @@ public abstract class ChangeConnector : SourceConnector
 
     public override ConfigDefinition Config { get; }
 
+    public override IEnumerable<string> OtherKeys => ChangeConfig.OtherKeys;
+
     /// <summary>The configuration with which the connector was started.</summary>
     private protected ConfigValues Started { get; private set; } = null!;
 

@@ -10,6 +10,8 @@ public sealed class ElasticsearchSinkConnector : SinkConnector
 
     public override ConfigDefinition Config => SinkKeys.Definition;
 
+    public override IEnumerable<string> OtherKeys => SinkKeys.PemKeys.Select(name => SinkKeys.TlsPrefix + name);
+
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
         new([.. SinkProblems.Of(config)]);
 

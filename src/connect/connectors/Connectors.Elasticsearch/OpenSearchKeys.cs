@@ -5,7 +5,7 @@ namespace Milena.Connectors.Elasticsearch;
 /// <summary>The settings of Aiven's connector for OpenSearch, and their translation to Confluent's names.</summary>
 internal static class OpenSearchKeys
 {
-    private const string TlsPrefix = "connection.";
+    public const string TlsPrefix = "connection.";
     private const string WriteMethod = "index.write.method";
     private const string IdStrategy = "key.ignore.id.strategy";
     private const string ByKey = "record.key";

@@ -11,6 +11,8 @@ public sealed class OpenSearchSinkConnector : SinkConnector
 
     public override ConfigDefinition Config => OpenSearchKeys.Definition;
 
+    public override IEnumerable<string> OtherKeys => SinkKeys.PemKeys.Select(name => OpenSearchKeys.TlsPrefix + name);
+
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
     {
         try

@@ -64,6 +64,10 @@ internal static class SinkKeys
     private const string Proxy = "Proxy";
     private const string Security = "Security";
 
+    /// <summary>The keys below the prefix of TLS that are read, and that forms do not show.</summary>
+    public static IEnumerable<string> PemKeys =>
+        ["ssl.ca.location", "ssl.keystore.certificate.chain", "ssl.keystore.key", "ssl.truststore.certificates"];
+
     public static ConfigDefinition Definition { get; } =
     [
         new(

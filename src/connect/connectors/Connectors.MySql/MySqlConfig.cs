@@ -20,7 +20,7 @@ internal static class MySqlConfig
     public const string Unsigned = "bigint.unsigned.handling.mode";
 
     /// <summary>Debezium's settings that would change the records, and are refused unless they are empty or false.</summary>
-    private static readonly string[] Missing =
+    public static readonly string[] Missing =
         ["database.whitelist", "database.blacklist", "gtid.source.includes", "gtid.source.excludes", "include.query"];
 
     /// <summary>Debezium's settings that are ignored and reported in the status.</summary>

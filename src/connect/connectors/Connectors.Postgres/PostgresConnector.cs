@@ -7,6 +7,8 @@ namespace Milena.Connectors.Postgres;
 [Plugin("io.debezium.connector.postgresql.PostgresConnector")]
 public sealed class PostgresConnector() : ChangeConnector(CaptureConfig.Definition())
 {
+    public override IEnumerable<string> OtherKeys => [.. base.OtherKeys, .. CaptureConfig.WithoutEffect];
+
     public override SourceTask CreateTask() => new PostgresTask();
 
     private protected override IEnumerable<ConfigProblem> FindProblems(ConfigValues config) => CaptureConfig.FindProblems(config);

@@ -25,6 +25,8 @@ public abstract class BucketSinkConnector : SinkConnector
 
     public override ConfigDefinition Config { get; }
 
+    public override IEnumerable<string> OtherKeys => [.. SinkConfig.WithoutEffect, .. _kind.WithoutEffect];
+
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
         _kind.FindProblemsAsync(config, ConfigCheck.FindProblems(config, _kind), cancellation);
 

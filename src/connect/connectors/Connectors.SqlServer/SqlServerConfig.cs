@@ -49,6 +49,8 @@ internal static class SqlServerConfig
 
     private static readonly string[] SnapshotModes = ["initial", "initial_only", "always", "no_data", "schema_only", "when_needed"];
 
+    public static IEnumerable<string> OtherKeys => [.. ChangeConfig.OtherKeys, .. Missing, .. Ignored];
+
     public static ConfigDefinition Definition() =>
     [
         .. ChangeConfig.ConnectionKeys("1433", "A user who may read the tables and the schema cdc, as the role db_datareader may."),

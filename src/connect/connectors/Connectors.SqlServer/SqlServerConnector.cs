@@ -26,6 +26,8 @@ public sealed class SqlServerConnector : ChangeConnector
             : new([.. databases.Select(name => new Dictionary<string, string?>(Started.Settings) { [SqlServerConfig.Databases] = name })]);
     }
 
+    public override IEnumerable<string> OtherKeys => SqlServerConfig.OtherKeys;
+
     public override SourceTask CreateTask() => new SqlServerTask(_open);
 
     public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)

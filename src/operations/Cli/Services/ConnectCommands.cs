@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
+using System.Text.Json.Nodes;
+using Milena.Cli.Access;
 
 namespace Milena.Cli.Services;
 
@@ -64,8 +66,9 @@ internal static class ConnectCommands
 
             // Without a class the settings cannot be all that a connector has. The worker merges them, so secrets need not be read and sent again.
             var keeps = session.Get(keep) || session.Has(unset) || (session.Get(file) is null && !config.ContainsKey("connector.class"));
-            await session.Http.AskAsync(keeps ? HttpMethod.Patch : HttpMethod.Put, $"{PathOf(session.Get(name))}/config", config)
+            var response = await session.Http.AskAsync(keeps ? HttpMethod.Patch : HttpMethod.Put, $"{PathOf(session.Get(name))}/config", config)
                 .ConfigureAwait(false);
+            session.Warn(JsonNode.Parse(response)?["warnings"]?.AsArray().Select(warning => $"{warning?["message"]}") ?? []);
             session.Output.Done(
                 $"The connector '{session.Get(name)}' has these settings now{(keeps ? ", and keeps its others" : "")}. "
                     + $"To see how it is: milena connect status {session.Get(name)}",

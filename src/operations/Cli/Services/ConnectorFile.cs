@@ -1,5 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Milena.Connect.Runtime;
+using Milena.Model;
 using Milena.TextFiles;
 
 namespace Milena.Cli.Services;
@@ -11,7 +13,7 @@ internal static class ConnectorFile
 
     private static readonly JsonDocumentOptions Lenient = new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };
 
-    /// <param name="tell">Receives a line if the file's encoding is guessed.</param>
+    /// <param name="tell">Receives a line for each member without effect, and if the file's encoding is guessed.</param>
     /// <returns>The settings, and the name that stands around them in JSON; null if none does.</returns>
     /// <exception cref="CommandException">The file cannot be read.</exception>
     public static (JsonObject Settings, string? Name) Read(string file, Action<string> tell)
@@ -34,13 +36,13 @@ internal static class ConnectorFile
         var isJson = file.EndsWith(".json", StringComparison.OrdinalIgnoreCase)
             || TextFile.DecodeUnicode(bytes, null, out _).TrimStart() is ['{' or '[' or '/' or '"', ..];
         var text = TextFile.Decode(bytes, isJson ? Comments.Json : Comments.Properties, UserFiles.About(file, tell));
-        return isJson ? ReadJson(text) : (ReadProperties(text), null, null);
+        return isJson ? ReadJson(text, UserFiles.About(file, tell)) : (ReadProperties(text), null, null);
     });
 
     private static JsonObject ReadProperties(string text) =>
         new(UserFiles.SettingsOf(text).Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value)));
 
-    private static (JsonObject Settings, string? Name, string? State) ReadJson(string text)
+    private static (JsonObject Settings, string? Name, string? State) ReadJson(string text, Action<string> warn)
     {
         try
         {
@@ -49,9 +51,19 @@ internal static class ConnectorFile
                 ? document.RootElement
                 : throw new FormatException("It holds no object.");
             var isWrapped = root.TryGetProperty("config", out var config) && config.ValueKind == JsonValueKind.Object;
+            foreach (var warning in isWrapped ? ConnectorKeys.CheckRequest(root) : [])
+            {
+                warn(warning.Message);
+            }
+
             var settings = new JsonObject();
             foreach (var setting in (isWrapped ? config : root).EnumerateObject())
             {
+                if (settings.ContainsKey(setting.Name))
+                {
+                    warn($"The setting '{KnownKeys.Shown(setting.Name)}' is given twice. The last value counts.");
+                }
+
                 settings[setting.Name] = JsonNode.Parse(setting.Value.GetRawText(), documentOptions: Lenient);
             }
 

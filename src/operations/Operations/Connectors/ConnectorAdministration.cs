@@ -108,7 +108,10 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     {
         var answer = await _service.SendAsync(HttpMethod.Put, $"connector-plugins/{Encode(plugin)}/config/validate", Json(settings), cancellation)
             .ConfigureAwait(false);
-        return new ConnectorForm([.. (answer?["configs"] as JsonArray ?? []).Select(config => FieldIn(config!["definition"]!, config["value"]!))]);
+        return new ConnectorForm([.. (answer?["configs"] as JsonArray ?? []).Select(config => FieldIn(config!["definition"]!, config["value"]!))])
+        {
+            Warnings = [.. (answer?["warnings"] as JsonArray ?? []).Select(warning => $"{warning?["message"]}")],
+        };
     }
 
     /// <summary>Runs a source until it has given some records. Nothing is stored. Kafka's own workers cannot do this.</summary>

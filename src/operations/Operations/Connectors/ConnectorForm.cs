@@ -30,6 +30,9 @@ public sealed record FormField(
 /// <summary>All settings of a connector in the order of their definition, validated against the given values.</summary>
 public sealed record ConnectorForm(IReadOnlyList<FormField> Fields)
 {
+    /// <summary>A sentence for each key that has no effect. Kafka's own workers send none.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
     public bool IsValid => Fields.All(one => one.Errors.Count == 0);
 }
 

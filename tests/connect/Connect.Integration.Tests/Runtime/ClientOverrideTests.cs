@@ -23,7 +23,7 @@ public sealed class ClientOverrideTests(ConnectInTest connect) : IClassFixture<C
         await KeepingSink.RecordsOf("tuned").FirstAsync(record => record.Topic == "tuned-second");
 
         Assert.Equal("tuned-reader", Assert.Single((await connect.Client.Admin.DescribeGroupAsync("connect-tuned")).Members).ClientId);
-        await connect.WhenLoggedAsync("does not have: consumer.override.receive.buffer.bytes, admin.override.retries");
+        await connect.WhenLoggedAsync("'consumer.override.receive.buffer.bytes' has no effect");
 
         // The end of the task's own client leaves the worker's client open.
         await connect.DoAsync("PUT", "/connectors/tuned/stop");

@@ -24,6 +24,8 @@ public abstract class BucketSourceConnector : SourceConnector
 
     public override ConfigDefinition Config { get; }
 
+    public override IEnumerable<string> OtherKeys => [.. SourceConfig.WithoutEffect, .. _kind.WithoutEffect];
+
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
         _kind.FindProblemsAsync(config, SourceConfig.FindProblems(config), cancellation);
 

@@ -1,0 +1,45 @@
+using Milena.Model;
+
+namespace Milena.Connect.Runtime;
+
+/// <summary>The keys of a worker's settings.</summary>
+/// <remarks>The keys of its converters are checked with each connector, because only then are plug-ins loaded.</remarks>
+internal static class WorkerKeys
+{
+    private static readonly string[] Clients = ["", ClientSettings.WorkersProducer, ClientSettings.WorkersConsumer, "admin."];
+
+    private static readonly string[] Storages = ["config.storage.", "offset.storage.", "status.storage."];
+
+    private static readonly string[] Common =
+    [
+        ConnectorSettings.KeyConverter, ConnectorSettings.ValueConverter, ConnectorSettings.HeaderConverter,
+        $"{ConnectorSettings.KeyConverter}.*", $"{ConnectorSettings.ValueConverter}.*", $"{ConnectorSettings.HeaderConverter}.*",
+        "config.providers", "config.providers.*.class", "config.providers.*.param.allowed.paths", "config.providers.*.param.allowlist.pattern",
+        "connector.client.config.override.allowlist", "connector.client.config.override.policy", "exactly.once.source.support",
+        "offset.flush.interval.ms", "task.shutdown.graceful.timeout.ms", "topic.creation.enable",
+        .. ClientKeys.Under(ClientSettings.WorkersProducer, ClientSettings.ProducerKeys),
+        .. ClientKeys.Under(ClientSettings.WorkersConsumer, ClientSettings.ConsumerKeys),
+    ];
+
+    private static readonly string[] OfGroup = ["group.id", .. Storages.Select(storage => $"{storage}topic")];
+
+    private static readonly string[] OfKafka =
+    [
+        .. OfGroup, OffsetFile.Setting, "listeners", "offset.flush.timeout.ms", "plugin.discovery", "plugin.path", "rest.*",
+        .. Storages.SelectMany(storage => ClientKeys.Under(storage, ["partitions", "replication.factor"])),
+        .. Clients.SelectMany(client => ClientKeys.Under(client, ClientKeys.All)),
+    ];
+
+    /// <summary>The command that runs a standalone worker reads its cluster, its login, its address and its plug-ins from the same file.</summary>
+    public static KnownKeys Standalone => new(
+    [
+        .. Common, OffsetFile.Setting, "listeners", "plugin.path",
+        .. Clients.SelectMany(client => ClientKeys.Under(client, ClientKeys.Security.Append("bootstrap.servers"))),
+    ])
+    {
+        WithoutEffect = new(OfKafka),
+    };
+
+    public static KnownKeys OfNode(string prefix) =>
+        new(ClientKeys.Under(prefix, [.. Common, .. OfGroup])) { WithoutEffect = new(ClientKeys.Under(prefix, OfKafka)) };
+}

@@ -1,0 +1,146 @@
+using System.Net;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Connect.Api;
+using Milena.Connect.Modules;
+using Milena.Connect.Runtime;
+using Milena.Node;
+using Milena.Support;
+
+namespace Milena.Connect.Integration.Tests.Runtime;
+
+public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
+{
+    private const string Class = "connector.class";
+    private const string Secret = "open-sesame";
+
+    private static readonly PluginCatalog BuiltIn =
+        new([.. NodeModules.All.OfType<ConnectModule>().Single().LoadBuiltIn()], [], NullLogger.Instance);
+
+    private static IEnumerable<Plugin> Connectors => BuiltIn.All.Where(plugin => plugin.Kind is PluginKind.Source or PluginKind.Sink);
+
+    [Fact]
+    public async Task An_unknown_key_is_a_warning_in_validation_creation_status_and_log_until_it_is_removed()
+    {
+        const string Warning = "Unknown setting 'task.max'. The nearest known one is 'tasks.max'.";
+        var config = new Dictionary<string, string> { ["name"] = "typo", [Class] = "KeepingSink", ["topics"] = "a", ["task.max"] = Secret };
+
+        var validated = await connect.DoAsync("PUT", "/connector-plugins/KeepingSink/config/validate", JsonSerializer.Serialize(config));
+        Assert.Equal(0, validated.GetProperty("error_count").GetInt32());
+        Assert.Equal([Warning], WarningsOf(validated));
+        Assert.Equal("task.max", validated.GetProperty("warnings")[0].GetProperty("name").GetString());
+
+        var created = await connect.DoAsync("POST", "/connectors", JsonSerializer.Serialize(new { name = "typo", config, initial_stat = "PAUSED" }));
+        Assert.Collection(
+            WarningsOf(created),
+            warning => Assert.StartsWith("Unknown member 'initial_stat'. The nearest known one is 'initial_state'.", warning),
+            warning => Assert.Equal(Warning, warning));
+        await connect.WhenStatusAsync("typo", status => status.ToString().Contains("tasks.max", StringComparison.Ordinal));
+        await connect.WhenLoggedAsync($"The connector typo ignores a setting. {Warning}");
+        Assert.DoesNotContain(Secret, connect.Logs, StringComparison.Ordinal);
+
+        var (code, refused) = await connect.SendAsync("PATCH", "/connectors/typo/config", """{"topics": null}""");
+        Assert.Equal(HttpStatusCode.BadRequest, code);
+        Assert.EndsWith(Warning, refused.GetProperty("message").GetString(), StringComparison.Ordinal);
+
+        var corrected = await connect.DoAsync("PATCH", "/connectors/typo/config", """{"task.max": null}""");
+        Assert.False(corrected.TryGetProperty("warnings", out _));
+        await connect.WhenStatusAsync("typo", status => !status.ToString().Contains("tasks.max", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("table.whitelst", "The nearest known one is 'table.whitelist'.")]
+    [InlineData("topic.prefx", "The nearest known one is 'topic.prefix'.")]
+    [InlineData("topic.prefix ", "The nearest known one is 'topic.prefix'.")]
+    [InlineData("transforms.route.replacment", "The nearest known one is 'transforms.route.replacement'.")]
+    [InlineData("transforms.mask.type", "'transforms' does not list 'mask'.")]
+    [InlineData("predicates.is.patern", "The nearest known one is 'predicates.is.pattern'.")]
+    [InlineData("value.converter.schemas.enabled", "The nearest known one is 'value.converter.schemas.enable'.")]
+    [InlineData("producer.override.lingr.ms", "The nearest known one is 'producer.override.linger.ms'.")]
+    [InlineData("producer.linger.ms", "The nearest known one is 'producer.override.linger.ms'.")]
+    [InlineData("topic.creation.defalt.partitions", "The nearest known one is 'topic.creation.default.partitions'.")]
+    [InlineData("errors.deadletterqueue.topic.name", "has no effect here.")]
+    public void Keys_of_transforms_converters_and_clients_are_checked_too(string key, string end)
+    {
+        var warnings = Check(new()
+        {
+            [Class] = "JdbcSource",
+            ["transforms"] = "route",
+            ["transforms.route.type"] = "RegexRouter",
+            ["transforms.route.predicate"] = "is",
+            ["predicates"] = "is",
+            ["predicates.is.type"] = "TopicNameMatches",
+            ["topic.creation.default.cleanup.policy"] = "compact",
+            [key] = Secret,
+        });
+
+        Assert.EndsWith(end, Assert.Single(warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_typo_in_any_key_of_a_built_in_connector_is_a_warning_with_a_nearest_key()
+    {
+        var random = new Random(1);
+        foreach (var plugin in Connectors)
+        {
+            string[] keys = [.. plugin.Create<Connector>().Config.Select(key => key.Name)];
+            var typos = random.GetItems(keys, TestProfile.IsNightly ? 50 : 4).Select(key => Typos.Of(key, random))
+                .Except([.. keys, "topics"]).ToList();
+
+            var warnings = Check(new(typos.ToDictionary(typo => typo, string? (_) => Secret)) { [Class] = plugin.ClassName });
+
+            Assert.Equal(typos.Count, warnings.Count);
+            Assert.All(warnings, warning => Assert.Matches("^Unknown setting '.*'. The nearest known one is '.*'.$", warning));
+        }
+    }
+
+    [Fact]
+    public void No_example_in_the_pages_gives_a_warning()
+    {
+        var pages = Checkout.ProjectsIn("src").SelectMany(project => Directory.GetFiles(project, "*.md", SearchOption.AllDirectories))
+            .Concat(Directory.GetFiles(Checkout.PathOf("deploy"), "*.md"));
+        var examples = pages.SelectMany(page => Example().Matches(File.ReadAllText(page)))
+            .Select(match => JsonElement.Parse(match.Value).EnumerateObject())
+            .Select(members => members.ToDictionary(member => member.Name, string? (member) => $"{member.Value}"))
+            .Where(settings => BuiltIn.FindConnector(settings[Class]!) is not null).ToList();
+
+        Assert.InRange(examples.Count, 20, int.MaxValue);
+        Assert.Empty(examples.SelectMany(Check));
+    }
+
+    [Fact]
+    public void Each_key_in_the_tables_of_a_connector_s_page_is_known_to_one_of_its_connectors()
+    {
+        var documented =
+            from project in Connectors.GroupBy(plugin => plugin.Type.Assembly.GetName().Name!["Milena.".Length..])
+            from page in Directory.GetFiles(Checkout.InProject(project.Key), "README.md", SearchOption.AllDirectories)
+            from table in SettingsTable().Matches(File.ReadAllText(page))
+            from cell in table.Groups["first"].Captures
+            from key in KeyInCell().Matches(cell.Value).Select(match => match.Groups[1].Value)
+            select (Name: $"{project.Key}: {key}", IsKnown: project.Any(plugin => Check(new() { [Class] = plugin.ClassName, [key] = "" }) is []));
+
+        var keys = documented.ToList();
+
+        Assert.InRange(keys.Count, 200, int.MaxValue);
+        Assert.Equal("", string.Join('\n', keys.Where(key => !key.IsKnown).Select(key => key.Name)));
+    }
+
+    private static List<string> Check(Dictionary<string, string?> settings)
+    {
+        var connector = BuiltIn.FindConnector(settings[Class]!)!.Create<Connector>();
+        return [.. ConnectorKeys.Check(connector, settings, BuiltIn, new ConnectOptions().Settings).Select(warning => warning.Message)];
+    }
+
+    private static IEnumerable<string?> WarningsOf(JsonElement response) =>
+        response.GetProperty("warnings").EnumerateArray().Select(warning => warning.GetProperty("message").GetString());
+
+    [GeneratedRegex("""\{\s*"connector\.class"(?:"(?:[^"\\]|\\.)*"|[^"}])*\}""")]
+    private static partial Regex Example();
+
+    [GeneratedRegex(@"^\| Setting \|.*\n(?:\|(?<first>[^|]*)\|.*\n)+", RegexOptions.Multiline)]
+    private static partial Regex SettingsTable();
+
+    [GeneratedRegex(@"`([a-z]\w*(?:\.[a-z]\w*)+)`")]
+    private static partial Regex KeyInCell();
+}
