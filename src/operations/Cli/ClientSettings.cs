@@ -6,12 +6,18 @@ using Milena.Wire;
 
 namespace Milena.Cli;
 
-/// <summary>Client settings under their Kafka names. Unknown settings are ignored, as in Kafka's clients.</summary>
+/// <summary>Client settings under their Kafka names. Those that only Java's clients have are ignored, since both may share a file.</summary>
 internal sealed class ClientSettings
 {
     /// <summary>The call timeout is shorter than the client's default of one minute, because a user is waiting.</summary>
     private static readonly ClientOptions Defaults =
         new() { ClientId = "milena-cli", CallTimeout = TimeSpan.FromSeconds(30), AllowTopicCreation = false };
+
+    private static readonly KnownKeys Known = new(
+    [
+        .. ClientKeys.All, "connect.url", "ksql.url",
+        .. ClientKeys.Under("schema.registry.", [.. ClientKeys.Security, .. ClientKeys.Registry, "request.timeout.ms"]),
+    ]);
 
     private readonly IReadOnlyDictionary<string, string> _settings;
 
@@ -144,9 +150,16 @@ internal sealed class ClientSettings
     public static ClientSettings None => new(new Dictionary<string, string>());
 
     /// <param name="file">A .properties file; null for none.</param>
-    /// <param name="warn">Receives a line if the file is not in Unicode.</param>
+    /// <param name="warn">Receives a line for each unknown key, and if the file is not in Unicode.</param>
     /// <exception cref="CommandException">It cannot be read.</exception>
-    public static ClientSettings Read(string? file, Action<string> warn) => file is null ? None : new(UserFiles.ReadSettings(file, warn));
+    public static ClientSettings Read(string? file, Action<string> warn) => file switch
+    {
+        null => None,
+        // In Kafka's tools, --config takes a topic's setting.
+        _ when file.Contains('=', StringComparison.Ordinal) && !File.Exists(file) =>
+            throw new CommandException("--config takes a file with the settings of a client. For KEY=VALUE, use --set."),
+        _ => new(UserFiles.ReadSettings(file, warn, Known)),
+    };
 
     /// <summary>These settings, with some of them replaced.</summary>
     public ClientSettings With(IReadOnlyDictionary<string, string> more) =>

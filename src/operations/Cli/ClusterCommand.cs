@@ -77,14 +77,7 @@ internal sealed class SharedOptions
             HelpName = "URL",
             Description = $"where the {service?.Name} is  (default: {service?.Address})"
         };
-        Output.CompletionSources.Add("table", "json");
-        Output.Validators.Add(result =>
-        {
-            if (result.Tokens is [{ Value: not ("table" or "json") and var other }, ..])
-            {
-                result.AddError($"--output is table or json, not '{other}'.");
-            }
-        });
+        Output.OneOf("table", "json");
     }
 
     public Service? Service { get; }

@@ -34,6 +34,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
     /// <summary>A group's commands are created on demand, because most runs need only one group.</summary>
     private static readonly CommandGroup[] Groups =
     [
+        new("status", "tell whether the cluster answers, and whether its brokers and partitions are healthy", WholeClusterCommands.CreateStatus),
         new("topic", "list, describe, create, alter, empty and delete topics", TopicCommands.Create),
         new("produce", "write records to a topic", ProduceCommand.Create),
         new("consume", "read the records of a topic, without a group", ConsumeCommand.Create),
@@ -164,7 +165,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         var relatives = Others.Where(command => command.Name.Split(' ')[0] == first).ToList();
         if (group is null && relatives.Count == 0)
         {
-            throw new CommandException($"Unknown command '{first}'. Try: {Program} --help");
+            throw new CommandException($"Unknown command '{first}'.{HintFor(arguments)} Try: {Program} --help");
         }
 
         var parsed = group?.Create().Parse(arguments, Parsing);
@@ -181,7 +182,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
             : throw new CommandException(
                 arguments.Count == 1
                     ? $"A command is missing behind '{first}'. Try: {Program} {first} --help"
-                    : $"'{first} {arguments[1]}' is no command. Try: {Program} {first} --help");
+                    : $"'{first} {arguments[1]}' is no command.{HintFor(arguments)} Try: {Program} {first} --help");
     }
 
     private static async Task<int> RunAsync(ClusterCommand command, ParseResult parsed, Terminal terminal)
@@ -200,6 +201,8 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
 
         throw new CommandException(await session.Unreachable.ConfigureAwait(false), ExitCodes.Unreachable);
     }
+
+    private string HintFor(IReadOnlyList<string> arguments) => new CommandHints(Helps.Select(command => command.Name).Append("help")).For(arguments);
 
     private string CompletionsOf(string line)
     {

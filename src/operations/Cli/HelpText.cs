@@ -41,8 +41,20 @@ internal static partial class HelpText
             .Concat(parsed.UnmatchedTokens.Select(word => new Token(word, TokenType.Argument, null!)));
         return parsed.Tokens.All(token => token.Type != TokenType.DoubleDash)
             && words.FirstOrDefault(word => word.Value is ['-', _, ..]) is { } unknown
-            ? $"Unknown option '{unknown.Value}'."
+            ? OfUnknownOption(unknown.Value.Split('=')[0], parsed.CommandResult.Command)
             : parsed.Errors is [var error, ..] ? Of(error) : null;
+    }
+
+    private static string OfUnknownOption(string name, Command command)
+    {
+        // Kafka's tools have --topic and --group where these commands take the name alone.
+        if (command.Arguments.FirstOrDefault(argument => $"--{argument.Name}".Equals(name, StringComparison.OrdinalIgnoreCase)) is { } plain)
+        {
+            return $"Unknown option '{name}'. Give {plain.Name} without an option.";
+        }
+
+        var options = command.Options.Where(option => !option.Hidden).SelectMany(option => option.Aliases.Append(option.Name));
+        return $"Unknown option '{name}'.{Hints.For(name, options.Append("--help"))}";
     }
 
     private static string Of(ParseError error) => error switch

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
+using System.CommandLine.Parsing;
+using Milena.Model;
 
 namespace Milena.Cli;
 
@@ -35,6 +37,29 @@ internal static class Options
         return settings;
     }
 
+    /// <summary>Lets an option take only these values, and completes them.</summary>
+    public static void OneOf(this Option option, params string[] choices)
+    {
+        option.CompletionSources.Add(choices);
+        option.Validators.Add(result => Refuse(result, option.Name, choices, value => !choices.Contains(value)));
+    }
+
+    /// <inheritdoc cref="OneOf(Option, string[])"/>
+    public static void OneOf(this Argument argument, params string[] choices)
+    {
+        argument.CompletionSources.Add(choices);
+        argument.Validators.Add(result => Refuse(result, argument.Name, choices, value => !choices.Contains(value)));
+    }
+
+    /// <summary>Completes these values, and refuses a near miss of one. Case does not count, and a server may know more values.</summary>
+    public static void UsuallyOneOf(this Option option, params string[] choices)
+    {
+        option.CompletionSources.Add(choices);
+        option.Validators.Add(result => Refuse(
+            result, option.Name, choices,
+            value => !choices.Contains(value, StringComparer.OrdinalIgnoreCase) && Spelling.Nearest(value, choices) is not null));
+    }
+
     /// <summary>Adds names from the cluster to the shell completion of an argument.</summary>
     public static Argument<T> Completing<T>(this Argument<T> argument, Func<CompletionContext, IEnumerable<string>> names)
     {
@@ -47,5 +72,13 @@ internal static class Options
     {
         option.CompletionSources.Add(names);
         return option;
+    }
+
+    private static void Refuse(SymbolResult result, string name, string[] choices, Func<string, bool> isWrong)
+    {
+        if (result.Tokens.Select(token => token.Value).FirstOrDefault(isWrong) is { } value)
+        {
+            result.AddError($"{name} is {string.Join(", ", choices[..^1])} or {choices[^1]}, not '{value}'.{Hints.For(value, choices)}");
+        }
     }
 }

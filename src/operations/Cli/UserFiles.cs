@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using Milena.Model;
 using Milena.TextFiles;
 using Milena.Wire;
 
@@ -15,8 +16,13 @@ internal static class UserFiles
 
     /// <summary>Reads a <c>.properties</c> file that may have passwords. Of a key that stands twice, the last value counts.</summary>
     /// <inheritdoc cref="ReadText"/>
-    public static Dictionary<string, string> ReadSettings(string file, Action<string> tell) =>
-        Read(file, bytes => SettingsOf(TextFile.DecodeSecrets(bytes, Comments.Properties, About(file, tell))));
+    /// <param name="known">Other keys get a warning; null if the caller checks them.</param>
+    public static Dictionary<string, string> ReadSettings(string file, Action<string> tell, KnownKeys? known = null)
+    {
+        var settings = Read(file, bytes => SettingsOf(TextFile.DecodeSecrets(bytes, Comments.Properties, About(file, tell))));
+        known?.Check(settings.Keys).ToList().ForEach(About(file, tell));
+        return settings;
+    }
 
     /// <exception cref="FormatException">An escape is invalid.</exception>
     public static Dictionary<string, string> SettingsOf(string properties) =>

@@ -16,6 +16,7 @@ public sealed class CommandList(IReadOnlyList<NodeModule> modules, string versio
             .. modules.SelectMany(module => module.CreateCommands(modules)),
             new SecureInitCommand(modules, TimeProvider.System),
             new SecureRenewCommand(TimeProvider.System),
+            new VersionCommand(version),
         ],
         new StartCommand(modules));
 
@@ -43,8 +44,7 @@ public sealed class CommandList(IReadOnlyList<NodeModule> modules, string versio
 
         if (arguments is ["--version"])
         {
-            await terminal.Output.WriteLineAsync($"{CommandTree.Program} {version}");
-            return ExitCodes.Success;
+            return await new VersionCommand(version).RunAsync([], terminal);
         }
 
         if (!CommandLine.Parse(modules, arguments).WantsHelp)

@@ -80,9 +80,9 @@ internal static class AclCommands
     {
         var (resources, user, yes) = (new ResourceOptions(), User(), Options.Yes());
         var only = new Option<string?>("--only") { HelpName = "allow|deny", Description = "only rules that allow, or that deny" };
-        only.AcceptOnlyFromAmong("allow", "deny");
+        only.OneOf("allow", "deny");
         var operation = new Option<string?>("--operation") { HelpName = "OPERATION", Description = "only rules for this operation, such as read" };
-        operation.AcceptOnlyFromAmong([.. AccessGrant.Operations.Select(AccessGrant.WordOf)]);
+        operation.OneOf([.. AccessGrant.Operations.Select(AccessGrant.WordOf)]);
         var host = new Option<string?>("--host") { HelpName = "ADDRESS", Description = "only rules for this address; * for those for any" };
         var prefixed = new Option<bool>(Prefixed, "--prefix") { Description = "only rules for beginnings of names" };
         var literal = new Option<bool>("--literal") { Description = "only rules for whole names" };
@@ -119,7 +119,7 @@ internal static class AclCommands
     {
         var user = new Argument<string>("USER") { Description = "as it logs in; ANONYMOUS for a client without a login" };
         var action = new Argument<string>("ACTION") { Description = "consume or produce; also read or write" };
-        action.AcceptOnlyFromAmong(AccessGrant.Consume, AccessGrant.Produce, "read", "write");
+        action.OneOf(AccessGrant.Consume, AccessGrant.Produce, "read", "write");
         var topic = new Option<string?>("--topic") { HelpName = "TOPIC", Description = "required" }.Completing(ClusterNames.Topics);
         var group = new Option<string?>("--group") { HelpName = "GROUP", Description = "the consumer's group" }.Completing(ClusterNames.Groups);
         var transaction = new Option<string?>("--transactional-id") { HelpName = "ID", Description = "the producer's transactional id" };

@@ -62,7 +62,7 @@ internal static class UserCommands
     private static Option<string?> Mechanism()
     {
         var mechanism = new Option<string?>("--mechanism") { HelpName = "NAME", Description = "SCRAM-SHA-256 or SCRAM-SHA-512  (default: both)" };
-        mechanism.CompletionSources.Add([.. AccessAdministration.Mechanisms.Select(AccessAdministration.NameOf)]);
+        mechanism.UsuallyOneOf([.. AccessAdministration.Mechanisms.Select(AccessAdministration.NameOf)]);
         return mechanism;
     }
 

@@ -8,9 +8,12 @@ namespace Milena.Cli.Clusters;
 /// <summary><c>milena cluster</c>: brokers, health, features and the metadata quorum.</summary>
 internal static class WholeClusterCommands
 {
-    public static Command Create() => new("cluster") { Health(), Brokers(), Forget(), Features(), Upgrade(), Quorum() };
+    public static Command Create() => new("cluster") { Health("health"), Brokers(), Forget(), Features(), Upgrade(), Quorum() };
 
-    private static ClusterCommand Health() => new("health", "tell whether all brokers and partitions are well", async session =>
+    /// <summary><c>milena status</c>, which is <c>milena cluster health</c> under the name that users try first.</summary>
+    public static Command CreateStatus() => Health("status");
+
+    private static ClusterCommand Health(string name) => new(name, "tell whether all brokers and partitions are well", async session =>
     {
         var cluster = await SurveyAsync(session).ConfigureAwait(false);
         var fenced = cluster.Brokers.Where(broker => broker.IsFenced).Select(broker => broker.Id).ToList();
@@ -26,7 +29,7 @@ internal static class WholeClusterCommands
             ("without leader", cluster.WithoutLeader),
             ("lack replicas", cluster.UnderReplicated));
         return isWell ? ExitCodes.Success : ExitCodes.Failure;
-    }, "Ends with 1 if they are not. 'milena topic list --unhealthy' names the topics.");
+    }, "Ends with 1 if they are not. 'milena topic list --unhealthy' names the topics. 'milena doctor' also checks connectors and queries.");
 
     private static ClusterCommand Brokers() => new("brokers", "list brokers with what they hold", async session =>
     {

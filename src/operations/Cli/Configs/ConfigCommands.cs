@@ -81,7 +81,7 @@ internal static class ConfigCommands
     private static Argument<string> Kind()
     {
         var kind = new Argument<string>("KIND") { Description = "topic, broker or group" };
-        kind.CompletionSources.Add("topic", "broker", "group");
+        kind.OneOf("topic", "broker", "group");
         return kind;
     }
 

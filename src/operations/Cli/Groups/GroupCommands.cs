@@ -16,13 +16,13 @@ internal static class GroupCommands
     {
         var text = new Argument<string?>("TEXT") { Arity = ArgumentArity.ZeroOrOne, Description = "only groups with this in their names" };
         var state = new Option<string?>("--state") { HelpName = "STATE", Description = "only groups in this state, such as stable or empty" };
-        state.CompletionSources.Add("stable", "empty", "dead");
+        state.UsuallyOneOf("stable", "empty", "dead", "assigning", "reconciling", "PreparingRebalance", "CompletingRebalance", "NotReady");
         var type = new Option<string?>("--type")
         {
             HelpName = "TYPE",
             Description = "only groups of this type: classic, consumer (the protocol of KIP-848), share or streams"
         };
-        type.CompletionSources.Add("classic", "consumer", "share", "streams");
+        type.UsuallyOneOf("classic", "consumer", "share", "streams");
         var byLag = new Option<bool>("--by-lag") { Description = "the greatest lag first" };
         return new ClusterCommand("list", "list groups with their lag", async session =>
         {

@@ -87,6 +87,6 @@ internal static class GroupReset
             ? ResetTarget.At(time)
             : throw new CommandException(
                 $"'{text}' is no place to read from. --to takes earliest, latest, an offset, +N, -N, a time such as 2026-12-24T18:00Z, "
-                    + "or how long ago, such as 2h.");
+                    + $"or how long ago, such as 2h.{Hints.For(text, "earliest", "latest")}");
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
+using Milena.Model;
 
 namespace Milena.Cli.Mirrors;
 
@@ -29,6 +30,12 @@ internal sealed partial class MirrorOptions
     private readonly Option<string[]> _set = Options.Set("any other setting of the mirror; may be repeated");
 
     public IEnumerable<Option> All => [.. _named.Values, _access, _file, _set];
+
+    private KnownKeys Known => field ??= new(
+        [.. _named.Keys, "access", "switch.quiet.ms", "groups.wait.ms", "client.id", "connect.own.url", .. ClientKeys.Security])
+    {
+        WithoutEffect = new(ClientKeys.All),
+    };
 
     /// <summary>The settings that the user has given. Options win over the file.</summary>
     public Dictionary<string, string> Read(Session session)
@@ -65,16 +72,12 @@ internal sealed partial class MirrorOptions
            from part in settings.GetValueOrDefault(name, "").Split(',', StringSplitOptions.TrimEntries)
            where ShellWildcard().IsMatch(part)
            select $"In '{part}' the * only repeats the character before it. For any characters, write '{ShellWildcard().Replace(part, ".*")}'.",
-        .. from name in Options.Assignments(session.Get(_set)!).Select(one => one.Key)
-           where !_named.ContainsKey(name) && !OtherSetting().IsMatch(name)
-           select $"A mirror has no setting '{name}', so it has no effect.",
+        // The source's file may be shared with other clients, so their settings are no mistake in it.
+        .. Known.Check(settings.Keys.Where(name => !Known.WithoutEffect!.Has(name)).Union(Options.Assignments(session.Get(_set)!).Keys)),
     ];
 
     [GeneratedRegex(@"(?<=(?<!\\)[\w-]|\\\.)\*")]
     private static partial Regex ShellWildcard();
-
-    [GeneratedRegex(@"^(?:access|switch\.quiet\.ms|groups\.wait\.ms|client\.id|security\.protocol)$|(?:^|\.)(?:sasl|ssl)\.")]
-    private static partial Regex OtherSetting();
 
     private static Option<string?> Text(string name, string value, string description) => new(name) { HelpName = value, Description = description };
 }

@@ -86,5 +86,5 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
     private static string? Choice(Arguments options, string name, IReadOnlyList<string> choices) =>
         options.Find(name) is not { } given || choices.Contains(given)
             ? options.Find(name)
-            : throw new CommandException($"'{given}' is no value for {name}: it takes {string.Join(", ", choices)}.");
+            : throw new CommandException($"'{given}' is no value for {name}: it takes {string.Join(", ", choices)}.{Hints.For(given, choices)}");
 }

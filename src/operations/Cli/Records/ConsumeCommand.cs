@@ -141,7 +141,8 @@ internal static class ConsumeCommand
         _ when TimeText.TryParse(place, DateTimeOffset.UtcNow, out var time) => query with { Start = RecordStart.Time, Time = time },
         _ =>
             throw new CommandException(
-                $"'{place}' is no place to begin at: earliest, latest, an offset, a time such as 2026-12-24T18:00Z, or how long ago, such as 30m."),
+                $"'{place}' is no place to begin at: earliest, latest, an offset, a time such as 2026-12-24T18:00Z, or how long ago, such as 30m."
+                    + Hints.For(place, "earliest", "latest")),
     };
 
     private static RecordCondition? ConditionOf(string? text)

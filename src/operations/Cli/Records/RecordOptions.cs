@@ -16,14 +16,7 @@ internal static class RecordOptions
     public static Option<string?> Format(string name, string what, params string[] formats)
     {
         var option = new Option<string?>(name) { HelpName = "FORMAT", Description = $"{what}: {string.Join(", ", formats)}" };
-        option.CompletionSources.Add(formats);
-        option.Validators.Add(result =>
-        {
-            if (result.Tokens is [{ Value: var given }, ..] && !formats.Contains(given))
-            {
-                result.AddError($"{name} is one of {string.Join(", ", formats)}, not '{given}'.");
-            }
-        });
+        option.OneOf(formats);
         return option;
     }
 

@@ -51,7 +51,8 @@ internal static class ResourceCommands
             var kinds = session.Get(only)?.Split(',', StringSplitOptions.TrimEntries) ?? ResourceServers.Kinds;
             if (kinds.Except(ResourceServers.Kinds).FirstOrDefault() is { } unknown)
             {
-                throw new CommandException($"--only takes {string.Join(", ", ResourceServers.Kinds)}, not '{unknown}'.");
+                throw new CommandException(
+                    $"--only takes {string.Join(", ", ResourceServers.Kinds)}, not '{unknown}'.{Hints.For(unknown, ResourceServers.Kinds)}");
             }
 
             if (session.Output.IsJson)

@@ -35,7 +35,8 @@ public sealed class SchemaCompareCommand : ICommand
             null or "BACKWARD" => [false],
             "FORWARD" => [true],
             "FULL" => [false, true],
-            _ => throw new CommandException($"--level takes backward, forward or full, not '{options.Find("--level")}'."),
+            var other => throw new CommandException(
+                $"--level takes backward, forward or full, not '{options.Find("--level")}'.{Hints.For(other, "backward", "forward", "full")}"),
         };
         var references = new List<ReferencedSchema>();
         foreach (var reference in options.All("--reference"))

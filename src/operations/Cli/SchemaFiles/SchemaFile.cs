@@ -78,7 +78,8 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
     internal static SchemaFormat Parse(string type) =>
         Enum.TryParse<SchemaFormat>(type, ignoreCase: true, out var format) && Enum.IsDefined(format) && !char.IsDigit(type[0])
         ? format
-        : throw new CommandException($"'{type}' is no type of schema. --type takes avro, json or protobuf.");
+        : throw new CommandException(
+            $"'{type}' is no type of schema. --type takes avro, json or protobuf.{Hints.For(type, "avro", "json", "protobuf")}");
 
     private static SchemaReference ParseReference(string text)
     {

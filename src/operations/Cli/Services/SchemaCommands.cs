@@ -64,7 +64,7 @@ internal static class SchemaCommands
             Description = "without it: what applies to subjects without a level of their own"
         }.Completing(Names);
         var set = new Option<string?>("--set") { HelpName = "LEVEL", Description = $"{string.Join(", ", Levels)}" };
-        set.CompletionSources.Add(Levels);
+        set.UsuallyOneOf(Levels);
         var reset = new Option<bool>("--reset") { Description = "take the subject's level back" };
         return new ClusterCommand("compatibility", "see or change which new versions a subject accepts", async session =>
         {

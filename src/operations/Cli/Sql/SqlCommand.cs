@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Milena.Client.Sql;
+using Milena.Model;
 using Milena.TextFiles;
 
 namespace Milena.Cli.Sql;
@@ -35,6 +36,12 @@ public sealed class SqlCommand : ICommand
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
+        // The first word is a server's address, unless it is a near miss of a command that begins like this one.
+        if (arguments is [var word, ..] && word.All(char.IsAsciiLetter) && Spelling.FindMistyped(word, ["test", "migrations"]) is { } command)
+        {
+            throw new CommandException($"'sql {word}' is no command. Did you mean 'milena sql {command}'? For a host of that name, add --server.");
+        }
+
         var read = new Arguments(arguments, "--server", "-e", "--execute", "-f", "--file", "--config", "--output", "-d", "--define");
         if (read.Words.Count > 1)
         {
@@ -67,7 +74,8 @@ public sealed class SqlCommand : ICommand
             {
                 Format = read.Find("--output") is not { } output
                     ? OutputFormat.Table
-                    : ShellCommands.FormatOf(output) ?? throw new CommandException($"--output is table, json or csv, not '{output}'"),
+                    : ShellCommands.FormatOf(output)
+                        ?? throw new CommandException($"--output is table, json or csv, not '{output}'.{Hints.For(output, "table", "json", "csv")}"),
             };
             foreach (var variable in read.All("-d").Concat(read.All("--define")))
             {

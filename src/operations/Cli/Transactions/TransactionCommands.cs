@@ -20,7 +20,7 @@ internal static class TransactionCommands
             Description = "only transactions in this state, such as Ongoing; may be repeated",
             DefaultValueFactory = _ => []
         };
-        states.CompletionSources.Add("Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort");
+        states.UsuallyOneOf("Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "PrepareEpochFence");
         var longer = new Option<string?>("--longer-than")
         {
             HelpName = "TIME",

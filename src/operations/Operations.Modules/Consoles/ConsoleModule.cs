@@ -13,7 +13,7 @@ public sealed class ConsoleModule : NodeModule
 
     public override IReadOnlyList<string> Keys => [ConsoleSettings.ReadOnlyKey, ConsoleSettings.ClustersKey, .. MaskSettings.Keys];
 
-    public override object ReadSettings(GivenSettings given) => ConsoleSettings.Read(given.Own);
+    public override object ReadSettings(GivenSettings given) => ConsoleSettings.Read(given.Own, given.Warnings);
 
     public override void AddTo(NodeContext node) => node.Add(new ConsoleService(node, node.Configuration.SettingsOf<ConsoleSettings>()));
 }

@@ -17,9 +17,9 @@ public sealed record ConsoleSettings(bool IsReadOnly, IReadOnlyList<ClusterFile>
     public MaskSettings? Masks { get; init; }
 
     /// <exception cref="StartupException">A value is invalid, or the file of a cluster cannot be used.</exception>
-    internal static ConsoleSettings Read(Dictionary<string, string> own)
+    internal static ConsoleSettings Read(Dictionary<string, string> own, List<string> warnings)
     {
-        var clusters = SettingValues.Paths(own.GetValueOrDefault(ClustersKey) ?? "").Select(ClusterFile.Read).ToList();
+        var clusters = SettingValues.Paths(own.GetValueOrDefault(ClustersKey) ?? "").Select(path => ClusterFile.Read(path, warnings)).ToList();
         return clusters.GroupBy(one => one.Name, StringComparer.OrdinalIgnoreCase).FirstOrDefault(named => named.Count() > 1) is { } twice
             ? throw new StartupException($"{ClustersKey} has two files with the name '{twice.Key}'.")
             : new ConsoleSettings(own.Flag(ReadOnlyKey, false), clusters) { Masks = MaskSettings.Read(own) };
@@ -34,7 +34,9 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
     private static readonly string[] Logins =
         ["sasl.jaas.config", "sasl.username", "sasl.password", "ssl.keystore.", "basic.auth.", "schema.registry.basic.auth.", "bearer.auth."];
 
-    internal static ClusterFile Read(string path)
+    private static readonly KnownKeys Known = new([.. ClientKeys.All, "connect.url", "ksql.url", "read.only"]);
+
+    internal static ClusterFile Read(string path, List<string> warnings)
     {
         try
         {
@@ -46,6 +48,7 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
                     : value.Trim();
             }
 
+            warnings.AddRange(Known.Check(settings.Keys).Select(warning => $"{path}: {warning}"));
             return Of(Path.GetFileNameWithoutExtension(path), settings);
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException or StartupException)

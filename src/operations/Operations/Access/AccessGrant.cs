@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Model;
 
 namespace Milena.Operations.Access;
 
@@ -96,6 +97,7 @@ public static class AccessGrant
                     WordOf(operation) == word.ToLowerInvariant() || operation.ToString().Equals(word, StringComparison.OrdinalIgnoreCase))
                 .ToList() is [var one] =>
             [one],
-        _ => throw new FormatException($"'{word}' is nothing that can be allowed. There are: {string.Join(", ", Words)}."),
+        _ => throw new FormatException(
+            $"'{word}' is nothing that can be allowed. There are: {string.Join(", ", Words)}.{Spelling.Suggest(word, Words)}"),
     };
 }

@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Model;
 using static Milena.Client.AclOperation;
 
 namespace Milena.Operations.Access;
@@ -46,7 +47,9 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
     /// <exception cref="FormatException">There is no such role.</exception>
     public static Role Named(string name) =>
         Predefined.FirstOrDefault(role => role.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
-        ?? throw new FormatException($"'{name}' is no role. There are: {string.Join(", ", Predefined.Select(role => role.Name))}.");
+        ?? throw new FormatException(
+            $"'{name}' is no role. There are: {string.Join(", ", Predefined.Select(role => role.Name))}."
+                + Spelling.Suggest(name, Predefined.Select(role => role.Name)));
 
     /// <summary>The rules that give a user or a group this role.</summary>
     /// <exception cref="FormatException">The role is not for these resources.</exception>

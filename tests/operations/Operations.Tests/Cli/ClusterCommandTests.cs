@@ -36,6 +36,7 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) :
     [Fact]
     public async Task The_cluster_tells_its_brokers_and_what_they_agree_on()
     {
+        Assert.Contains("\"healthy\":", (await RunAsync("status", "--output", "json")).Output, StringComparison.Ordinal);
         Assert.Equal(4, (await RunAsync("cluster", "brokers")).Lines.Count);
         Assert.Contains("metadata.version", (await RunAsync("cluster", "features")).Succeeded());
         using var quorum = JsonDocument.Parse((await RunAsync("cluster", "quorum", "--output", "json")).Succeeded());

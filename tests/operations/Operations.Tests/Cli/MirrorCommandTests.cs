@@ -28,7 +28,7 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
             """
             milena: No topic of the source is taken by: paymnets
             milena: In 'tmp-*' the * only repeats the character before it. For any characters, write 'tmp-.*'.
-            milena: A mirror has no setting 'other.url', so it has no effect.
+            milena: Unknown setting 'other.url'.
             milena: Without --groups no offsets are copied, so consumers that move lose their place.
 
             """,

@@ -8,9 +8,9 @@ namespace Milena.Operations.Tests.Cli;
 public sealed class UsageErrorTests
 {
     [Theory]
-    [InlineData("Unknown command 'topics'. Try: milena --help", "topics")]
+    [InlineData("Unknown command 'topics'. Did you mean 'milena topic'? Try: milena --help", "topics")]
     [InlineData("A command is missing behind 'topic'. Try: milena topic --help", "topic")]
-    [InlineData("'topic drop' is no command. Try: milena topic --help", "topic", "drop")]
+    [InlineData("'topic drop' is no command. Did you mean 'milena topic delete'? Try: milena topic --help", "topic", "drop")]
     [InlineData("TOPIC is missing. Try: milena topic create --help", "topic", "create")]
     [InlineData("'b' is not expected. Try: milena topic list --help", "topic", "list", "a", "b")]
     [InlineData("Unknown option '--all'. Try: milena topic list --help", "topic", "list", "--all")]

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
+using Milena.Model;
 
 namespace Milena.Cli.Sql.Migrations;
 
@@ -18,6 +19,13 @@ internal sealed partial class MigrationProject
 
     /// <summary>Where the files of the versions are.</summary>
     public string Folder { get; }
+
+    private static readonly KnownKeys Known = new(
+    [
+        "ksql.server.url", "ksql.auth.basic.username", "ksql.auth.basic.password", .. ClientKeys.Security, .. ClientKeys.Registry,
+        "ksql.migrations.dir.override", "ksql.migrations.stream.name", "ksql.migrations.stream.topic.name", "ksql.migrations.table.name",
+        "ksql.migrations.table.topic.name", "ksql.migrations.topic.replicas",
+    ]);
 
     public string Server => Find("ksql.server.url") ?? throw new CommandException("The file with the settings has no ksql.server.url");
 
@@ -64,7 +72,7 @@ internal sealed partial class MigrationProject
     /// <exception cref="CommandException">The file cannot be read.</exception>
     public static MigrationProject Open(string configFile, Action<string> warn) => Try(() =>
     {
-        var settings = UserFiles.ReadSettings(configFile, warn);
+        var settings = UserFiles.ReadSettings(configFile, warn, Known);
         var folder = settings.GetValueOrDefault("ksql.migrations.dir.override") is { Length: > 0 } other
             ? other
             : Path.Combine(Path.GetDirectoryName(Path.GetFullPath(configFile))!, FilesFolder);

@@ -8,6 +8,8 @@ public sealed class SqlMigrationsCommand : ICommand
 {
     private static readonly string[] Flags = ["--all", "-a", "--next", "-n", "--dry-run"];
 
+    private static readonly string[] Subcommands = ["new-project", "create", "initialize-metadata", "apply", "info", "validate", "destroy-metadata"];
+
     public string Name => "sql migrations";
 
     public string Summary => "change streams and tables version by version";
@@ -32,9 +34,13 @@ public sealed class SqlMigrationsCommand : ICommand
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
+        var read = new Arguments(arguments, ["--config-file", "-c", "--version", "-v", "--until", "-u", "--define", "-d"], Flags);
         var flags = arguments.Where(Flags.Contains).ToArray();
-        var read = new Arguments(
-            [.. arguments.Where(argument => !flags.Contains(argument))], "--config-file", "-c", "--version", "-v", "--until", "-u", "--define", "-d");
+        if (read.Words is [var word, ..] && !Subcommands.Contains(word))
+        {
+            throw new CommandException($"'{Name} {word}' is no command.{Hints.For(word, Subcommands)} Try --help behind the command");
+        }
+
         using var screen = new Screen(terminal, Console.IsOutputRedirected ? null : () => Console.WindowWidth);
         if (read.Words is ["new-project", var folder, var server])
         {
