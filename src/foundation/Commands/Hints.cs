@@ -26,6 +26,7 @@ public static class Hints
         (["--add-config", "--override", "--property"], ["--set"]),
         (["--delete-config"], ["--unset", "--reset"]),
         (["--broker-list", "--brokers", "--zookeeper"], ["--server"]),
+        (["--url", "--server"], ["--worker", "--registry", "--server"]),
         (["--to-earliest", "--to-latest", "--to-offset", "--to-datetime", "--by-duration", "--shift-by"], ["--to"]),
         (["--from-beginning", "--offset"], ["--from"]),
         (["--max-messages", "--limit", "--count"], ["--max"]),

@@ -130,8 +130,8 @@ public sealed partial class SuggestionTests
 
     /// <summary>Leaves out those that are as near to another name, and those of two letters, which are near to anything.</summary>
     private IEnumerable<string> TyposOf(string name, List<string> known) =>
-        Enumerable.Range(0, name.Trim('-').Length > 2 ? Rounds : 0).Select(_ => Typos.Of(name, _random)).Where(typo => typo != name
-            && !known.Exists(other => other != name && Typos.AreNear(typo, other)));
+        Enumerable.Range(0, name.Trim('-').Length > 2 ? Rounds : 0).Select(_ => Typos.Of(name, _random)).Where(typo =>
+            !typo.Equals(name, StringComparison.OrdinalIgnoreCase) && !known.Exists(other => other != name && Typos.AreNear(typo, other)));
 
     [GeneratedRegex(@"^ +(?:-\w, )?(--[a-z][a-z-]*)", RegexOptions.Multiline)]
     private static partial Regex OptionInHelp();

@@ -73,7 +73,8 @@ public sealed class SettingValidationTests
     {
         Assert.Equal(
             "Unknown setting 'log.retention.hour'. The nearest known one is 'log.retention.hours'.", StaticSettings.Check("log.retention.hour", "1"));
-        Assert.Equal("num.partitions", SettingTable.Broker.Nearest("num.partition"));
+        Assert.Equal("Unknown setting 'zookeeper.connect'.", StaticSettings.Check("zookeeper.connect", "a"));
+        Assert.EndsWith("retention.mss. Did you mean 'retention.ms'?", TopicSettingRules.Check("retention.mss", "1"), StringComparison.Ordinal);
         Assert.Null(StaticSettings.Check("log.retention.hours", "1"));
         Assert.NotNull(StaticSettings.Check("log.retention.hours", "soon"));
     }

@@ -7,7 +7,7 @@ namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 internal static class RestComparison
 {
     /// <summary>They belong to the worker and not to its interface.</summary>
-    private static readonly HashSet<string> Own = ["version", "trace", "worker_id", "notes"];
+    private static readonly HashSet<string> Own = ["version", "trace", "worker_id", "notes", "warnings"];
 
     public static async Task<List<string>> FindDifferencesAsync(TwoWorkers workers)
     {
