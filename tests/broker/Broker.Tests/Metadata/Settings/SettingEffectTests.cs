@@ -53,7 +53,7 @@ public sealed class SettingEffectTests
     /// <summary>The files that only list names do not count.</summary>
     private static bool IsRead(string name) => Sources
         .Where(file => file.Key is not ("DynamicBrokerSettings.cs" or "BrokerSettingRules.cs" or "ListenerSettings.cs"))
-        .Where(file => file.Key is not ("IdleSettings.cs" or "SettingsWithoutEffect.cs"))
+        .Where(file => file.Key is not ("IdleSettings.cs" or "SettingsWithoutEffect.cs" or "ClientKeys.cs"))
         .Any(file => file.Any(source => source.Contains($"\"{name}\"", StringComparison.Ordinal)));
 
     private static IEnumerable<string> Qualified(string kind, SettingTable table) => table.All.Select(setting => $"{kind} {setting.Name}");
