@@ -53,7 +53,7 @@ public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<Conn
             ("topics", "no-numbers"),
             ("value.converter", "org.apache.kafka.connect.converters.LongConverter"),
             ("errors.tolerance", "all"));
-        await connect.WhenStatusAsync("skips", status => $"{status}".Contains(": 1 or more", StringComparison.Ordinal));
+        await connect.WhenStatusAsync("skips", status => $"{status}".Contains("\"droppedRecords\":{\"total\":1,", StringComparison.Ordinal));
     }
 
     private static bool IsRetrying(JsonElement status) =>
