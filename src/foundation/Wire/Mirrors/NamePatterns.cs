@@ -42,7 +42,8 @@ internal sealed partial class NamePatterns
     {
         try
         {
-            return patterns.Length == 0 ? [] : [new($@"\A(?:{string.Join('|', patterns)})\z", RegexOptions.NonBacktracking | RegexOptions.Singleline)];
+            var anyOf = $@"\A(?:{string.Join('|', patterns)})\z";
+            return patterns.Length == 0 ? [] : [new(anyOf, RegexOptions.NonBacktracking | RegexOptions.Singleline)];
         }
         catch (NotSupportedException) when (patterns.Length > 1)
         {
