@@ -218,6 +218,7 @@ public sealed partial class HttpAuthorizationTests
         sql POST /lag | nodes
         sql GET /queryErrors | nodes
         sql GET /topicStatistics | nodes
+        sql GET /droppedRecords | nodes
         sql GET /v1/metadata | -
         sql GET /v1/metadata/id | -
         sql GET /status | Describe Cluster
