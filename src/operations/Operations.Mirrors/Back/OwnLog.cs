@@ -13,7 +13,7 @@ internal sealed class OwnLog(PartitionLink link, long start)
     /// <summary>
     /// The first batch that ends after an offset. It begins later if compaction or retention has removed that offset. Offsets must not go back.
     /// </summary>
-    /// <returns>Null at the high watermark.</returns>
+    /// <returns>Null at the last stable offset.</returns>
     public async Task<StoredBatch?> FromAsync(long offset, CancellationToken cancellation)
     {
         while (true)
@@ -29,7 +29,7 @@ internal sealed class OwnLog(PartitionLink link, long start)
                 continue;
             }
 
-            var batches = await link.FetchAsync(Math.Max(_read, offset), TimeSpan.Zero, cancellation);
+            var batches = await link.FetchStableAsync(Math.Max(_read, offset), cancellation);
             if (batches.Count == 0)
             {
                 return null;
@@ -69,7 +69,7 @@ internal sealed class OwnLog(PartitionLink link, long start)
         {
             if (batch.Header.RecordCount > 0)
             {
-                _ahead.AddRange(RecordRuns.Of(batch));
+                _ahead.AddRange(RecordRuns.Of(batch).Select(run => run with { IsAborted = batch.IsAborted }));
                 return true;
             }
         }

@@ -5,7 +5,8 @@ using Milena.Protocol;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>A whole record batch, as it lies in a log.</summary>
-internal readonly record struct StoredBatch(RecordBatchHeader Header, ReadOnlyMemory<byte> Bytes)
+/// <param name="IsAborted">Whether its records belong to an aborted transaction. Only a fetch of stable batches knows that.</param>
+internal readonly record struct StoredBatch(RecordBatchHeader Header, ReadOnlyMemory<byte> Bytes, bool IsAborted = false)
 {
     /// <summary>How a marker ends its transaction; null for other batches.</summary>
     public ControlRecordType? Outcome => Header.IsControl && EndTransactionMarker.TryRead(Bytes.Span, out var marker) ? marker.Type : null;
@@ -30,31 +31,12 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
 
     /// <summary>The next batches, from the one that covers an offset. Empty at and beyond the high watermark.</summary>
     /// <param name="wait">How long the broker may wait for a batch to arrive.</param>
-    public async Task<List<StoredBatch>> FetchAsync(long offset, TimeSpan wait, CancellationToken cancellation)
-    {
-        var request = new FetchRequest
-        {
-            MaxWaitMs = (int)wait.TotalMilliseconds,
-            MinBytes = 1,
-            MaxBytes = FetchBytes,
-            Topics =
-            [
-                new()
-                {
-                    Topic = topic.Name,
-                    TopicId = topic.Id,
-                    Partitions = [new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = FetchBytes }],
-                },
-            ],
-        };
-        using var answer = await Cluster.AskAsync<FetchResponse>(
-            Leader, ConnectionUse.Calls, ApiKey.Fetch, request, cancellation, Cluster.Options.RequestTimeout + wait, lane);
-        var data = answer.Message.Responses.SelectMany(one => one.Partitions).FirstOrDefault();
-        var error = data?.ErrorCode ?? answer.Message.ErrorCode;
-        return data is not null && error == ErrorCode.None
-            ? BatchesOf(data.Records.Memory.ToArray(), offset)
-            : throw new ClientException(error, $"{Name} cannot be read at offset {offset}: {error}.");
-    }
+    public Task<List<StoredBatch>> FetchAsync(long offset, TimeSpan wait, CancellationToken cancellation) =>
+        FetchAsync(offset, wait, readCommitted: false, cancellation);
+
+    /// <summary>As <see cref="FetchAsync(long, TimeSpan, CancellationToken)"/> up to the last stable offset, with aborted batches marked.</summary>
+    public Task<List<StoredBatch>> FetchStableAsync(long offset, CancellationToken cancellation) =>
+        FetchAsync(offset, TimeSpan.Zero, readCommitted: true, cancellation);
 
     /// <summary>The batch that covers an offset; null if compaction has removed it.</summary>
     public async Task<StoredBatch?> AtAsync(long offset, CancellationToken cancellation) =>
@@ -88,8 +70,38 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         }
     }
 
-    private List<StoredBatch> BatchesOf(ReadOnlyMemory<byte> bytes, long from)
+    private async Task<List<StoredBatch>> FetchAsync(long offset, TimeSpan wait, bool readCommitted, CancellationToken cancellation)
     {
+        var request = new FetchRequest
+        {
+            IsolationLevel = readCommitted ? (sbyte)1 : (sbyte)0,
+            MaxWaitMs = (int)wait.TotalMilliseconds,
+            MinBytes = 1,
+            MaxBytes = FetchBytes,
+            Topics =
+            [
+                new()
+                {
+                    Topic = topic.Name,
+                    TopicId = topic.Id,
+                    Partitions = [new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = FetchBytes }],
+                },
+            ],
+        };
+        using var answer = await Cluster.AskAsync<FetchResponse>(
+            Leader, ConnectionUse.Calls, ApiKey.Fetch, request, cancellation, Cluster.Options.RequestTimeout + wait, lane);
+        var data = answer.Message.Responses.SelectMany(one => one.Partitions).FirstOrDefault();
+        var error = data?.ErrorCode ?? answer.Message.ErrorCode;
+        return data is not null && error == ErrorCode.None
+            ? BatchesOf(data, offset)
+            : throw new ClientException(error, $"{Name} cannot be read at offset {offset}: {error}.");
+    }
+
+    private List<StoredBatch> BatchesOf(FetchResponse.PartitionData data, long from)
+    {
+        ReadOnlyMemory<byte> bytes = data.Records.Memory.ToArray();
+        var abortedAhead = new Queue<FetchResponse.AbortedTransaction>((data.AbortedTransactions ?? []).OrderBy(aborted => aborted.FirstOffset));
+        HashSet<long> abortingProducers = [];
         List<StoredBatch> batches = [];
         while (bytes.Length >= RecordBatchHeader.Size)
         {
@@ -106,9 +118,20 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
                 throw new InvalidDataException($"{Name} has a damaged batch at or after offset {from}.");
             }
 
+            while (abortedAhead.TryPeek(out var aborted) && aborted.FirstOffset <= header.LastOffset)
+            {
+                abortingProducers.Add(abortedAhead.Dequeue().ProducerId);
+            }
+
+            if (header.IsControl)
+            {
+                abortingProducers.Remove(header.ProducerId);
+            }
+
             if (header.NextOffset > from)
             {
-                batches.Add(new StoredBatch(header, bytes[..header.SizeInBytes]));
+                var isAborted = header.IsTransactional && abortingProducers.Contains(header.ProducerId);
+                batches.Add(new StoredBatch(header, bytes[..header.SizeInBytes], isAborted));
             }
 
             bytes = bytes[header.SizeInBytes..];

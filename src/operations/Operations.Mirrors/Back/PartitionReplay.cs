@@ -19,7 +19,7 @@ internal sealed class PartitionReplay(
     private static readonly TimeSpan BusyPause = TimeSpan.FromMilliseconds(10);
 
     /// <summary>The writers of slots without an open transaction, as long as nobody else has moved the tail.</summary>
-    private readonly Dictionary<int, Writer> _idle = [];
+    private readonly Dictionary<Slot, Writer> _idle = [];
 
     /// <summary>The producer whose batch the source has just taken, so that it knows its sequence.</summary>
     private long? _lastWriter;
@@ -42,9 +42,10 @@ internal sealed class PartitionReplay(
 
             try
             {
+                var commits = batch.Header.IsControl ? batch.Outcome == ControlRecordType.Commit : !batch.IsAborted;
                 await (isGap ? FillAsync(cancellation)
-                    : batch.Header.IsControl ? EndAsync(tail.WriterOf(batch.Header.ProducerId), batch.Outcome, cancellation)
-                    : WriteAsync(batch.Header, end, cancellation));
+                    : batch.Header.IsControl ? EndAsync(tail.WriterFor(batch.Header.ProducerId, commits), commits, cancellation)
+                    : WriteAsync(batch.Header, commits, end, cancellation));
             }
             catch (ClientException e)
             {
@@ -78,9 +79,9 @@ internal sealed class PartitionReplay(
     }
 
     /// <returns>Null if another steward has gone on meanwhile.</returns>
-    private async Task<Writer?> FreeWriterAsync(CancellationToken cancellation)
+    private async Task<Writer?> FreeWriterAsync(bool commits, CancellationToken cancellation)
     {
-        var slot = tail.FreeSlot;
+        var slot = tail.FreeSlot(commits);
         if (_idle.Remove(slot, out var writer))
         {
             return writer;
@@ -91,13 +92,13 @@ internal sealed class PartitionReplay(
     }
 
     private Task FillAsync(CancellationToken cancellation) =>
-        gapsRefusal is null ? EndAsync(null, ControlRecordType.Abort, cancellation) : throw new MirrorRefusedException(gapsRefusal);
+        gapsRefusal is null ? EndAsync(null, commits: false, cancellation) : throw new MirrorRefusedException(gapsRefusal);
 
     /// <summary>Makes the source write a marker.</summary>
     /// <param name="open">The writer of the transaction that it ends; null for a marker that only takes an offset.</param>
-    private async Task EndAsync(Writer? open, ControlRecordType? outcome, CancellationToken cancellation)
+    private async Task EndAsync(Writer? open, bool commits, CancellationToken cancellation)
     {
-        if ((open ?? await FreeWriterAsync(cancellation)) is not { } writer)
+        if ((open ?? await FreeWriterAsync(commits, cancellation)) is not { } writer)
         {
             return;
         }
@@ -108,7 +109,7 @@ internal sealed class PartitionReplay(
         }
 
         var offset = tail.Next;
-        var next = await transactions.EndAsync(writer, outcome == ControlRecordType.Commit, cancellation);
+        var next = await transactions.EndAsync(writer, commits, cancellation);
         await FollowAsync(MarkerWait, 1, cancellation);
         _lastWriter = null;
         if (tail.Next == offset + 1)
@@ -118,15 +119,15 @@ internal sealed class PartitionReplay(
     }
 
     /// <summary>Writes the next batch, and with it those that follow from the same producer.</summary>
-    private async Task WriteAsync(RecordBatchHeader first, long end, CancellationToken cancellation)
+    private async Task WriteAsync(RecordBatchHeader first, bool commits, long end, CancellationToken cancellation)
     {
         if (first.BaseOffset != tail.Next)
         {
             throw new MirrorRefusedException($"{source.Name}: the source's log ends at offset {tail.Next}, in the middle of a batch of ours.");
         }
 
-        var known = first.IsTransactional ? tail.WriterOf(first.ProducerId) : tail.PlainWriter;
-        if ((known ?? await FreeWriterAsync(cancellation)) is not { } writer)
+        var known = first.IsTransactional ? tail.WriterFor(first.ProducerId, commits) : tail.PlainWriter;
+        if ((known ?? await FreeWriterAsync(commits, cancellation)) is not { } writer)
         {
             return;
         }
@@ -139,7 +140,7 @@ internal sealed class PartitionReplay(
         // A source that does not know the producer takes any sequence, and so a second batch in place of a first that has failed.
         List<(RecordBatchHeader Header, byte[] Bytes)> batches = [];
         var offset = first.BaseOffset;
-        foreach (var (header, bytes) in own.Ahead().Take(_lastWriter == writer.Id ? MostInFlight : 1))
+        foreach (var (header, bytes, _) in own.Ahead().Take(_lastWriter == writer.Id ? MostInFlight : 1))
         {
             if (header.BaseOffset != offset || offset >= end || header.IsControl || header.IsTransactional != first.IsTransactional
                 || (first.IsTransactional && header.ProducerId != first.ProducerId))

@@ -22,9 +22,6 @@ internal sealed class SourceTail(long settled)
 
     public bool HasOpenTransaction => _open.Count > 0;
 
-    /// <summary>The lowest slot without an open transaction.</summary>
-    public int FreeSlot => Enumerable.Range(0, _open.Count + 1).Except(_open.Values.Select(open => open.Writer.Slot ?? -1)).First();
-
     /// <summary>
     /// The producer of a batch without a transaction at <see cref="Next"/>. Its id and sequence follow from the offset, so the source stores the
     /// batch once, however many stewards send it.
@@ -38,18 +35,30 @@ internal sealed class SourceTail(long settled)
     /// <summary>The producer that replays the open transaction of one of our applications; null if none is open.</summary>
     public Writer? WriterOf(long ownProducer) => _open.Values.FirstOrDefault(open => open.OwnProducer == ownProducer)?.Writer;
 
+    /// <summary>The lowest slot for an outcome that has no open transaction.</summary>
+    public Slot FreeSlot(bool commits) => Enumerable.Range(0, _open.Count + 1).Select(number => new Slot(commits, number))
+        .First(slot => _open.Values.All(open => open.Writer.Slot != slot));
+
+    /// <summary>The producer that takes an application's next batch or marker; null if it needs a new transaction.</summary>
+    /// <remarks>
+    /// An open transaction whose records are all gone here cannot be told from one that begins now. So the next transaction with the same outcome
+    /// continues it, which is its own at the latest. Each record gets its outcome, whichever marker ends it.
+    /// </remarks>
+    public Writer? WriterFor(long ownProducer, bool commits) => WriterOf(ownProducer)
+        ?? _open.Values.Where(open => open.OwnProducer is null && open.Writer.Slot?.Commits == commits).MinBy(open => open.FirstOffset)?.Writer;
+
     /// <summary>The transaction that a producer on the source has open; null if none.</summary>
     public OpenTransaction? OpenBy(long sourceProducer) => _open.GetValueOrDefault(sourceProducer);
 
-    /// <summary>An open transaction that cannot be continued, because it is not known who writes it or whose it is here.</summary>
-    public OpenTransaction? FindStray() => _open.Values.FirstOrDefault(open => open.Writer.Slot is null || open.OwnProducer is null);
+    /// <summary>An open transaction that is not one of the replay.</summary>
+    public OpenTransaction? FindStray() => _open.Values.FirstOrDefault(open => open.Writer.Slot is null);
 
     /// <summary>Takes the source's batch that ends at <see cref="Next"/>, which an earlier steward may have written.</summary>
     public void BeginAfter(in RecordBatchHeader batch) => _run = IsPlainReplay(batch) ? batch.ProducerId - FirstPlainProducer : null;
 
     /// <summary>Takes the next batch of the source's log.</summary>
     /// <param name="slot">Of a batch in a transaction, if known. So is <paramref name="ownProducer"/>, the producer of the same records here.</param>
-    public void Add(in RecordBatchHeader batch, int? slot = null, long? ownProducer = null)
+    public void Add(in RecordBatchHeader batch, Slot? slot = null, long? ownProducer = null)
     {
         Pass(batch, slot, ownProducer);
         Settle();
@@ -59,7 +68,7 @@ internal sealed class SourceTail(long settled)
     public void Settle() => Settled = HasOpenTransaction ? Settled : Next;
 
     /// <summary>As <see cref="Add"/>, for a batch that may be another writer's: only what follows it shows that.</summary>
-    public void Pass(in RecordBatchHeader batch, int? slot = null, long? ownProducer = null)
+    public void Pass(in RecordBatchHeader batch, Slot? slot = null, long? ownProducer = null)
     {
         if (batch.IsControl)
         {
@@ -78,6 +87,6 @@ internal sealed class SourceTail(long settled)
 
     private static int SequenceOf(long offset, long run) => (int)((offset - run) & int.MaxValue);
 
-    /// <param name="OwnProducer">The producer of the transaction here; null if compaction has removed all its records that have flowed back.</param>
+    /// <param name="OwnProducer">The producer of the transaction here; null if all its records that have flowed back are gone here.</param>
     public sealed record OpenTransaction(Writer Writer, long FirstOffset, long? OwnProducer);
 }

@@ -4,10 +4,14 @@ using Milena.Protocol;
 
 namespace Milena.Operations.Mirrors.Back;
 
+/// <summary>One of a partition's transactional ids on the source.</summary>
+/// <param name="Commits">Whether its transactions commit. The id keeps that outcome known after their records are gone here.</param>
+internal readonly record struct Slot(bool Commits, int Number);
+
 /// <summary>A producer of ours on the source.</summary>
-/// <param name="Slot">The number of its transactional id; null for records outside of transactions.</param>
+/// <param name="Slot">Null for records outside of transactions.</param>
 /// <param name="Sequence">That of its next record.</param>
-internal readonly record struct Writer(int? Slot, long Id, short Epoch, int Sequence);
+internal readonly record struct Writer(Slot? Slot, long Id, short Epoch, int Sequence);
 
 /// <summary>The transactional ids with which one partition's transactions are replayed: a numbered slot for each that is open at a time.</summary>
 /// <remarks>
@@ -26,8 +30,8 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
     /// <summary>Kafka's default of <c>transaction.max.timeout.ms</c>. It is halved until the source accepts it.</summary>
     private static readonly TimeSpan LongestTimeout = TimeSpan.FromMinutes(15);
 
-    private readonly Dictionary<int, CoordinatorConnection> _coordinators = [];
-    private readonly Dictionary<long, int> _slots = [];
+    private readonly Dictionary<Slot, CoordinatorConnection> _coordinators = [];
+    private readonly Dictionary<long, Slot> _slots = [];
 
     public bool HasEpochs => hasEpochs;
 
@@ -38,15 +42,20 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         return answer.Message.FinalizedFeatures.Exists(feature => feature is { Name: "transaction.version", MaxVersionLevel: >= WithEpochs });
     }
 
-    public string IdOf(int slot) => $"{Prefix}{source.Name}-{slot}";
+    public string IdOf(Slot slot) => $"{Prefix}{source.Name}-{(slot.Commits ? "c" : "")}{slot.Number}";
 
     /// <summary>The slot that has a producer id now; null for a producer that is not ours.</summary>
-    public async Task<int?> SlotOfAsync(long producerId, CancellationToken cancellation)
+    public async Task<Slot?> SlotOfAsync(long producerId, CancellationToken cancellation)
     {
         // The lowest free slot is always used, so the first unknown id ends the search.
-        for (var slot = 0; !_slots.ContainsKey(producerId) && await DescribeAsync(slot, cancellation) is { } found; slot++)
+        foreach (var commits in new[] { true, false })
         {
-            _slots[found.ProducerId] = slot;
+            var slot = new Slot(commits, 0);
+            while (!_slots.ContainsKey(producerId) && await DescribeAsync(slot, cancellation) is { } found)
+            {
+                _slots[found.ProducerId] = slot;
+                slot = slot with { Number = slot.Number + 1 };
+            }
         }
 
         return _slots.TryGetValue(producerId, out var known) ? known : null;
@@ -54,7 +63,7 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
 
     /// <summary>The producer of a slot in which the caller knows no open transaction. Creates the transactional id if needed.</summary>
     /// <remarks>Another steward may have used the slot meanwhile: the caller must look at the source's log again before it writes.</remarks>
-    public async Task<Writer> FindAsync(int slot, CancellationToken cancellation)
+    public async Task<Writer> FindAsync(Slot slot, CancellationToken cancellation)
     {
         if (await DescribeAsync(slot, cancellation) is not { } found)
         {
@@ -106,16 +115,16 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         return hasEpochs ? new Writer(slot, answer.ProducerId, answer.ProducerEpoch, 0) : writer;
     }
 
-    private ClientException Busy(int slot) => new(ErrorCode.ConcurrentTransactions, $"The transaction of '{IdOf(slot)}' is still under way.");
+    private ClientException Busy(Slot slot) => new(ErrorCode.ConcurrentTransactions, $"The transaction of '{IdOf(slot)}' is still under way.");
 
-    private async Task<TransactionDescription?> DescribeAsync(int slot, CancellationToken cancellation)
+    private async Task<TransactionDescription?> DescribeAsync(Slot slot, CancellationToken cancellation)
     {
         var id = IdOf(slot);
         var results = await admin.DescribeTransactionsAsync([id], cancellation);
         return results.Errors.GetValueOrDefault(id)?.Code == ErrorCode.TransactionalIdNotFound ? null : results[id];
     }
 
-    private async Task CreateAsync(int slot, CancellationToken cancellation)
+    private async Task CreateAsync(Slot slot, CancellationToken cancellation)
     {
         for (var timeout = LongestTimeout; ; timeout /= 2)
         {
@@ -146,7 +155,7 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
 
     /// <summary>Asks once: before a request is repeated, the caller must see whether another steward has gone on.</summary>
     private async Task<T> AskAsync<T>(
-        int slot, ApiKey key, short newest, IRequestMessage request, Func<T, ErrorCode> errorOf, CancellationToken cancellation)
+        Slot slot, ApiKey key, short newest, IRequestMessage request, Func<T, ErrorCode> errorOf, CancellationToken cancellation)
         where T : IResponseMessage
     {
         if (!_coordinators.TryGetValue(slot, out var coordinator))

@@ -28,9 +28,7 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, OwnLog ow
     {
         if (tail.FindStray() is { } stray)
         {
-            throw Parted(tail, name, stray.Writer.Slot is null
-                ? $"another writer has a transaction open on the source, from offset {stray.FirstOffset}."
-                : $"the transaction from offset {stray.FirstOffset} is open on the source, and its records here were removed meanwhile.");
+            throw Parted(tail, name, $"another writer has a transaction open on the source, from offset {stray.FirstOffset}.");
         }
     }
 

@@ -40,6 +40,44 @@ internal static class Backlogs
         await EndAsync(client, topic);
     }
 
+    /// <summary>Transactions of four producers in a random order, with one record in each batch.</summary>
+    public static async Task WriteOverlappingAsync(MilenaClient client, string topic, Random random)
+    {
+        var options = new ProducerOptions { Linger = TimeSpan.Zero, TransactionTimeout = TimeSpan.FromMinutes(10) };
+        var producers = Enumerable.Range(0, 4).Select(index => client.CreateProducer(options with { TransactionalId = $"{topic}-{index}" })).ToList();
+        var open = new Dictionary<Producer, Transaction>();
+        for (var step = 0; step < 40; step++)
+        {
+            var producer = producers[random.Next(producers.Count)];
+            if (!open.ContainsKey(producer))
+            {
+                open[producer] = await producer.BeginTransactionAsync();
+            }
+
+            await SendAsync(producer, topic, $"{step}");
+            if (random.Next(3) == 0)
+            {
+                await FinishAsync(producer);
+            }
+        }
+
+        foreach (var producer in producers)
+        {
+            await FinishAsync(producer);
+            await producer.DisposeAsync();
+        }
+
+        await EndAsync(client, topic);
+
+        async Task FinishAsync(Producer producer)
+        {
+            if (open.Remove(producer, out var transaction))
+            {
+                await (random.Next(2) == 0 ? transaction.CommitAsync() : transaction.AbortAsync());
+            }
+        }
+    }
+
     /// <summary>Waits for the markers that are on their way, and writes the record at which readers stop.</summary>
     public static async Task EndAsync(MilenaClient client, string topic)
     {
@@ -75,15 +113,18 @@ internal static class Backlogs
         new(client, await client.Admin.DescribeTopicAsync(topic), partition: 0, lane: -1);
 
     /// <summary>Replays partition 0 as one steward that knows nothing at its start, and goes on after errors as later rounds do.</summary>
-    public static async Task ReplayAsync(MilenaClient own, MilenaClient source, string topic, bool hasEpochs = true, string? gapsRefusal = null)
+    /// <param name="until">Where the steward stops, also within transactions; by default at the end.</param>
+    public static async Task ReplayAsync(
+        MilenaClient own, MilenaClient source, string topic, bool hasEpochs = true, string? gapsRefusal = null, long? until = null)
     {
         var (tail, pace) = (new SourceTail(0), new Pace(new ByteRate(null, TimeProvider.System), TimeProvider.System));
-        var end = await EndOfAsync(own, topic);
+        var end = until ?? await EndOfAsync(own, topic);
+        var start = (await own.Admin.ListOffsetsAsync(topic, OffsetSpec.Earliest))[0].Offset!.Value;
         ClientException? last = null;
         await Wait.UntilAsync(
             async () =>
             {
-                var (link, log) = (await LinkAsync(source, topic), new OwnLog(await LinkAsync(own, topic), 0));
+                var (link, log) = (await LinkAsync(source, topic), new OwnLog(await LinkAsync(own, topic), start));
                 var transactions = new SourceTransactions(source.Admin, link, hasEpochs);
                 pace.BeginTurn();
                 try
@@ -96,12 +137,12 @@ internal static class Backlogs
                     last = e;
                 }
 
-                return tail.Settled == end;
+                return (until is null ? tail.Settled : tail.Next) == end;
             },
             () => $"The replay is at {tail.Next} of {end}. {last}");
     }
 
-    private static async Task<List<string>> ReadAsync(MilenaClient client, string topic, long end, bool committed)
+    public static async Task<List<string>> ReadAsync(MilenaClient client, string topic, long end, bool committed)
     {
         var timeout = Wait.Token();
         await using var consumer = client.CreateConsumer<string, string>(options: new() { ReadCommitted = committed });

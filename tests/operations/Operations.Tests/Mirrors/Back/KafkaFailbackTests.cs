@@ -27,6 +27,7 @@ public sealed class KafkaFailbackTests(TwoClusters clusters)
         await replays.ByStewardsThatOverlapAsync("kafka-overlap", rounds: 30);
         await replays.OfATransactionThatTheSourceAbortsAsync("kafka-aborted");
         await replays.OfACompactedLogAsync("kafka-compacted", hasEpochs: true);
+        await replays.OfALogThatLosesWhatHasFlowedBackAsync("kafka-gone", seed: 1);
         await ThereAndBackAsync(source, servers, "kafka-whole");
 
         await source.Admin.UpdateFeaturesAsync(new Dictionary<string, short> { ["transaction.version"] = 0 }, FeatureChange.SafeDowngrade);

@@ -1,3 +1,5 @@
+using Milena.Support;
+
 namespace Milena.Operations.Tests.Mirrors.Back;
 
 [Collection(TwoClusters.Name)]
@@ -20,6 +22,15 @@ public sealed class ReplayTests(TwoClusters clusters)
     [Fact]
     public Task A_transaction_that_the_source_has_aborted_stops_the_replay_and_is_named() =>
         _replays.OfATransactionThatTheSourceAbortsAsync("replay-aborted");
+
+    [Fact]
+    public async Task Transactions_whose_records_are_gone_here_keep_their_outcomes_on_the_source()
+    {
+        foreach (var seed in TestProfile.Seeds(usual: 1, nightly: 30))
+        {
+            await _replays.OfALogThatLosesWhatHasFlowedBackAsync($"replay-gone-{seed}", seed);
+        }
+    }
 
     [Fact]
     public Task Offsets_that_compaction_has_removed_are_filled_with_markers() => _replays.OfACompactedLogAsync("replay-compacted", hasEpochs: true);

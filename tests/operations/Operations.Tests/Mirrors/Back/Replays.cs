@@ -75,7 +75,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
             () => "an open transaction");
 
         // The same marker as after a time-out.
-        (await source.Admin.FenceProducersAsync([$"milena-back-{topic}-0-0"])).ThrowIfFailed();
+        (await source.Admin.FenceProducersAsync([$"milena-back-{topic}-0-c0"])).ThrowIfFailed();
         await Wait.UntilAsync(async () => await Backlogs.EndOfAsync(source, topic, stable: true) > first, () => "the marker");
         var end = await Backlogs.EndOfAsync(source, topic);
 
@@ -84,6 +84,26 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         Assert.Contains($"the replayed transaction that begins at offset {first} (Abort)", refusal.Message, StringComparison.Ordinal);
         Assert.Contains($"agree below offset {first};", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(end, await Backlogs.EndOfAsync(source, topic));
+    }
+
+    /// <summary>Each new steward finds transactions open on the source whose records are gone here, as after compaction.</summary>
+    public async Task OfALogThatLosesWhatHasFlowedBackAsync(string topic, int seed)
+    {
+        var random = new Random(seed);
+        await using var source = await CreateAsync(topic);
+        await Backlogs.WriteOverlappingAsync(own, topic, random);
+        var end = await Backlogs.EndOfAsync(own, topic);
+        var committed = await Backlogs.ReadAsync(own, topic, end, committed: true);
+
+        for (var offset = random.Next(1, 5); offset < end; offset += random.Next(1, 5))
+        {
+            await Backlogs.ReplayAsync(own, source, topic, until: offset);
+            await own.Admin.DeleteRecordsAsync(new TopicPartition(topic, 0), offset);
+        }
+
+        await Backlogs.ReplayAsync(own, source, topic);
+        Assert.Equal(end, await Backlogs.EndOfAsync(source, topic, stable: true));
+        Assert.Equal(committed, await Backlogs.ReadAsync(source, topic, end, committed: true));
     }
 
     public async Task OfACompactedLogAsync(string topic, bool hasEpochs)
