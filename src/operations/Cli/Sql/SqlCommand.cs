@@ -36,10 +36,11 @@ public sealed class SqlCommand : ICommand
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        // The first word is a server's address, unless it is a near miss of a command that begins like this one.
-        if (arguments is [var word, ..] && word.All(char.IsAsciiLetter) && Spelling.FindMistyped(word, ["test", "migrations"]) is { } command)
+        // The first word is a server's address, which no second word follows. So a host such as 'rest' is never taken for a typo.
+        if (arguments is [var word, var next, ..] && !next.StartsWith('-') && word.All(char.IsAsciiLetter)
+            && Spelling.FindMistyped(word, ["test", "migrations"]) is { } command)
         {
-            throw new CommandException($"'sql {word}' is no command. Did you mean 'milena sql {command}'? For a host of that name, add --server.");
+            throw new CommandException($"'sql {word}' is no command. Did you mean 'milena sql {command}'?");
         }
 
         var read = new Arguments(arguments, "--server", "-e", "--execute", "-f", "--file", "--config", "--output", "-d", "--define");

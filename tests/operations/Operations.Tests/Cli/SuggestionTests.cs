@@ -25,7 +25,7 @@ public sealed partial class SuggestionTests
     [InlineData("connector ls", "milena connect list")]
     [InlineData("health", "milena cluster health")]
     [InlineData("run", "milena start")]
-    [InlineData("sql tset", "milena sql test")]
+    [InlineData("sql tset queries.sql", "milena sql test")]
     [InlineData("sql migrations aply", "apply")]
     [InlineData("sql migrations apply --dryrun", "--dry-run")]
     [InlineData("topic create a --replication-factor 3", "--replicas")]
@@ -67,7 +67,9 @@ public sealed partial class SuggestionTests
                 var known = names.Select(name => name.ElementAtOrDefault(index)).OfType<string>().Append("help").ToList();
                 foreach (var typo in TyposOf(words[index], known))
                 {
-                    string[] typed = [.. words[..index], typo, .. words[(index + 1)..]];
+                    // A single word behind 'sql' is a host.
+                    string[] argument = words is ["sql", _] && index == 1 ? ["argument"] : [];
+                    string[] typed = [.. words[..index], typo, .. words[(index + 1)..], .. argument];
                     Assert.Contains($"Did you mean 'milena {string.Join(' ', words)}'?", await ErrorOfAsync(typed), StringComparison.Ordinal);
                 }
             }
