@@ -103,7 +103,7 @@ internal sealed class ConnectorResources
         var settings = after.ToDictionary(one => one.Key, string? (one) => one.Value);
         settings["name"] = name;
         foreach (var problem in old.ContainsValue(Masked) ? ["The worker hides its secrets from this user, who may not change it."]
-            : await CheckAsync(settings, cancellation))
+            : await CheckAsync(settings, plan, cancellation))
         {
             plan.Refuse(connector, $"The connector '{name}': {problem}");
         }
@@ -133,14 +133,23 @@ internal sealed class ConnectorResources
         return _service.SendAsync(HttpMethod.Post, "connectors", body, cancellation);
     }
 
-    private async Task<IEnumerable<string>> CheckAsync(Dictionary<string, string?> settings, CancellationToken cancellation)
+    /// <returns>The errors. The worker's warnings become notes of the plan.</returns>
+    private async Task<IEnumerable<string>> CheckAsync(Dictionary<string, string?> settings, ResourcePlan plan, CancellationToken cancellation)
     {
+        if (settings.GetValueOrDefault(Class) is not { Length: > 0 } plugin)
+        {
+            return [$"The setting {Class} is missing."];
+        }
+
         try
         {
-            return settings.GetValueOrDefault(Class) is { Length: > 0 } plugin
-                ? (await _worker.CheckAsync(plugin, settings, cancellation)).Fields
-                    .SelectMany(field => field.Errors.Select(error => $"{field.Name}: {error}"))
-                : [$"The setting {Class} is missing."];
+            var form = await _worker.CheckAsync(plugin, settings, cancellation);
+            foreach (var warning in form.Warnings)
+            {
+                plan.Note(plan.Secrets.Hide($"The connector '{settings["name"]}': {warning}"));
+            }
+
+            return form.Fields.SelectMany(field => field.Errors.Select(error => $"{field.Name}: {error}"));
         }
         catch (ServiceException e)
         {

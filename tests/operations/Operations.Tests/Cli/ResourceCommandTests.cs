@@ -128,6 +128,18 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
+    public async Task A_plan_warns_of_a_connectors_mistyped_setting()
+    {
+        var file = node.Write($$"""
+            connectors:
+              mistyped:
+                settings: {connector.class: FileStreamSinkConnector, topics: a, file: '{{node.Folder}}/out', errors.tolerence: all}
+            """);
+
+        Assert.Matches("The connector 'mistyped': .*'errors.tolerance'", Done(await node.RunAsync("plan", file)).Errors);
+    }
+
+    [Fact]
     public async Task Records_are_lost_only_on_request_and_after_a_confirmation()
     {
         Done(await node.RunAsync("apply", node.Write("topics: {spare: {}, kept: {settings: {retention.ms: -1, min.cleanable.dirty.ratio: 0.50}}}")));
