@@ -1,4 +1,5 @@
 using Milena.Connect.Api;
+using Milena.Connect.Integration.Tests.Runtime.Plugins;
 using Milena.Connect.Runtime;
 using Milena.Support;
 
@@ -73,6 +74,17 @@ public sealed class PreviewTests : IDisposable
     }
 
     [Fact]
+    public async Task No_tolerance_skips_a_record_for_an_error_that_is_not_about_it()
+    {
+        Throwing.Errors["previewed"] = new IOException("The lookup service is away.");
+        await using var preview = Preview(
+            ("connector.class", "FileStreamSource"), ("file", _file), ("topic", "previewed"), ("errors.tolerance", "all"),
+            ("transforms", "x"), ("transforms.x.type", typeof(Throwing).FullName!));
+
+        Assert.IsType<IOException>((await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(preview, 10))).InnerException);
+    }
+
+    [Fact]
     public async Task A_sink_says_what_it_would_do_and_writes_nothing()
     {
         File.Delete(_file);
@@ -111,7 +123,7 @@ public sealed class PreviewTests : IDisposable
         Preview(System.Text.Json.JsonSerializer.Serialize(settings.ToDictionary(one => one.Name, one => one.Value)));
 
     private ConnectorPreview Preview(string json) =>
-        new(json, new PluginCatalog(typeof(Connectors.Files.FileStreamSourceConnector).Assembly), _told.Add, _logs);
+        new(json, new PluginCatalog(typeof(Connectors.Files.FileStreamSourceConnector).Assembly, typeof(Throwing).Assembly), _told.Add, _logs);
 
     /// <summary>Waits until no further record comes. On a slow machine that may be too early, and then it waits longer.</summary>
     private async Task<List<string>> ReadToEndAsync(Func<ConnectorPreview> open, Func<List<string>, bool> isWhole)
