@@ -101,6 +101,13 @@ internal sealed class MirrorSource : IAsyncDisposable
         MirroringEvents.Stopped(Logger, partition.Replica.TopicPartition, name, partition.Replica.Log.LogEndOffset, reason);
     }
 
+    /// <summary>Reports something that operators should know of a partition that goes on.</summary>
+    public void Notice(MirroredPartition partition, string notice)
+    {
+        partition.SetNotice(notice);
+        MirroringEvents.Noticed(Logger, partition.Replica.TopicPartition, _mirror.Name, notice);
+    }
+
     /// <summary>Takes a partition over until its keys are checked. Checks run one after the other, because each may need much memory.</summary>
     public void CheckKeys(MirroredPartition partition, ClusterLink cluster)
     {

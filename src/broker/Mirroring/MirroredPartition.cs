@@ -30,7 +30,7 @@ internal sealed class MirroredPartition(
         : earlier._report with { Error = null };
     private volatile bool _isEnded;
 
-    private sealed record Report(long SourceEnd, long? HeardAt, long? CaughtUpAt, string? Error);
+    private sealed record Report(long SourceEnd, long? HeardAt, long? CaughtUpAt, string? Error, string? Notice = null);
 
     public Replica Replica => replica;
 
@@ -82,6 +82,8 @@ internal sealed class MirroredPartition(
 
     public void Tell(string error) => _report = _report with { Error = error };
 
+    public void SetNotice(string notice) => _report = _report with { Notice = notice };
+
     public bool WaitsForFollowers()
     {
         while (_uncommitted.TryPeek(out var oldest) && oldest.End <= replica.HighWatermark)
@@ -114,7 +116,7 @@ internal sealed class MirroredPartition(
             _chased = end >= sourceEnd ? null : (sourceEnd, at);
         }
 
-        _report = new Report(sourceEnd, at, caughtUpAt, null);
+        _report = new Report(sourceEnd, at, caughtUpAt, null, _report.Notice);
     }
 
     public PartitionProgress Progress()
@@ -124,7 +126,10 @@ internal sealed class MirroredPartition(
         var isOpen = replica.Log.FirstUnstableOffset is not null;
         var report = _report;
         return new PartitionProgress(
-            report.SourceEnd, replica.HighWatermark, isOpen, Ago(report.HeardAt), Ago(report.CaughtUpAt), report.Error, sealedEpoch);
+            report.SourceEnd, replica.HighWatermark, isOpen, Ago(report.HeardAt), Ago(report.CaughtUpAt), report.Error, sealedEpoch)
+        {
+            Notice = report.Notice,
+        };
     }
 
     private TimeSpan? Ago(long? timestamp) => timestamp is { } at ? time.GetElapsedTime(at) : null;

@@ -18,4 +18,7 @@ internal static partial class MirroringEvents
     [LoggerMessage(4, LogLevel.Information,
         "{Partition}: the source of the mirror {Mirror} has compacted records around offset {Offset}; comparing the keys of both logs")]
     public static partial void ChecksKeys(ILogger logger, TopicPartition partition, string mirror, long offset);
+
+    [LoggerMessage(5, LogLevel.Warning, "{Partition} goes on following the source of the mirror {Mirror}. {Notice}")]
+    public static partial void Noticed(ILogger logger, TopicPartition partition, string mirror, string notice);
 }

@@ -240,10 +240,21 @@ internal sealed class SourceFetcher : IAsyncDisposable
         }
 
         // A source that starts within a batch sends all of it, so nothing is missing if that batch is the next one.
-        if (end > 0 && question.Offset > end && !(batches.First?.BaseOffset <= end))
+        var start = Math.Min(question.Offset, batches.First?.BaseOffset ?? long.MaxValue);
+        if (start > end)
         {
-            _source.Stop(Release(partition), $"The source has deleted the offsets {end} to {question.Offset - 1} before they were copied.");
-            return;
+            if (!await BeginAtAsync(partition, end, start).ConfigureAwait(false))
+            {
+                return;
+            }
+
+            end = start;
+        }
+
+        if (question.End == 0 || question.End != end)
+        {
+            // No earlier value of a key is here, so no tombstone can be missed.
+            partition.KeysAreSafe = (at, partition.DeleteRetention + DeletedKeyCheck.ShortestTrust);
         }
 
         if (batches.First is { } first && first.BaseOffset < end)
@@ -266,23 +277,34 @@ internal sealed class SourceFetcher : IAsyncDisposable
             return;
         }
 
-        if (end == 0)
-        {
-            partition.KeysAreSafe = (at, partition.DeleteRetention + DeletedKeyCheck.ShortestTrust);
-            end = Math.Min(question.Offset, batches.First?.BaseOffset ?? long.MaxValue);
-            if (end > 0
-                && !await AskAsync(partition, reply => new ReplicaActor.BeginMirrored(partition.LeaderEpoch, end, reply)).ConfigureAwait(false))
-            {
-                return;
-            }
-        }
-
         if ((batches.Bytes == 0 && data.LogStartOffset <= log.LogStartOffset)
             || await AskAsync(partition, reply => new ReplicaActor.AppendMirrored(
                 partition.LeaderEpoch, end, bytes[..batches.Bytes], data.LogStartOffset, reply)).ConfigureAwait(false))
         {
             partition.Took(batches.Bytes, data.HighWatermark, at);
         }
+    }
+
+    /// <summary>Lets the log begin at the source's start. It drops only records that the source has deleted too.</summary>
+    /// <returns>False if the partition is given back.</returns>
+    private async Task<bool> BeginAtAsync(MirroredPartition partition, long end, long start)
+    {
+        var notice = $"The source has deleted the offsets {end} to {start - 1} before they were copied.";
+        if (end > 0 && partition.Replica.Log.Settings.RemoteStorageEnable)
+        {
+            // A tiered log keeps its own retention, so its records must stay, and its readers would not notice the gap.
+            _source.Stop(Release(partition), notice);
+            return false;
+        }
+
+        var hasBegun = await AskAsync(partition, reply => new ReplicaActor.BeginMirrored(partition.LeaderEpoch, start, reply) { EndOffset = end })
+            .ConfigureAwait(false);
+        if (hasBegun && end > 0)
+        {
+            _source.Notice(partition, notice);
+        }
+
+        return hasBegun;
     }
 
     /// <summary>

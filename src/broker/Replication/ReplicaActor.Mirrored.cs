@@ -17,8 +17,12 @@ public sealed partial class ReplicaActor
         int LeaderEpoch, long EndOffset, Memory<byte> Batches, long LogStartOffset, TaskCompletionSource<AppendOutcome> Reply)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>Let a log that has never had records begin where the source's does.</summary>
-    public sealed record BeginMirrored(int LeaderEpoch, long Offset, TaskCompletionSource<AppendOutcome> Reply) : INoSerializationVerificationNeeded;
+    /// <summary>Drop all records and begin where the source's log does, which is beyond the end of this one.</summary>
+    public sealed record BeginMirrored(int LeaderEpoch, long Offset, TaskCompletionSource<AppendOutcome> Reply) : INoSerializationVerificationNeeded
+    {
+        /// <summary>The log end offset that the sender has seen. The message is refused if the log ends elsewhere.</summary>
+        public long EndOffset { get; init; }
+    }
 
     /// <summary>Null while the topic takes writes.</summary>
     private MirrorRole? _mirror;
@@ -76,7 +80,7 @@ public sealed partial class ReplicaActor
 
     private async Task OnBeginMirroredAsync(BeginMirrored begin)
     {
-        var outcome = RefusalOfSource(begin.LeaderEpoch, endOffset: 0);
+        var outcome = RefusalOfSource(begin.LeaderEpoch, begin.EndOffset);
         if (outcome.Error == ErrorCode.None)
         {
             try

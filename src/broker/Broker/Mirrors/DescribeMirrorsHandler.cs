@@ -70,6 +70,7 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHan
                    CaughtUpAgoMs = Ms(progress.CaughtUpAgo),
                    Error = progress.Error is { } error ? mirror.Settings.Hide(error) : null,
                    SealedEpoch = progress.SealedEpoch,
+                   Notice = progress.Notice,
                },
         ],
     };

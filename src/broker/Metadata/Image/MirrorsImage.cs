@@ -82,4 +82,8 @@ public interface IMirrorProgress
 /// <param name="Error">Why the partition does not follow, in one sentence without secrets.</param>
 /// <param name="SealedEpoch">The <see cref="MirroredTopic.Epoch"/> of the sealing in which the end became final and committed; else -1.</param>
 public sealed record PartitionProgress(
-    long SourceEndOffset, long EndOffset, bool HasOpenTransaction, TimeSpan? HeardAgo, TimeSpan? CaughtUpAgo, string? Error, int SealedEpoch);
+    long SourceEndOffset, long EndOffset, bool HasOpenTransaction, TimeSpan? HeardAgo, TimeSpan? CaughtUpAgo, string? Error, int SealedEpoch)
+{
+    /// <summary>The last thing that this leader has found worth knowing, such as records that the source deleted before they were copied.</summary>
+    public string? Notice { get; init; }
+}

@@ -167,7 +167,7 @@ public static class MirrorAdministration
                 [
                     .. partitions[topic.TopicId].Select(one => new MirrorPartition(
                         one.Index, one.SourceEndOffset < 0 ? null : one.SourceEndOffset, one.EndOffset, one.HasOpenTransaction, Time(one.HeardAgoMs),
-                        Time(one.CaughtUpAgoMs), one.Error, IsSealed: one.SealedEpoch == topic.Epoch)),
+                        Time(one.CaughtUpAgoMs), one.Error, IsSealed: one.SealedEpoch == topic.Epoch) { Notice = one.Notice }),
                 ])),
             (reports.Find(report => report.Rounds.Count > 0)?.Rounds ?? []).ConvertAll(round => new MirrorRound(
                 round.Kind, Time(round.AgeMs), round.Error,

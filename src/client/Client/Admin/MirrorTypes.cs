@@ -39,7 +39,11 @@ public sealed record MirrorTopic(
 /// <param name="IsSealed">Whether its end is final, while the topic is sealed or handed back.</param>
 public sealed record MirrorPartition(
     int Partition, long? SourceEndOffset, long EndOffset, bool HasOpenTransaction, TimeSpan? HeardAgo, TimeSpan? CaughtUpAgo, string? Error,
-    bool IsSealed);
+    bool IsSealed)
+{
+    /// <summary>The last thing that its leader has found worth knowing, such as records that the source deleted before they were copied.</summary>
+    public string? Notice { get; init; }
+}
 
 /// <summary>Something that a mirror does not copy, and why.</summary>
 /// <param name="IsWarning">Whether an operator must act.</param>

@@ -68,7 +68,9 @@ public sealed record MirrorTopicStatus(
             var verdict = topic.State == MirrorState.CatchingUp ? MirrorVerdict.Switching
                 : time <= InStep ? MirrorVerdict.InStep
                 : MirrorVerdict.Behind;
-            return Plain(verdict, topic.Note) with { RecordsBehind = topic.Partitions.Sum(RecordsBehindOf), TimeBehind = time };
+            var notice = topic.Partitions.Where(partition => partition.Notice is not null)
+                .Select(partition => $"Partition {partition.Partition}: {partition.Notice}").FirstOrDefault();
+            return Plain(verdict, topic.Note ?? notice) with { RecordsBehind = topic.Partitions.Sum(RecordsBehindOf), TimeBehind = time };
         }
     }
 }

@@ -94,9 +94,9 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     }
 
     [Fact]
-    public async Task A_partition_whose_records_the_source_deleted_too_early_stops_alone()
+    public async Task A_partition_whose_records_the_source_deleted_too_early_goes_on_at_its_start_and_says_so()
     {
-        var (passed, _) = await CreateAsync("passed-a");
+        var (passed, passedHere) = await CreateAsync("passed-a");
         var (other, otherHere) = await CreateAsync("passed-b");
         passed.Append(Batches.Plain(timestampMs: Now));
         other.Append(Batches.Plain(timestampMs: Now));
@@ -114,10 +114,39 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await Source.DeleteRecordsAsync(new TopicPartition("passed-b", 0), 2);
         await Own.ResumeMirrorAsync("passed");
 
-        await clusters.WhenStoppedAsync("passed", "deleted the offsets 1 to 3 before they were copied");
-        await clusters.Own.WhenCopiedAsync("passed-b", end: 7);
+        await clusters.WhenCaughtUpAsync("passed");
+        Assert.Equal(passed.Digest(4), passedHere.Digest(4));
         Assert.Equal(other.Digest(2), otherHere.Digest(2));
+        var notices = (await Own.DescribeMirrorsAsync("passed"))[0].Topics.OrderBy(topic => topic.Name).Select(topic => topic.Partitions[0].Notice);
+        Assert.Equal(["The source has deleted the offsets 1 to 3 before they were copied.", null], notices);
         await Own.StopMirrorAsync("passed", deleteTopics: true);
+    }
+
+    [Fact]
+    public async Task After_a_purge_of_the_source_every_replica_forgets_the_transaction_whose_marker_was_missed()
+    {
+        await using var own = await MilenaTestBroker.StartAsync(new() { Nodes = 3, Settings = Settings(("default.replication.factor", "3")) });
+        var (there, _) = await CreateAsync("purged");
+        var (admin, here) = (own.Client.Admin, new WireLog(own.BootstrapServers, "purged"));
+        await using var producer = CreateProducer("purged");
+        await using var open = await BeginAsync(producer, "purged");
+        await admin.StartMirrorAsync("purged", TwoClusters.SettingsOf(clusters.Source, "purged"));
+        await own.WhenCopiedAsync("purged", end: 1);
+        await admin.PauseMirrorAsync("purged");
+        await own.RunRoundAsync("purged");
+
+        await open.CommitAsync();
+        await clusters.Source.WhenLeaderHasAsync("purged", leader => leader.HighWatermark == 2);
+        await Source.DeleteRecordsAsync(new TopicPartition("purged", 0), 2);
+        await admin.ResumeMirrorAsync("purged");
+        await own.WhenCopiedAsync("purged", end: 2);
+        there.Append(Batches.Plain(records: 3, timestampMs: Now));
+        await own.WhenCopiedAsync("purged", end: 5);
+        await own.KillAsync((await admin.DescribeTopicAsync("purged")).Partitions[0].Leader!.Value);
+
+        await admin.SwitchMirrorAsync("purged", ["purged"], now: false, Wait.Timeout);
+        Assert.Equal(there.Digest(2), here.Digest(2));
+        Assert.Equal(5, (await admin.ListOffsetsAsync("purged", OffsetSpec.Latest, readCommitted: true))[0].Offset);
     }
 
     [Theory]

@@ -37,6 +37,7 @@ response
         CaughtUpAgoMs int64 0+                                # since the partition had all records, -1 for never
         Error string 0+ null 0+                               # why it does not follow, null if it does
         SealedEpoch int32 0+                                  # the topic's epoch in which the end became final, -1 for none
+        Notice string 0+ null 0+ tag 0 0+ = null              # what people should know although it follows, null for nothing
     Rounds []Round 0+                                         # one entry a copier; empty if the steward runs elsewhere
       Kind string 0+                                          # what it copies
       AgeMs int64 0+                                          # since its last round that succeeded, -1 for never
