@@ -21,7 +21,8 @@ internal sealed class MySqlServer : IDisposable
     {
         Skip.IfNot(File.Exists(kind == "mysql" ? MySql : MariaDb), kind == "mysql" ? ServerProcess.Missing("MySQL") : "mariadb-server is missing");
         (_kind, _data) = (kind, Directory.CreateTempSubdirectory("milena-mysql-").FullName);
-        string[] common = ["--no-defaults", $"--datadir={_data}", $"--user={Environment.UserName}"];
+        // A server that starts deletes the temporary tables in its tmpdir. Another server whose tables those are crashes.
+        string[] common = ["--no-defaults", $"--datadir={_data}/data", $"--tmpdir={_data}", $"--user={Environment.UserName}"];
         PostgreSqlServer.Run(
             kind == "mysql" ? MySql! : "/usr/bin/mariadb-install-db",
             kind == "mysql" ? [.. common, "--initialize-insecure"] : [.. common, "--auth-root-authentication-method=normal", "--skip-test-db"]);
