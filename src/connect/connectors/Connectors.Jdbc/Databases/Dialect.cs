@@ -199,6 +199,13 @@ internal abstract class Dialect
         var value => Convert.ToDateTime(value, CultureInfo.InvariantCulture),
     });
 
+    /// <summary>A value for which <see cref="ReadTime"/> gives null, as a text that sorts like it: <c>2025-02-30 00:00:00.000000</c>.</summary>
+    /// <returns>Null if the database keeps no such dates.</returns>
+    public virtual string? ReadInvalidTime(DbDataReader reader, int ordinal) => null;
+
+    /// <summary>The SQL expression for a time in the form of <see cref="ReadInvalidTime"/>. Null if the database keeps no such dates.</summary>
+    public virtual string? FormatTime(string time) => null;
+
     /// <summary>The time since midnight. It may be 24:00, and in MySQL any duration.</summary>
     public virtual TimeSpan ReadTimeOfDay(DbDataReader reader, int ordinal) => reader.GetFieldValue<TimeSpan>(ordinal);
 

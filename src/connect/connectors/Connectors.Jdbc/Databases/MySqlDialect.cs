@@ -239,8 +239,18 @@ internal sealed class MySqlDialect : Dialect
         _ => base.ReadTime(reader, ordinal),
     };
 
-    /// <remarks>A zero date counts as none.</remarks>
-    public override string HasNoTime(Column column) => $"TO_DAYS({TimeIn(column)}) IS NULL";
+    public override string? ReadInvalidTime(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) is MySqlDateTime time
+        ? string.Create(
+            CultureInfo.InvariantCulture,
+            $"{time.Year:0000}-{time.Month:00}-{time.Day:00} {time.Hour:00}:{time.Minute:00}:{time.Second:00}.{time.Microsecond:000000}")
+        : null;
+
+    /// <remarks>Most SQL modes refuse to compare a time with an invalid date, so the two are compared as texts.</remarks>
+    public override string FormatTime(string time) => $"CONCAT({time}, SUBSTRING('0000-00-00 00:00:00.000000', CHAR_LENGTH({time}) + 1))";
+
+    /// <remarks>A date that the calendar lacks counts as none.</remarks>
+    public override string HasNoTime(Column column) =>
+        $"TO_DAYS({TimeIn(column)}) IS NULL OR DAY({TimeIn(column)}) > DAY(LAST_DAY({TimeIn(column)}))";
 
     /// <remarks>If the columns mix DATETIME and TIMESTAMP, they are compared in the server's local time, which a DATETIME usually holds.</remarks>
     public override IReadOnlyList<Column> Align(IReadOnlyList<Column> times) => times.All(column => IsMoment(column.Type))

@@ -21,9 +21,12 @@ internal sealed class ColumnReader
     private readonly int _ordinal;
     private readonly SourceSettings _settings;
     private readonly Func<DbDataReader, object?> _read;
+    private readonly Action<Column, string>? _onInvalidDate;
 
-    public ColumnReader(Dialect dialect, Column column, int ordinal, SourceSettings settings)
+    /// <param name="onInvalidDate">Gets each date that the calendar lacks, unless it is all zeros.</param>
+    public ColumnReader(Dialect dialect, Column column, int ordinal, SourceSettings settings, Action<Column, string>? onInvalidDate = null)
     {
+        _onInvalidDate = onInvalidDate;
         (_dialect, _column, _ordinal, _settings) = (dialect, column, ordinal, settings);
         var name = TypeName.Parse(column.Type);
         var type = name is { Word: "bigint", IsUnsigned: true }
@@ -139,7 +142,7 @@ internal sealed class ColumnReader
             _ => (LogicalTypes.TimestampSchema, row => (FindMoment(row) ?? (_column.IsNullable ? default(WideTime?) : WithoutDate))?.ToTimestamp()),
         };
 
-        WideTime? FindMoment(DbDataReader row) => _dialect.ReadTime(row, _ordinal) switch
+        WideTime? FindMoment(DbDataReader row) => ReadTime(row) switch
         {
             null => default(WideTime?),
             { } time when isMoment => Finite(time),
@@ -162,7 +165,18 @@ internal sealed class ColumnReader
         ? $"-{TextOf(-time)}"
         : string.Create(CultureInfo.InvariantCulture, $"{(long)time.TotalHours:00}:{new TimeOnly(time.Ticks % TimeSpan.TicksPerHour):mm:ss.FFFFFFF}");
 
-    private WideTime? FindTime(DbDataReader row) => _dialect.ReadTime(row, _ordinal) ?? (_column.IsNullable ? default(WideTime?) : WithoutDate);
+    private WideTime? FindTime(DbDataReader row) => ReadTime(row) ?? (_column.IsNullable ? default(WideTime?) : WithoutDate);
+
+    private WideTime? ReadTime(DbDataReader row)
+    {
+        var time = _dialect.ReadTime(row, _ordinal);
+        if (time is null && _dialect.ReadInvalidTime(row, _ordinal)?.Split(' ')[0] is { } date and not "0000-00-00")
+        {
+            _onInvalidDate?.Invoke(_column, date);
+        }
+
+        return time;
+    }
 
     private object ReadTimeOfDay(DbDataReader row) => _dialect.ReadTimeOfDay(row, _ordinal) switch
     {

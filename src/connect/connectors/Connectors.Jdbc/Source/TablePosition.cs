@@ -3,6 +3,15 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
+/// <summary>The time of a row's last change. At most one of the two is set.</summary>
+/// <param name="Valid">In UTC.</param>
+/// <param name="Invalid">From <see cref="Dialect.ReadInvalidTime"/>.</param>
+internal readonly record struct RowTime(WideTime? Valid, string? Invalid = null)
+{
+    /// <param name="previous">Of the row before it in the order of times.</param>
+    public bool IsAfter(RowTime previous) => Valid?.Ticks > previous.Valid?.Ticks || Invalid != previous.Invalid;
+}
+
 /// <summary>How far a table has been read. It is stored in the offset format of Confluent's connector.</summary>
 /// <param name="Time">The last timestamp read, in UTC; null if there is none yet.</param>
 /// <param name="Counter">The last value read from the incrementing column; null if there is none yet.</param>
@@ -22,6 +31,8 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
     private const string RowKey = "milena_row";
     private const string ShiftKey = "milena_shift_ms";
     private const string TieBreakerKey = "milena_tie_breaker";
+    private const string InvalidTimeKey = "milena_invalid_time";
+    private const string InvalidCounterKey = "milena_invalid_time_counter";
 
     public static readonly TablePosition Start = new(null, null);
 
@@ -44,6 +55,9 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
     /// <see cref="Counter"/> was then read, or is ahead of this time and tie-breaker.
     /// </summary>
     public long? TieBreaker { get; init; }
+
+    /// <summary>The last row, if it is behind <see cref="Time"/> and has a date that the calendar lacks, such as MySQL's 2025-02-30.</summary>
+    public (string Time, long? Counter)? Invalid { get; init; }
 
     /// <exception cref="ConnectException">A field of the offset is not a number.</exception>
     public static TablePosition From(IReadOnlyDictionary<string, object?>? offset)
@@ -68,8 +82,15 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
             Row = NumberOf(offset, RowKey),
             Shift = shift,
             TieBreaker = NumberOf(offset, TieBreakerKey),
+            Invalid = offset.GetValueOrDefault(InvalidTimeKey) is string invalid ? (invalid, NumberOf(offset, InvalidCounterKey)) : null,
         };
     }
+
+    /// <summary>The position behind all rows of a time.</summary>
+    public TablePosition Pass(RowTime time) =>
+        time.Valid is not null ? this with { Time = time.Valid, Counter = null, Invalid = null }
+        : time.Invalid is not null ? this with { Invalid = (time.Invalid, null) }
+        : this;
 
     public IReadOnlyDictionary<string, object?> ToOffset()
     {
@@ -92,6 +113,12 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
         if (TieBreaker is { } tieBreaker)
         {
             offset[TieBreakerKey] = tieBreaker;
+        }
+
+        if (Invalid is { } invalid)
+        {
+            offset[InvalidTimeKey] = invalid.Time;
+            offset[InvalidCounterKey] = invalid.Counter;
         }
 
         if (Incarnation is not null)

@@ -47,6 +47,14 @@ internal static class TableQuery
                 : dialect.Now(type, settings.Delay, settings.Clock.Zone, isEarly);
             text.Append($" WHERE {time} < {now}");
             text.Append(position.Time is { } last ? $" AND {After(time, last)}" : "");
+            if (position.Invalid is { } invalid && dialect.FormatTime(time) is { } formatted)
+            {
+                text.Append($" AND ({formatted} > {parameters.Add(invalid.Time)}");
+                text.Append(counter is not null && invalid.Counter is { } tie
+                    ? $" OR ({formatted} = {parameters.Add(invalid.Time)} AND {counter} > {parameters.Add(tie)}))"
+                    : ")");
+            }
+
             text.Append(cursor.CatchUp is null ? "" : $" AND NOT ({dialect.HasNoTime(cursor.Times[0])})");
 
             // Newer rows wait for the next catch-up. Otherwise it would find them behind the position, and read them a second time.

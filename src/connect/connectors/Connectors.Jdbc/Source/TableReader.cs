@@ -16,6 +16,7 @@ internal sealed class TableReader(
     private const string Gone = "gone";
 
     private readonly Dialect _dialect = database.Dialect;
+    private readonly List<string> _invalidDateColumns = [];
     private TablePosition _position = start;
     private Cursor? _cursor;
     private string? _choice;
@@ -43,7 +44,7 @@ internal sealed class TableReader(
     /// <summary>
     /// The last row read, if the cursor has no counter. It is held back until the next row shows whether more rows have the same timestamp.
     /// </summary>
-    private (Struct Value, WideTime? Time)? _waiting;
+    private (Struct Value, RowTime Time)? _waiting;
 
     /// <summary>An error that the next call throws, because the current call still has rows to return.</summary>
     private ExceptionDispatchInfo? _failure;
@@ -182,7 +183,7 @@ internal sealed class TableReader(
             _position = _position with { Time = await InitialTimeAsync(connection, cursor, cancellation) };
         }
 
-        _columns = [.. columns.Select((column, index) => new ColumnReader(_dialect, column, index, settings))];
+        _columns = [.. columns.Select((column, index) => new ColumnReader(_dialect, column, index, settings, NoteInvalidDate))];
         _print = new RowPrint(columns);
         if (!cursor.CountsApart && _position.TieBreaker is { } tieBreaker)
         {
@@ -218,6 +219,18 @@ internal sealed class TableReader(
         _counterAt = cursor.Counter is null ? -1 : columns.ToList().IndexOf(cursor.Counter);
         _countOfPage = 0;
         return _rows = await _command.ExecuteReaderAsync(cancellation);
+    }
+
+    private void NoteInvalidDate(Column column, string date)
+    {
+        if (!_invalidDateColumns.Contains(column.Name))
+        {
+            _invalidDateColumns.Add(column.Name);
+            context.Tell(
+                $"dates of {Name}",
+                $"Dates in {Name} that the calendar lacks, such as {date}, arrive as null, or as 1970-01-01 in a field that cannot be null. "
+                + $"Columns: {string.Join(", ", _invalidDateColumns)}.");
+        }
     }
 
     private void TellOfTypes()
@@ -315,22 +328,22 @@ internal sealed class TableReader(
         }
 
         var hasTimes = _cursor.Times.Count > 0;
-        var time = hasTimes ? TimeOf(row) : null;
+        var time = hasTimes ? TimeOf(row) : default;
         if (_cursor.IsExact)
         {
-            // MySQL's 0000-00-00 sorts first and cannot be stored as a position, so such rows are read again after a restart.
             var counter = Convert.ToInt64(row.GetValue(_counterAt), CultureInfo.InvariantCulture);
-            _position = hasTimes && time is null ? _position
-                : _cursor.CountsApart ? _position with { Time = time, TieBreaker = counter }
+            _position = time.Invalid is { } invalid ? _position with { Invalid = (invalid, counter) }
+                : hasTimes && time.Valid is null ? _position
+                : _cursor.CountsApart ? _position with { Time = time.Valid, TieBreaker = counter, Invalid = null }
                 : _isCatchUp ? _position with { Counter = counter, Row = print.Value }
-                : _position with { Time = time, Counter = counter, Row = isPrinted ? print.Value : null };
+                : _position with { Time = time.Valid, Counter = counter, Row = isPrinted ? print.Value : null, Invalid = null };
             records.Add(Record(value));
             return;
         }
 
         if (_waiting is { } before)
         {
-            _position = time?.Ticks > before.Time?.Ticks ? _position with { Time = before.Time, Counter = null } : _position;
+            _position = time.IsAfter(before.Time) ? _position.Pass(before.Time) : _position;
             records.Add(Record(before.Value));
         }
 
@@ -341,7 +354,7 @@ internal sealed class TableReader(
     {
         if (_waiting is { } last)
         {
-            _position = last.Time is null ? _position : _position with { Time = last.Time, Counter = null };
+            _position = _position.Pass(last.Time);
             records.Add(Record(last.Value));
             _waiting = null;
         }
@@ -370,19 +383,19 @@ internal sealed class TableReader(
     private SourceRecord Record(Struct value) => new(
         partition, _cursor!.Mode == ReadMode.Bulk && !_isCatchUp ? new Dictionary<string, object?>() : _position.ToOffset(), topic, _schema, value);
 
-    /// <summary>The row's first timestamp column that is not null, in UTC.</summary>
-    private WideTime? TimeOf(DbDataReader row)
+    /// <summary>The row's first timestamp column that is not null.</summary>
+    private RowTime TimeOf(DbDataReader row)
     {
         foreach (var column in _cursor!.Times)
         {
             var at = _selected.IndexOf(column);
             if (!row.IsDBNull(at))
             {
-                return _dialect.ReadTime(row, at) is { } time ? InUtc(time, column) : null;
+                return _dialect.ReadTime(row, at) is { } time ? new(InUtc(time, column)) : new(null, _dialect.ReadInvalidTime(row, at));
             }
         }
 
-        return null;
+        return default;
     }
 
     private bool IsMoment(Column column) => _dialect.Classify(TypeName.Parse(column.Type)).Kind == ColumnKind.Moment;

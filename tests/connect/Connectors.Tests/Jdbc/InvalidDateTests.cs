@@ -1,0 +1,60 @@
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Tests.Jdbc;
+
+/// <summary>The source with dates that MySQL keeps and the calendar lacks.</summary>
+[Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
+public sealed class InvalidDateTests(DatabaseServers servers)
+{
+    private const string Mode = "SET sql_mode = 'ALLOW_INVALID_DATES'";
+
+    private static readonly string[] Times =
+    [
+        "0000-00-00", "2024-00-10", "2025-02-28", "2025-02-30", "2025-02-31 10:00:00", "2025-03-00", "2025-03-01", "2025-04-31",
+    ];
+
+    [SkippableTheory]
+    [InlineData("mariadb")]
+    [InlineData("mysql")]
+    public async Task Such_a_date_is_null_or_the_start_of_1970_and_the_status_names_its_column(string kind)
+    {
+        var database = servers.Create(kind);
+        database.Run(
+            Mode, $"CREATE TABLE sales (id {database.Counter}, zero DATE, day DATE, needed DATE NOT NULL, moment DATETIME)",
+            "INSERT INTO sales VALUES (1, 0, '2025-02-30', '2025-03-00', '2025-04-31 10:00:00')");
+        await using var source = await new TestSource(database.Url, ("milena.column.types", "plain")).StartAsync();
+
+        var row = (Struct)Assert.Single(await source.ReadAsync(1)).Value!;
+
+        Assert.Equal([null, null, "1970-01-01", null], row.Schema.Fields.Skip(1).Select(field => row[field.Name]));
+        Assert.Matches("2025-04-31.*Columns: day, needed, moment.$", source.Told.Single(note => note.Key.StartsWith("dates of")).Value);
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb", "id INT AUTO_INCREMENT PRIMARY KEY, updated_at DATETIME(3) NOT NULL")]
+    [InlineData("mariadb", "id INT AUTO_INCREMENT PRIMARY KEY, updated_at DATETIME")]
+    [InlineData("mariadb", "id INT PRIMARY KEY, updated_at DATETIME NOT NULL")]
+    [InlineData("mariadb", "id INT, updated_at DATETIME NOT NULL")]
+    [InlineData("mysql", "id INT AUTO_INCREMENT PRIMARY KEY, updated_at DATETIME(3) NOT NULL")]
+    [InlineData("mysql", "id INT AUTO_INCREMENT PRIMARY KEY, updated_at DATETIME")]
+    [InlineData("mysql", "id INT, updated_at DATETIME NOT NULL")]
+    public async Task A_row_with_such_a_time_of_change_arrives_once(string kind, string columns)
+    {
+        var database = servers.Create(kind);
+        database.Run($"CREATE TABLE sales ({columns})");
+        await using var source = await new TestSource(database.Url, ("poll.interval.ms", "1")).StartAsync();
+        var id = 0;
+        // With a key, a later row may also have the time of the last one.
+        foreach (var time in Times.SelectMany(time => Enumerable.Repeat(time, columns.Contains("KEY") ? 2 : 1)))
+        {
+            database.Run(Mode, $"INSERT INTO sales VALUES ({++id}, '{time}'), ({++id}, '{time}')");
+
+            Assert.Equal([id - 1, id], (await source.ReadAsync(2)).Select(record => (int)((Struct)record.Value!)["id"]!).Order());
+            if (id % 3 == 0)
+            {
+                await source.RestartAsync();
+            }
+        }
+    }
+}
