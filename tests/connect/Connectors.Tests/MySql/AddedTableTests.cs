@@ -1,4 +1,6 @@
 using Milena.Connect.Api;
+using Milena.Connectors.MySql;
+using Milena.Connectors.Tests.Changes;
 using Milena.Connectors.Tests.Jdbc;
 
 namespace Milena.Connectors.Tests.MySql;
@@ -76,6 +78,40 @@ public sealed class AddedTableTests(DatabaseServers servers)
         await db.RestartAsync();
 
         await db.ExpectAsync("r 0|missed");
+    }
+
+    /// <summary>Keys of letters that collations pad, ignore or expand, and of bytes that are no letters.</summary>
+    [SkippableTheory]
+    [InlineData("mariadb", "CHAR(4) COLLATE utf8mb4_unicode_nopad_ci")]
+    [InlineData("mariadb", "CHAR(4) COLLATE latin1_nopad_bin")]
+    [InlineData("mariadb", "VARCHAR(4) COLLATE utf8mb4_unicode_nopad_ci")]
+    [InlineData("mariadb", "VARCHAR(4) CHARSET ascii", "81,F0")]
+    [InlineData("mariadb", "VARCHAR(4) COLLATE utf8mb3_bin", "EDA080,EDB080")]
+    [InlineData("mysql", "CHAR(4) COLLATE utf8mb4_0900_ai_ci")]
+    public async Task Each_row_is_read_whatever_its_key(string kind, string type, string bytes = "C39F,C3A4")
+    {
+        await using var db = await StartAsync(kind, ("incremental.snapshot.chunk.size", "3"));
+        var random = new Random(1);
+        string[] letters = ["61", "61", "73", "09", "20", "00", .. bytes.Split(',')];
+        var rows = Enumerable.Range(0, 30).Select(id => $"({id}, x'{string.Concat(random.GetItems(letters, random.Next(4)))}')");
+        db.Run(
+            "DROP TABLE late", $"CREATE TABLE other (id INT, k {type} NOT NULL, PRIMARY KEY (k, id))",
+            $"INSERT IGNORE INTO other VALUES {string.Join(", ", rows)}", "RENAME TABLE other TO late");
+
+        await AddLateAsync(db);
+
+        var driver = new KillDriver(db, random, isExactlyOnce: true);
+        var expected = Enumerable.Range(0, 30).Select(id => new Dictionary<string, string> { ["id"] = $"{id}" }).ToList();
+        await driver.PollUntilEqualAsync(() => driver.Topics.FindDifferences($"shop.{db.Name}.late", expected, "id"));
+    }
+
+    [SkippableFact]
+    public void A_zero_timestamp_has_the_same_text_in_a_change_and_in_a_chunk()
+    {
+        var database = servers.Create("mariadb");
+        database.Run("CREATE TABLE t (k TIMESTAMP(3) PRIMARY KEY)", "INSERT INTO t VALUES (0)");
+
+        Assert.Equal(database.Query("SELECT CAST(k AS CHAR) FROM t"), [StoredValues.Timestamp(new ByteReader(new byte[6]), digits: 3)]);
     }
 
     private static Task AddLateAsync(CapturedServer db)

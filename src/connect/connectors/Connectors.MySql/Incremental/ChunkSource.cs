@@ -20,6 +20,9 @@ internal sealed class ChunkSource(
     private static readonly TimeSpan ListDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<TableName, string?> _keyOrders = [];
+
+    /// <summary>The tables in which a chunk has ended at a key that the next query could not name.</summary>
+    private readonly ConcurrentDictionary<TableName, bool> _hasLossyKey = [];
     private Session? _session;
 
     /// <summary>The log tells of new tables at once. This is for those that a new right makes visible.</summary>
@@ -63,7 +66,7 @@ internal sealed class ChunkSource(
     {
         try
         {
-            _keyOrders[name] = await catalog.DescribeAsync(name, cancellation) is { } table ? KeyOrder.Of(table)?.ToString() : UnknownKey;
+            _keyOrders[name] = await catalog.DescribeAsync(name, cancellation) is { } table ? OrderOf(name, table)?.ToString() : UnknownKey;
         }
         catch (ServerException e) when (e.Code == ServerException.LockTimeout)
         {
@@ -135,10 +138,16 @@ internal sealed class ChunkSource(
         await watermarks.BeginAsync(session, name, cancellation);
         var definition = await new TableCatalog(session, settings, state.IsMariaDb).DescribeAsync(name, cancellation)
             ?? throw new SnapshotDelayedException("the user lacks the right SELECT on the table, or it was dropped") { NeedsUser = true };
-        var order = KeyOrder.Of(definition);
+        var order = OrderOf(name, definition);
         if (order?.ToString() != query.Table.KeyOrder)
         {
             throw new SnapshotDelayedException("the table's key has changed");
+        }
+
+        if (order is not null && (order.MayBeLossy(query.After) || order.MayBeLossy(query.UpTo)))
+        {
+            _hasLossyKey[name] = true;
+            throw new SnapshotDelayedException("a key may have bytes that are no letters, so the table will be read in one piece");
         }
 
         var table = types.Capture(name, definition, settings.SourceSchema);
@@ -149,6 +158,8 @@ internal sealed class ChunkSource(
 
         await session.QueryAsync("COMMIT", cancellation);
     }
+
+    private KeyOrder? OrderOf(TableName name, TableDefinition table) => _hasLossyKey.ContainsKey(name) ? null : KeyOrder.Of(table);
 
     private static async ValueTask<bool> MoveAsync(IAsyncEnumerator<SnapshotRow> rows)
     {

@@ -34,6 +34,10 @@ internal sealed class KeyOrder
     /// <returns>Null if the values do not fit the key, because the table was altered since.</returns>
     public string? ConditionOf(string?[] key) => Fits(key) ? string.Join(" AND ", _columns.Select((_, index) => Term(key, index, "="))) : null;
 
+    /// <summary>Whether a value may stand for other bytes: servers store bytes that are no letters, and those are read as substitutes.</summary>
+    public bool MayBeLossy(string?[]? key) => key is not null && _columns.Zip(key).Any(
+        part => part.Second?.Contains(part.First.CharacterSet == "ascii" ? '?' : '\uFFFD', StringComparison.Ordinal) == true);
+
     /// <inheritdoc cref="ListedTable.KeyOrder"/>
     public override string ToString() =>
         string.Join(',', _columns.Select(column => $"{column.Name} {column.Kind} {column.Length} {column.Collation}"));

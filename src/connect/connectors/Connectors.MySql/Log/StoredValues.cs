@@ -39,7 +39,7 @@ internal static class StoredValues
     {
         var (seconds, micros) = (reader.Big(4), Micros(reader.Big((digits + 1) / 2), digits));
         return seconds == 0 && micros == 0
-            ? "0000-00-00 00:00:00"
+            ? "0000-00-00 00:00:00" + Fraction(0, digits)
             : DateTime.UnixEpoch.AddSeconds(seconds).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture) + Fraction(micros, digits);
     }
 

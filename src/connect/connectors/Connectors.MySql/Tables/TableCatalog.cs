@@ -10,8 +10,10 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
     /// <summary>The tables that the lists let through, and on which the user has a right.</summary>
     public async Task<List<TableName>> ListAsync(CancellationToken cancellation)
     {
+        // MariaDB would create each table of its catalog to learn its type.
         var rows = await session.QueryAsync(
-            "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED') ORDER BY 1, 2",
+            "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES "
+            + "WHERE TABLE_SCHEMA <> 'information_schema' AND TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED') ORDER BY 1, 2",
             cancellation);
         return [.. rows.Select(row => new TableName(row[0]!, row[1]!)).Where(settings.Has)];
     }
@@ -58,12 +60,15 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         // Without a primary key, the server marks the columns of the first unique index that can take its place.
         var marked = rows.Where(row => row[9] == "PRI").Select(row => row[0]).ToHashSet();
         var key = indexes.GroupBy(row => row[2], row => row[4]).OrderBy(index => index.Key != "PRIMARY").FirstOrDefault(marked.SetEquals);
+        // MariaDB's index pads a CHAR with blanks, also where its comparisons do not. Each puts 'a' on another side of 'a\t'.
+        var hasUnpaddedChar = rows.Exists(
+            row => row is [_, "char", .., "PRI", { } collation] && collation.Contains("_nopad_", StringComparison.Ordinal));
         return new TableDefinition(
             [.. rows.Select(row => ColumnOf(table, row))], [.. key?.Select(name => rows.FindIndex(row => row[0] == name)) ?? []])
         {
             // MariaDB adds a hash for each long unique key, and MySQL the value of each expression in an index.
             MaxHiddenColumns = isMariaDb ? indexes.Count(row => row[3] == "1" && row[10] == "HASH") : parts.Count(row => row[4] is null),
-            IsKeyOrdered = parts.Where(row => row[2] == key?.Key).ToList() is var own
+            IsKeyOrdered = !hasUnpaddedChar && parts.Where(row => row[2] == key?.Key).ToList() is var own
                 && own.TrueForAll(row => row[5] == own[0][5] && row[7] is null && row[10] != "HASH"),
         };
     }
