@@ -49,6 +49,26 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
         Assert.Contains(row, await db.ReadUntilAsync("c 10"));
     }
 
+    [SkippableTheory]
+    [InlineData("mariadb", "ALTER TABLE t MODIFY n INT")]
+    [InlineData("mysql", "ALTER TABLE t MODIFY n INT")]
+    [InlineData("mariadb", "CREATE TABLE _new LIKE t; INSERT INTO _new SELECT id, ROUND(n) FROM t; RENAME TABLE t TO _old, _new TO t")]
+    public async Task The_changes_after_a_repeated_snapshot_do_not_undo_a_migration(string kind, string migration)
+    {
+        await using var db = new CapturedServer(
+            servers.Create(kind), "FULL", ("max.batch.size", "1"), ("table.exclude.list", @".*\._.*"));
+        db.Run("CREATE TABLE t (id INT PRIMARY KEY, n DOUBLE)", "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)");
+        await db.StartAsync();
+        await db.ExpectAsync("r 1|1");
+        await db.DisposeAsync();
+        db.Run(["UPDATE t SET n = 5.75 WHERE id = 1", .. migration.Split(';')]);
+
+        await db.StartAsync();
+
+        await db.ReadUntilAsync("u 1|5.75");
+        await db.ExpectAsync("r 1|6", "r 2|2", "r 3|3");
+    }
+
     [SkippableFact]
     public async Task A_snapshot_waits_for_an_XA_transaction_that_is_prepared()
     {

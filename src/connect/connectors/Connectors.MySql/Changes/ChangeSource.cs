@@ -74,12 +74,14 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
             var snapshot = new Snapshot(server, reading, state, settings, _envelope, context, types);
             var next = await snapshot.BeginAsync(HasChanges, cancellation);
             var at = next.Point;
+            List<Statement> rewrites = [];
             if (HasChanges)
             {
                 await history.LoadAsync(cancellation);
                 // Replay the changes since an earlier position after the snapshot, so that rows deleted meanwhile are also deleted in the topics.
-                if (_position is { } earlier && await CanContinueAsync(session, state, earlier, cancellation))
+                if (_position is { } earlier && await FindRewritesAsync(session, state, earlier, cancellation) is { } found)
                 {
+                    rewrites = found;
                     next = new Position(earlier.Point, earlier.Gtids, earlier.LogOf) { FileCreated = earlier.FileCreated };
                 }
                 else
@@ -93,7 +95,8 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
             }
 
             var read = await snapshot.ListAsync(cancellation);
-            progress.Reset(read.Select(ChunkSource.Named));
+            // The replay overwrites rows that DDL has converted or brought since, so an incremental snapshot reads those tables after it.
+            progress.Reset(read.Where(table => !rewrites.Exists(statement => statement.Touches(table))).Select(ChunkSource.Named));
             // Store the position before the first row: after a crash, it tells from where the rows that have arrived must be followed.
             yield return SourceRecord.OfOffset(_envelope.Partition, (_position = next with { IsInSnapshot = true }).ToOffset());
             await foreach (var record in snapshot.ReadAsync(read, at, next, cancellation))
@@ -168,17 +171,19 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         return await state.FindGapAsync(session, from, cancellation);
     }
 
-    private async Task<bool> CanContinueAsync(Session session, ServerState state, Position from, CancellationToken cancellation)
+    /// <returns>The statements since a position that may have changed rows without logging them; null if the log does not continue there.</returns>
+    private async Task<List<Statement>?> FindRewritesAsync(Session session, ServerState state, Position from, CancellationToken cancellation)
     {
         try
         {
-            // The first two events only name and describe the file. An error comes in place of them or of the third.
-            return await FindGapAsync(session, state, from, cancellation) is null
-                && await ReadLog(state, from, 0, cancellation).Take(3).CountAsync(cancellation) > 0;
+            return await FindGapAsync(session, state, from, cancellation) is not null
+                ? null
+                : await ReadLog(state, from, 0, cancellation).Where(logged => logged.IsStatement).Select(Statement.Read)
+                    .Where(statement => statement.RewritesRows).ToListAsync(cancellation);
         }
         catch (ServerException e) when (e.IsLogMissing)
         {
-            return false;
+            return null;
         }
     }
 
