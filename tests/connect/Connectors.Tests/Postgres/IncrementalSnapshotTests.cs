@@ -10,6 +10,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
 {
     private const string Subject = "incremental snapshot";
     private const string Publish = "ALTER PUBLICATION dbz_publication ADD TABLE later";
+    private const string Unpublish = "DROP PUBLICATION dbz_publication";
 
     [SkippableFact]
     public async Task A_table_that_is_added_is_read_between_changes_and_each_row_comes_once_over_kills()
@@ -141,7 +142,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         database.Run(
             "CREATE TABLE altered (id INT PRIMARY KEY, n INT); INSERT INTO altered VALUES (1, 1)",
             "CREATE TABLE swapped (LIKE altered INCLUDING ALL); CREATE TABLE staged (LIKE altered INCLUDING ALL)",
-            "CREATE TABLE packed (LIKE altered INCLUDING ALL); INSERT INTO packed VALUES (1, 1)",
+            "CREATE TABLE packed (LIKE altered INCLUDING ALL, note TEXT); INSERT INTO packed VALUES (1, 1)",
             "CREATE TABLE wider (LIKE altered INCLUDING ALL); INSERT INTO wider VALUES (1, 1)");
         await database.StartAsync();
         await database.ReadAsync(3);
@@ -157,6 +158,89 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         var driver = new KillDriver(database, new Random(1), isExactlyOnce: true);
         await ExpectAsync(database, driver, "altered", "swapped");
         Assert.Equal(["shop.public.altered", "shop.public.swapped"], RowsOf(driver).Select(row => row.Topic).Order());
+    }
+
+    [SkippableTheory]
+    [InlineData("ALTER TABLE t SET UNLOGGED", "t", "ALTER TABLE t SET LOGGED")]
+    [InlineData("ALTER TABLE t RENAME TO away", "away", "ALTER TABLE away RENAME TO t")]
+    [InlineData("CREATE SCHEMA away; ALTER TABLE t SET SCHEMA away", "away.t", "ALTER TABLE away.t SET SCHEMA public")]
+    [InlineData($"{Unpublish}; CREATE PUBLICATION dbz_publication", "t", $"{Unpublish}; CREATE PUBLICATION dbz_publication FOR ALL TABLES")]
+    public async Task Rows_that_were_written_while_their_table_was_not_captured_are_read(string leave, string name, string comeBack)
+    {
+        await using var database = new CapturedDatabase(servers, ("table.include.list", "public.t"), ("max.batch.size", "1"));
+        database.Run("CREATE TABLE t (id INT PRIMARY KEY, a TEXT); INSERT INTO t VALUES (0, 'old')");
+        await database.StartAsync();
+        await database.ReadAsync(1);
+        await database.DisposeAsync();
+        database.Run(leave, $"UPDATE {name} SET a = 'new'; INSERT INTO {name} VALUES (1, 'new')", comeBack, "INSERT INTO t VALUES (2, 'last')");
+
+        await database.StartAsync();
+        var last = Assert.Single(await database.ReadAsync(1));
+        await database.RestartAsync(last.SourceOffset);
+
+        await ExpectAsync(database, new KillDriver(database, new Random(1), isExactlyOnce: true), "t");
+    }
+
+    [SkippableFact]
+    public async Task A_table_without_a_key_that_is_renamed_while_the_task_is_stopped_is_read_once()
+    {
+        await using var database = new CapturedDatabase(servers);
+        var driver = await StartAsync(database, "CREATE TABLE later (id INT)", Publish);
+        await database.DisposeAsync();
+        database.Run("INSERT INTO later VALUES (1)", "ALTER TABLE later RENAME TO renamed");
+
+        await database.StartAsync();
+
+        await driver.PollUntilAsync(() => RowsOf(driver).Count > 0);
+        Assert.Equal(["shop.public.later", "shop.public.renamed"], driver.Records.Select(record => record.Topic));
+    }
+
+    [SkippableFact]
+    public async Task A_table_that_has_left_the_lists_for_a_moment_is_read_again()
+    {
+        await using var database = new CapturedDatabase(servers, ("max.batch.size", "1"));
+        var driver = await StartAsync(database, "CREATE TABLE later (id INT PRIMARY KEY)", Publish);
+        await database.DisposeAsync();
+        database.Run("INSERT INTO t VALUES (1); INSERT INTO later VALUES (1)");
+        database.Set(("table.exclude.list", "public.t"));
+        await database.StartAsync();
+        await database.ReadAsync(1);
+
+        database.Settings.Remove("table.exclude.list");
+        await database.RestartAsync();
+
+        await ExpectAsync(database, driver, "t");
+    }
+
+    [SkippableFact]
+    public async Task A_key_may_be_a_domain_over_a_domain_over_an_enumeration()
+    {
+        await using var database = new CapturedDatabase(servers, ("incremental.snapshot.chunk.size", "1"));
+        var driver = await StartAsync(
+            database, "CREATE TYPE letter AS ENUM ('b', 'c', 'a'); CREATE DOMAIN inside AS letter; CREATE DOMAIN outside AS inside",
+            "CREATE TABLE later (id INT, k outside PRIMARY KEY); INSERT INTO later VALUES (1, 'a'), (2, 'b'), (3, 'c')");
+
+        database.Run(Publish);
+
+        await driver.PollUntilAsync(() => driver.Records.Count >= 3);
+        Assert.Equal("1,a;2,b;3,c", Show(driver, "later"));
+    }
+
+    [SkippableFact]
+    public async Task The_status_names_tables_that_have_lost_rows_without_records()
+    {
+        await using var database = new CapturedDatabase(servers);
+        var driver = await StartAsync(
+            database, "CREATE TABLE later (id INT PRIMARY KEY) PARTITION BY LIST (id)",
+            "CREATE TABLE p1 PARTITION OF later FOR VALUES IN (1); CREATE TABLE p2 PARTITION OF later DEFAULT",
+            "ALTER PUBLICATION dbz_publication SET (publish_via_partition_root = true)", Publish);
+
+        database.Run("TRUNCATE t");
+        await driver.PollUntilAsync(() => database.Notes.GetValueOrDefault("definitions")?.EndsWith("Tables: public.t.") == true);
+        database.Run("DROP TABLE p1");
+        await driver.PollUntilAsync(() => database.Notes["definitions"]!.EndsWith("Tables: public.t, public.later."));
+
+        Assert.Empty(driver.Records);
     }
 
     /// <summary>Starts with the table <c>t</c> in the publication, and reads its row.</summary>

@@ -33,7 +33,7 @@ internal sealed class IncrementalSnapshot(
     private Window? _window;
     private int _chunkRows = settings.ChunkRows;
 
-    /// <summary>The highest key of a table when its reading began. Later rows come as changes, so a growing table has an end.</summary>
+    /// <summary>The highest key of a table when its reading began, if any. Later rows come as changes, so a growing table has an end.</summary>
     private (ListedTable Table, string?[] Key)? _end;
 
     /// <summary>Whether <see cref="ContinueAsync"/> has something to do.</summary>
@@ -50,6 +50,34 @@ internal sealed class IncrementalSnapshot(
     /// <param name="before">The old row, or at least its key; null for an insert, and for an update that keeps the key.</param>
     /// <param name="after">Null for a delete.</param>
     public void Apply(CapturedTable table, string?[]? before, string?[]? after) => _window?.Chunk?.Apply(table, before, after);
+
+    /// <summary>Forgets the tables that have left the lists. Call it before an offset moves past changes that they miss.</summary>
+    /// <exception cref="RetriableException">The tables cannot be listed.</exception>
+    public async Task StartAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            if (settings.HasIncrementalSnapshots)
+            {
+                Accept(await source.ListAsync(cancellation));
+                _nextListing = After(source.ListInterval);
+            }
+        }
+        catch (SnapshotDelayedException e)
+        {
+            throw new RetriableException($"The tables cannot be listed: {e.Message}.", e);
+        }
+    }
+
+    /// <summary>Reads a table from its start, because the log has changes of it that its topic does not get.</summary>
+    public void Restart(ListedTable table)
+    {
+        progress.Forget(table);
+        // The chunk that waits may be of this table. That of another one is read again.
+        _window = null;
+        _end = null;
+        _nextListing = 0;
+    }
 
     /// <summary>Does what is due. Call it between transactions.</summary>
     /// <param name="offset">The position of the changes. No later one may be stored until the sequence has ended.</param>
@@ -95,6 +123,10 @@ internal sealed class IncrementalSnapshot(
         {
             await ListAsync(cancellation);
         }
+        else if (_end?.Table != _pending[0])
+        {
+            await BeginAsync(_pending[0], cancellation);
+        }
         else if (_pending[0] is { KeyOrder: null } table)
         {
             context.Tell(Subject, $"Reads the rows of {table} in one piece, because it has no key to page by. Changes wait until then.");
@@ -130,14 +162,7 @@ internal sealed class IncrementalSnapshot(
         _nextListing = After(source.ListInterval);
         try
         {
-            // Keep the order, in which delayed tables have moved to the end.
-            var places = _pending.Index().ToDictionary(entry => entry.Item, entry => entry.Index);
-            _pending = [.. progress.Update(await listing).OrderBy(table => places.GetValueOrDefault(table, -1))
-                .OrderBy(table => progress.FindLastKey(table) is null)];
-            if (_pending.Count == 0)
-            {
-                context.Tell(Subject, null);
-            }
+            Accept(await listing);
         }
         catch (SnapshotDelayedException e)
         {
@@ -145,9 +170,22 @@ internal sealed class IncrementalSnapshot(
         }
     }
 
-    private async Task OpenAsync(ListedTable table, CancellationToken cancellation)
+    private void Accept(IReadOnlyList<ListedTable> listed)
     {
-        if (_end?.Table != table)
+        // Keep the order, in which delayed tables have moved to the end.
+        var places = _pending.Index().ToDictionary(entry => entry.Item, entry => entry.Index);
+        _pending = [.. progress.Update(listed).OrderBy(table => places.GetValueOrDefault(table, -1))
+            .OrderBy(table => progress.FindLastKey(table) is null)];
+        if (_pending.Count == 0)
+        {
+            context.Tell(Subject, null);
+        }
+    }
+
+    private async Task BeginAsync(ListedTable table, CancellationToken cancellation)
+    {
+        string?[] end = [];
+        if (table.KeyOrder is not null)
         {
             var highest = await source.ReadAsync(new ChunkQuery(table, MaxRows: 1, IsDescending: true), cancellation).ToListAsync(cancellation);
             if (highest is not [var last])
@@ -156,16 +194,20 @@ internal sealed class IncrementalSnapshot(
                 return;
             }
 
-            // Let the changes catch up first. Those from before a rewrite, or of an earlier table with this name, must not replace rows.
-            _end = (table, last.Table.KeyValuesOf(last.Values));
-            _window = new Window(table, null, await source.FindHighWatermarkAsync(cancellation));
-            Report(table);
-            return;
+            end = last.Table.KeyValuesOf(last.Values);
         }
 
+        // Let the changes catch up first. Those from before a rewrite, or of an earlier table with this name, must not replace rows.
+        _window = new Window(table, null, await source.FindHighWatermarkAsync(cancellation));
+        _end = (table, end);
+        Report(table);
+    }
+
+    private async Task OpenAsync(ListedTable table, CancellationToken cancellation)
+    {
         var rows = new List<SnapshotRow>();
         var length = 0L;
-        await foreach (var row in source.ReadAsync(new(table, _chunkRows, progress.FindLastKey(table), _end.Value.Key), cancellation))
+        await foreach (var row in source.ReadAsync(new(table, _chunkRows, progress.FindLastKey(table), _end!.Value.Key), cancellation))
         {
             rows.Add(row);
             length += row.Values.Sum(value => (long)(value?.Length ?? 0));

@@ -1,14 +1,13 @@
 using Milena.Connect.Api;
+using Milena.Connectors.Changes;
 
 namespace Milena.Connectors.MySql;
 
 /// <summary>Says in the status where the topics may differ from the tables, although the task goes on.</summary>
 internal sealed class CaptureWarnings(ISourceTaskContext context)
 {
-    private const int MaxNames = 10;
-
-    private readonly List<string> _dateColumns = [];
-    private readonly List<string> _changedTables = [];
+    private readonly NameList _dateColumns = new();
+    private readonly NameList _changedTables = new();
 
     public void WarnOfInvalidDate(string column, string date)
     {
@@ -17,14 +16,14 @@ internal sealed class CaptureWarnings(ISourceTaskContext context)
             context.Tell(
                 "dates",
                 $"Dates that the calendar lacks, such as {date}, arrive as null, or as 1970-01-01 in a column that is NOT NULL. "
-                + $"Keys that differ only in such dates become equal. Columns: {Add(_dateColumns, [column])}.");
+                + $"Keys that differ only in such dates become equal. Columns: {_dateColumns.Add([column])}.");
         }
     }
 
     public void WarnOfChangesWithoutRecords(IEnumerable<TableName> tables, LogPoint end) => context.Tell(
         "definitions",
         $"Statements such as DROP, RENAME, TRUNCATE or ALTER may have removed, added or converted rows without records, last before {end}. "
-        + $"Tables: {Add(_changedTables, tables.Select(table => table.ToString()))}.");
+        + $"Tables: {_changedTables.Add(tables.Select(table => table.ToString()))}.");
 
     public void WarnOfLoggedStatement(LogPoint end) => context.Tell(
         "statements",
@@ -36,12 +35,5 @@ internal sealed class CaptureWarnings(ISourceTaskContext context)
         tables.Count == 0
             ? null
             : "The server does not log the changes that foreign keys make by CASCADE or SET NULL, so they have no records. "
-                + $"Tables: {Add([], tables.Select(table => table.ToString()))}.");
-
-    /// <returns>The newest names.</returns>
-    private static string Add(List<string> names, IEnumerable<string> added)
-    {
-        names.AddRange([.. added.Except(names)]);
-        return string.Join(", ", names.TakeLast(MaxNames)) + (names.Count > MaxNames ? $" and {names.Count - MaxNames} more" : "");
-    }
+                + $"Tables: {new NameList().Add(tables.Select(table => table.ToString()))}.");
 }

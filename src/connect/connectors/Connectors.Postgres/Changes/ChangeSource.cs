@@ -17,6 +17,7 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
     private readonly TableCatalog _catalog = new(server, settings);
     private readonly Envelope _envelope = new(settings);
     private readonly UnreadTables _unread = new(server, settings, context);
+    private readonly RemovedRowNotes _removed = new(context);
     private Position? _position = position;
     private LogicalReplicationConnection? _replication;
     private ChangeStream? _stream;
@@ -82,7 +83,7 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
         }
 
         _replication = await server.OpenReplicationAsync(cancellation);
-        _stream = new ChangeStream(server, settings, _catalog, _envelope, context, progress, _position!);
+        _stream = new ChangeStream(server, settings, _catalog, _envelope, context, progress, _removed, _position!);
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var watching = _unread.WatchAsync(reading.Token);
         try

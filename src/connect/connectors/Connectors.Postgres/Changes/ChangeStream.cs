@@ -13,7 +13,7 @@ namespace Milena.Connectors.Postgres;
 /// <param name="from">Where to continue. If that is inside a transaction, the server sends its earlier changes again, and they are skipped.</param>
 internal sealed class ChangeStream(
     Server server, CaptureSettings settings, TableCatalog catalog, Envelope envelope, IPluginContext context, SnapshotProgress progress,
-    Position from)
+    RemovedRowNotes notes, Position from)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<uint, CapturedTable?> _tables = [];
@@ -52,8 +52,15 @@ internal sealed class ChangeStream(
         var options = new PgOutputReplicationOptions(settings.Publication, PgOutputProtocolVersion.V1);
         await using var largeValues = new LargeValues(server, context);
         await using var chunks = new ChunkSource(
-            server, settings, catalog, envelope, delivered: () => Math.Max(Position.Commit, (ulong)connection.LastReceivedLsn));
+            server, settings, catalog, envelope, notes, delivered: () => Math.Max(Position.Commit, (ulong)connection.LastReceivedLsn));
         await using var incremental = new IncrementalSnapshot(settings, envelope, context, progress, chunks);
+        var stored = progress.Current;
+        await incremental.StartAsync(cancellation);
+        if (progress.Current != stored)
+        {
+            yield return SourceRecord.OfOffset(envelope.Partition, Position.ToOffset());
+        }
+
         var start = new NpgsqlLogSequenceNumber(Position.Commit);
         await foreach (var message in Ticks.AddAsync(
             connection.StartReplication(new PgOutputReplicationSlot(settings.Slot), options, cancellation, start), () => incremental.Tick,
@@ -83,9 +90,17 @@ internal sealed class ChangeStream(
                     break;
                 case RelationMessage relation:
                     _tables[relation.RelationId] = await catalog.DescribeAsync(relation, cancellation);
+                    // The changes that follow miss the topic of the listed name, which the table may have again before the next listing.
+                    if (chunks.FindRenamed(relation) is [_, ..] renamed)
+                    {
+                        renamed.ForEach(incremental.Restart);
+                        yield return SourceRecord.OfOffset(envelope.Partition, Position.ToOffset());
+                    }
+
                     break;
                 case InsertMessage or UpdateMessage or DeleteMessage or TruncateMessage:
                     _count++;
+                    NoteSkippedTruncate(message);
                     // Several rows may share one log position. An offset from Debezium does not say how many of them were read, so
                     // they are all sent again.
                     var isKnown = _resume is { } known && (known.Count is { } count ? _count <= count : (ulong)message.WalStart < known.Lsn);
@@ -130,6 +145,15 @@ internal sealed class ChangeStream(
 
                 SetWithinTransaction(false);
             }
+        }
+    }
+
+    private void NoteSkippedTruncate(PgOutputReplicationMessage message)
+    {
+        if (message is TruncateMessage truncate && settings.Skips("t"))
+        {
+            var tables = truncate.Relations.Select(relation => _tables.GetValueOrDefault(relation.RelationId)).OfType<CapturedTable>();
+            notes.Tell([.. tables.Select(table => $"{table.SchemaName}.{table.Name}")]);
         }
     }
 

@@ -2,12 +2,14 @@ using System.Runtime.CompilerServices;
 using Milena.Connect.Api;
 using Milena.Connectors.Changes;
 using Npgsql;
+using Npgsql.Replication.PgOutput.Messages;
 
 namespace Milena.Connectors.Postgres;
 
 /// <summary>PostgreSQL's side of incremental snapshots.</summary>
 /// <param name="delivered">Up to where the changes were delivered. Called between transactions.</param>
-internal sealed class ChunkSource(Server server, CaptureSettings settings, TableCatalog catalog, Envelope envelope, Func<ulong> delivered)
+internal sealed class ChunkSource(
+    Server server, CaptureSettings settings, TableCatalog catalog, Envelope envelope, RemovedRowNotes notes, Func<ulong> delivered)
     : IChunkSource, IAsyncDisposable
 {
     /// <summary>Bounds <see cref="_commits"/> while no listing succeeds.</summary>
@@ -27,9 +29,16 @@ internal sealed class ChunkSource(Server server, CaptureSettings settings, Table
     /// before it was published, or have been delivered by an earlier run.
     /// </summary>
     private volatile Dictionary<string, long> _barriers = [];
+
+    /// <summary>The last listing, by <see cref="StoredTable.Oid"/>.</summary>
+    private volatile ILookup<uint, StoredTable> _listed = Array.Empty<StoredTable>().ToLookup(table => table.Oid);
     private NpgsqlConnection? _connection;
 
     public TimeSpan ListInterval => settings.ListInterval;
+
+    /// <summary>The listed tables that have another name than they have at a place in the log.</summary>
+    public List<StoredTable> FindRenamed(RelationMessage relation) =>
+        [.. _listed[relation.RelationId].Where(table => table.Schema != relation.Namespace || table.Name != relation.RelationName)];
 
     public void NoteCommit(uint transaction)
     {
@@ -55,6 +64,8 @@ internal sealed class ChunkSource(Server server, CaptureSettings settings, Table
             var visibility = await Visibility.ReadAsync(connection, cancellation);
             SeesAllCommits(visibility);
             _barriers = tables.Select(BarrierKeyOf).Distinct().ToDictionary(key => key, key => _barriers.GetValueOrDefault(key, visibility.Next));
+            notes.Tell([.. _listed.SelectMany(parts => parts).ExceptBy(_barriers.Keys, BarrierKeyOf).Select(table => $"{table}")]);
+            _listed = tables.ToLookup(table => table.Oid);
             return tables;
         }
         catch (Exception e) when (Server.IsOfServer(e))
@@ -82,6 +93,7 @@ internal sealed class ChunkSource(Server server, CaptureSettings settings, Table
 
     public async Task<Func<bool>> FindHighWatermarkAsync(CancellationToken cancellation)
     {
+        _connection ??= await server.OpenAsync(cancellation);
         // The server sends only what it has flushed. A row of an asynchronous commit may therefore come just before its change.
         await using var command = new NpgsqlCommand(
             "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END", _connection);

@@ -1,4 +1,5 @@
 using Milena.Connect.Api;
+using Milena.Connectors.Changes;
 
 namespace Milena.Connectors.Postgres;
 
@@ -6,7 +7,6 @@ namespace Milena.Connectors.Postgres;
 internal sealed class KeyNotes(IPluginContext context)
 {
     private const string Subject = "keys";
-    private const int MaxNamed = 10;
 
     private string? _reported;
 
@@ -54,9 +54,5 @@ internal sealed class KeyNotes(IPluginContext context)
         }
     }
 
-    private static string Join(IEnumerable<string> all)
-    {
-        var names = all.Distinct().ToList();
-        return string.Join(", ", names.Take(MaxNamed)) + (names.Count > MaxNamed ? $" and {names.Count - MaxNamed} more" : "");
-    }
+    private static string Join(IEnumerable<string> names) => new NameList().Add(names);
 }

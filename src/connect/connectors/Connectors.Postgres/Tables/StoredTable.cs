@@ -16,6 +16,8 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
     /// The id has the publication's entry, which is new when a table has left and come back. A table counts as logged since its creation if the
     /// publication had a place for it then, and it still has its first name and file: renaming or moving a table writes its row in pg_type, while
     /// the row of a system column keeps the transaction and the command that created the table.
+    /// The version of the columns has the TOAST table, which SET UNLOGGED replaces and VACUUM FULL and TRUNCATE keep. The server refuses
+    /// SET UNLOGGED for a table that a publication names.
     /// </summary>
     private const string Query = $$"""
         WITH RECURSIVE publication AS (
@@ -29,7 +31,7 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
           SELECT named, h.inhrelid, filter FROM tree
           JOIN pg_catalog.pg_class c ON c.oid = stored AND c.relkind = 'p' JOIN pg_catalog.pg_inherits h ON h.inhparent = stored)
         SELECT n.nspname::text, c.relname::text,
-          concat_ws(' ', s.oid, entry.oid, CASE WHEN s.oid <> c.oid OR NOT p.puballtables AND own.oid IS NULL THEN h.xmin END),
+          concat_ws(' ', s.oid, coalesce(entry.oid, p.oid::int8), CASE WHEN s.oid <> c.oid OR NOT p.puballtables AND own.oid IS NULL THEN h.xmin END),
           c.oid, s.oid,
           CASE WHEN direct.is_allowed THEN format('ONLY %I.%I', sn.nspname, s.relname) ELSE format('%I.%I', n.nspname, c.relname) END,
           nullif(concat_ws(' AND ', '(' || tree.filter || ')', CASE WHEN NOT direct.is_allowed THEN
@@ -40,7 +42,8 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
             p.puballtables AND p.oid < c.oid AND age(p.xmin) >= age(created.xmin)
             OR EXISTS (SELECT 1 FROM schemas e WHERE e.schema = n.oid AND e.oid < c.oid AND age(e.xmin) >= age(created.xmin))), false),
           s.relfilenode::text,
-          (SELECT concat(count(*), ' ', sum(a.xmin::text::int8)) FROM pg_catalog.pg_attribute a WHERE a.attrelid = s.oid)
+          (SELECT concat_ws(' ', count(*), sum(a.xmin::text::int8), CASE WHEN own.oid IS NULL THEN s.reltoastrelid END)
+            FROM pg_catalog.pg_attribute a WHERE a.attrelid = s.oid)
         FROM tree
         JOIN pg_catalog.pg_class c ON c.oid = named JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
         JOIN pg_catalog.pg_class s ON s.oid = stored AND s.relkind <> 'p' JOIN pg_catalog.pg_namespace sn ON sn.oid = s.relnamespace

@@ -38,11 +38,15 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     /// <summary>The columns of a table. <c>attmissingval</c> is the value for rows from before the column was added.</summary>
     private const string Columns = $"""
         SELECT a.attname::text, a.atttypid, a.atttypmod, a.attnotnull, array_position(i.columns, a.attnum),
-          pg_get_expr(d.adbin, d.adrelid), format_type(coalesce(nullif(t.typbasetype, 0), t.oid), -1), (a.attmissingval::text::text[])[1],
+          pg_get_expr(d.adbin, d.adrelid), format_type(base.oid, -1), (a.attmissingval::text::text[])[1],
           a.attnum, a.attgenerated::text, {Signature}
         FROM pg_catalog.pg_attribute a
         JOIN pg_catalog.pg_class c ON c.oid = a.attrelid
-        JOIN pg_catalog.pg_type t ON t.oid = a.atttypid
+        CROSS JOIN LATERAL (
+          WITH RECURSIVE chain AS (
+            SELECT oid, typbasetype FROM pg_catalog.pg_type WHERE oid = a.atttypid
+            UNION ALL SELECT t.oid, t.typbasetype FROM chain JOIN pg_catalog.pg_type t ON t.oid = chain.typbasetype)
+          SELECT oid FROM chain WHERE typbasetype = 0) base
         LEFT JOIN pg_catalog.pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
         {KeyIndex}
         WHERE c.oid = coalesce((SELECT oid FROM pg_catalog.pg_class WHERE oid = $1),

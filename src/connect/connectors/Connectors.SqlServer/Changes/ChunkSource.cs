@@ -68,7 +68,7 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
 
     public async Task<Func<bool>> FindHighWatermarkAsync(CancellationToken cancellation)
     {
-        var (end, _) = await new Catalog(_session!, settings).FindEndAsync(cancellation);
+        var (end, _) = await new Catalog(await OpenAsync(cancellation), settings).FindEndAsync(cancellation);
         return () => end <= delivered();
     }
 
@@ -84,7 +84,7 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         }
     }
 
-    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    private async Task<ISession> OpenAsync(CancellationToken cancellation)
     {
         if (_session is null)
         {
@@ -94,7 +94,13 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
             await _session.ReadAsync($"SET TRANSACTION ISOLATION LEVEL {settings.Isolation}", [], cancellation).CountAsync(cancellation);
         }
 
-        var catalog = new Catalog(_session, settings);
+        return _session;
+    }
+
+    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var session = await OpenAsync(cancellation);
+        var catalog = new Catalog(session, settings);
         var instance = BegunOf(await catalog.ListAsync(cancellation)).FirstOrDefault(found => ListedOf(found) == query.Table with { KeyOrder = null })
             ?? throw new SnapshotDelayedException("the table is not captured any more");
         var shape = await catalog.DescribeAsync(instance, isSnapshot: true, cancellation);
@@ -105,7 +111,7 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
 
         var parameters = new List<(string, object)>();
         var statement = shape.SelectFrom(instance.Table) + RangeOf(query, shape.Key, parameters);
-        await foreach (var values in _session.ReadAsync(statement, parameters, cancellation))
+        await foreach (var values in session.ReadAsync(statement, parameters, cancellation))
         {
             yield return new SnapshotRow(shape.For(values), values);
         }

@@ -1,0 +1,18 @@
+namespace Milena.Connectors.Changes;
+
+/// <summary>The names that a note in the status has gathered.</summary>
+internal sealed class NameList
+{
+    private const int MaxShown = 10;
+
+    private readonly List<string> _names = [];
+
+    public bool Contains(string name) => _names.Contains(name);
+
+    /// <returns>The newest names, and the number of the others.</returns>
+    public string Add(IEnumerable<string> added)
+    {
+        _names.AddRange([.. added.Except(_names)]);
+        return string.Join(", ", _names.TakeLast(MaxShown)) + (_names.Count > MaxShown ? $" and {_names.Count - MaxShown} more" : "");
+    }
+}

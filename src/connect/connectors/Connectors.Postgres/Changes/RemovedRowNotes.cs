@@ -1,0 +1,27 @@
+using Milena.Connect.Api;
+using Milena.Connectors.Changes;
+
+namespace Milena.Connectors.Postgres;
+
+/// <summary>Says in the status which topics may have rows that their tables have lost. The stream and the listing both call it.</summary>
+internal sealed class RemovedRowNotes(IPluginContext context)
+{
+    private readonly Lock _lock = new();
+    private readonly NameList _tables = new();
+
+    public void Tell(IReadOnlyList<string> tables)
+    {
+        if (tables.Count == 0)
+        {
+            return;
+        }
+
+        lock (_lock)
+        {
+            context.Tell(
+                "definitions",
+                "Topics may keep rows that their tables no longer have, because a TRUNCATE was skipped, or a table or partition was dropped, "
+                + $"renamed, detached or unpublished. Tables: {_tables.Add(tables)}.");
+        }
+    }
+}
