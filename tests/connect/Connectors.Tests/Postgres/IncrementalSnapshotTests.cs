@@ -182,6 +182,27 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     }
 
     [SkippableFact]
+    public async Task The_status_names_tables_that_may_have_been_unlogged_and_are_not_read_again()
+    {
+        await using var database = new CapturedDatabase(servers);
+        database.Run("CREATE TABLE narrow (id INT PRIMARY KEY); INSERT INTO narrow VALUES (0)", "CREATE TABLE keyless (a TEXT)");
+        database.Run("CREATE TABLE packed (id INT PRIMARY KEY, a TEXT)", "CREATE TABLE untouched (id INT)");
+        await database.StartAsync();
+        await database.ReadAsync(1);
+        await database.DisposeAsync();
+        foreach (var table in new[] { "narrow", "keyless" })
+        {
+            database.Run($"ALTER TABLE {table} SET UNLOGGED", $"INSERT INTO {table} VALUES (1)", $"ALTER TABLE {table} SET LOGGED");
+        }
+
+        database.Run("VACUUM FULL packed", "INSERT INTO narrow VALUES (2)");
+        await database.StartAsync();
+        await database.ReadAsync(1);
+
+        Assert.EndsWith("Tables: public.keyless, public.narrow.", database.Notes["logging"], StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
     public async Task A_table_without_a_key_that_is_renamed_while_the_task_is_stopped_is_read_once()
     {
         await using var database = new CapturedDatabase(servers);

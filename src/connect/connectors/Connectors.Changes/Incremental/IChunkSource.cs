@@ -21,6 +21,9 @@ internal record ListedTable(string Schema, string Name, string Id)
     /// </summary>
     public (string Storage, string Columns) Version { get; init; } = ("", "");
 
+    /// <summary>Whether a new file may be the only sign that the table was not logged for a while. Maintenance gives it one too.</summary>
+    public bool MayPauseLogging { get; init; }
+
     public sealed override string ToString() => $"{Schema}.{Name}";
 }
 

@@ -30,6 +30,7 @@ internal sealed class IncrementalSnapshot(
     private long _nextListing;
     private long _nextRead;
     private TimeSpan _retryDelay = FirstRetryDelay;
+    private readonly NameList _perhapsUnlogged = new();
     private Window? _window;
     private int _chunkRows = settings.ChunkRows;
 
@@ -172,6 +173,14 @@ internal sealed class IncrementalSnapshot(
 
     private void Accept(IReadOnlyList<ListedTable> listed)
     {
+        if (listed.Where(table => table.MayPauseLogging && progress.HasNewFile(table)).Select(table => $"{table}").ToList() is [_, ..] names)
+        {
+            context.Tell(
+                "logging",
+                "Tables have new files. That is harmless after TRUNCATE, VACUUM FULL or CLUSTER. After SET UNLOGGED, the topics lack the changes "
+                + $"of that time. Tables: {_perhapsUnlogged.Add(names)}.");
+        }
+
         // Keep the order, in which delayed tables have moved to the end.
         var places = _pending.Index().ToDictionary(entry => entry.Item, entry => entry.Index);
         _pending = [.. progress.Update(listed).OrderBy(table => places.GetValueOrDefault(table, -1))

@@ -117,6 +117,9 @@ internal sealed class SnapshotProgress
         return pending;
     }
 
+    /// <summary>Whether a table has got another file since the last <see cref="Update"/>, and still counts as read.</summary>
+    public bool HasNewFile(ListedTable table) => IsRead(table) && _read[HashOf(table)][..PartLength] != VersionOf(table)[..PartLength];
+
     /// <returns>The key up to which a table was read; null at its start.</returns>
     public string?[]? FindLastKey(ListedTable table) =>
         Current is { ChunkAfter: { } after } && Current.ChunkTable == ChunkHashOf(table) ? ParseKey(after) : null;

@@ -43,7 +43,8 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
             OR EXISTS (SELECT 1 FROM schemas e WHERE e.schema = n.oid AND e.oid < c.oid AND age(e.xmin) >= age(created.xmin))), false),
           s.relfilenode::text,
           (SELECT concat_ws(' ', count(*), sum(a.xmin::text::int8), CASE WHEN own.oid IS NULL THEN s.reltoastrelid END)
-            FROM pg_catalog.pg_attribute a WHERE a.attrelid = s.oid)
+            FROM pg_catalog.pg_attribute a WHERE a.attrelid = s.oid),
+          own.oid IS NULL AND (s.reltoastrelid = 0 OR key.signature IS NULL OR key.unsent IS NOT NULL)
         FROM tree
         JOIN pg_catalog.pg_class c ON c.oid = named JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
         JOIN pg_catalog.pg_class s ON s.oid = stored AND s.relkind <> 'p' JOIN pg_catalog.pg_namespace sn ON sn.oid = s.relnamespace
@@ -116,6 +117,7 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
                 HasFullIdentity = reader.GetBoolean(12),
                 IsLoggedSinceCreation = reader.GetBoolean(13),
                 Version = (Text(14)!, Text(15)!),
+                MayPauseLogging = reader.GetBoolean(16),
             });
         }
 
