@@ -54,7 +54,7 @@ public interface ISinkTaskContext : IPluginContext
 
     /// <summary>
     /// Reports a record that the sink cannot write because of its data. <c>errors.tolerance</c> and the dead letter queue settings decide what
-    /// happens to it.
+    /// happens to it. Its dead letter is written when the call completes.
     /// </summary>
     /// <param name="cause">Preferably a <see cref="DataException"/>. An error of the network, a disk or the settings is never tolerated.</param>
     /// <exception cref="ConnectException">The error is not tolerated, and the task must end.</exception>

@@ -7,11 +7,13 @@ namespace Milena.Connect.Runtime;
 /// <summary>Converts and transforms consumed records for a sink, and skips those that cannot be read.</summary>
 internal sealed class SinkRecords(ErrorPolicy errors, RecordConverters converters, TransformChain transforms, DeadLetters? deadLetters) : IDisposable
 {
-    /// <summary>Adds records in their order.</summary>
+    /// <summary>Adds records in their order, and waits until the skipped ones are in the dead letter queue.</summary>
+    /// <remarks>A sink that stores its offsets itself passes a skipped record when it writes the next one, long before the worker commits.</remarks>
     /// <exception cref="ConnectException">A record cannot be read, and the settings do not tolerate that.</exception>
     public async Task AddAsync(
         SinkBatch batch, IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, SinkPositions positions, CancellationToken cancellation)
     {
+        var hasSkipped = false;
         foreach (var record in records)
         {
             var partition = new SinkPartition(record.Topic, record.Partition);
@@ -28,6 +30,7 @@ internal sealed class SinkRecords(ErrorPolicy errors, RecordConverters converter
                 var origin = new RecordOrigin(record.Topic, record.Partition, record.Offset);
                 errors.Log(failure, () => Describe(origin, record.Timestamp), origin);
                 await (deadLetters?.AddAsync(record, failure, cancellation) ?? ValueTask.CompletedTask);
+                hasSkipped = true;
             }
             else if (attempt.Result is { } result)
             {
@@ -36,6 +39,11 @@ internal sealed class SinkRecords(ErrorPolicy errors, RecordConverters converter
 
             positions.Read(partition, record.Offset);
             batch.Add(partition, record.Offset, attempt.Result);
+        }
+
+        if (hasSkipped && deadLetters is not null)
+        {
+            await deadLetters.FlushAsync(cancellation);
         }
     }
 

@@ -105,6 +105,9 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             try
             {
                 await _deadLetters.AddAsync(original, failure, cancellation);
+
+                // A sink that stores its offsets itself may pass the record as soon as this call returns.
+                await _deadLetters.FlushAsync(cancellation);
             }
             catch (Exception e)
             {

@@ -98,6 +98,25 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
         Assert.Equal([0, 1, 2, 3, 4, 6, 7], PickySink.Written);
     }
 
+    /// <remarks>A sink that stores its offsets with its data would never get the bad record again.</remarks>
+    [Theory]
+    [InlineData("unreadable", "{")]
+    [InlineData("unwritable", "\"")]
+    public async Task A_sink_does_not_get_past_a_record_whose_dead_letter_is_not_written(string name, string quote)
+    {
+        await connect.Client.Admin.CreateTopicAsync($"{name}-dead", 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" });
+        await connect.Client.SendAsync(name, "1", $"{quote}{Guid.NewGuid()}{Guid.NewGuid()}{Guid.NewGuid()}{quote}");
+        await connect.Client.SendAsync(name, "1", "2");
+        KeepingSink.Hooks[name] = (context, records) =>
+            records is [{ Value: string } bad, ..] ? context.RejectAsync(bad, new DataException("It is no number."), default) : default;
+
+        await connect.CreateAsync(
+            name, ("connector.class", "KeepingSink"), ("topics", name), ("errors.tolerance", "all"), (DeadLetters.TopicName, $"{name}-dead"));
+
+        Assert.Contains($"{name}-dead", await WhenFailedAsync(name), StringComparison.Ordinal);
+        Assert.Empty(KeepingSink.RecordsOf(name));
+    }
+
     /// <returns>The task's trace.</returns>
     private async Task<string> WhenFailedAsync(string connector)
     {
