@@ -123,15 +123,27 @@ public class HttpSinkTests
     }
 
     [Fact]
-    public async Task With_a_limit_of_retries_records_are_rejected()
+    public async Task An_outage_that_outlasts_the_retries_ends_the_task_and_rejects_no_record()
+    {
+        await using var service = await TestService.StartAsync(_ => new TestAnswer("down", 503, "text/plain"));
+        await using var sink = await StartAsync(
+            new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("retry.backoff.ms", "1"), ("max.retries", "2"));
+        var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutUntilTakenAsync(Record(0, "0"), Record(1, "1")));
+        Assert.StartsWith("Tried 3 times (max.retries)", error.Message, StringComparison.Ordinal);
+        Assert.Equal("0 0 0", string.Join(' ', service.Requests.Select(request => request.Body)));
+        Assert.Empty(sink.Rejected);
+    }
+
+    [Fact]
+    public async Task A_setting_names_further_statuses_of_bad_records()
     {
         await using var service = await TestService.StartAsync(
             request => request.Body == "1" ? new TestAnswer("crash", 500, "text/plain") : new TestAnswer(""));
         await using var sink = await StartAsync(
-            new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("retry.backoff.ms", "1"), ("max.retries", "2"));
-        await sink.PutUntilTakenAsync(Record(0, "0"), Record(1, "1"), Record(2, "2"));
-        Assert.StartsWith("Tried 3 times (max.retries)", Assert.Single(sink.Rejected).Cause, StringComparison.Ordinal);
-        Assert.Equal("0 1 1 1 2", string.Join(' ', service.Requests.Select(request => request.Body)));
+            new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("milena.reject.on.status.codes", "500"));
+        await sink.PutAsync(Record(0, "0"), Record(1, "1"), Record(2, "2"));
+        Assert.Contains("crash", Assert.Single(sink.Rejected).Cause, StringComparison.Ordinal);
+        Assert.Equal("0 1 2", string.Join(' ', service.Requests.Select(request => request.Body)));
     }
 
     [Theory]

@@ -85,6 +85,11 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
         {
             ThrowIfFailed(await _caller.SendAsync(_requests.ToCall(batch), cancellation));
         }
+        catch (BatchRejectedException)
+        {
+            _failures = 0;
+            throw;
+        }
         catch (RetriableException e) when (_failures < (_settings.Retries ?? int.MaxValue))
         {
             var backoff = HttpRetry.Backoff(_settings.Backoff, ++_failures);
@@ -92,12 +97,7 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
         }
         catch (RetriableException e)
         {
-            // The setting asks for this: records that the service never takes count as bad.
-            var cause = new DataException($"Tried {_settings.Retries + 1} times ({SinkKeys.Retries}): {e.Message}", e);
-            foreach (var outgoing in batch)
-            {
-                await RejectAsync(outgoing.Record, cause, cancellation);
-            }
+            throw new ConnectException($"Tried {_settings.Retries + 1} times ({SinkKeys.Retries}): {e.Message}", e);
         }
 
         _failures = 0;
@@ -112,6 +112,7 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
 
         throw response.Status switch
         {
+            var status when _settings.RejectCodes.Contains(status) => new BatchRejectedException($"{response}"),
             var status when _settings.RetryCodes.Contains(status) => new RetriableException($"{response}") { RetryAfter = response.RetryAfter },
             var status when IsAboutRecords(status) => new BatchRejectedException($"{response}"),
             >= 300 and < 400 => new ConnectException(

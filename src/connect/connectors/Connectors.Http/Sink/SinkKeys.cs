@@ -35,6 +35,7 @@ internal static class SinkKeys
     public const string Retries = "max.retries";
     public const string Backoff = "retry.backoff.ms";
     public const string RetryCodes = "retry.on.status.codes";
+    public const string RejectCodes = "milena.reject.on.status.codes";
     public const string TimeoutSeconds = "http.timeout";
     public const string RequestTimeout = "http.request.timeout.ms";
     public const string ConnectTimeout = "http.connect.timeout.ms";
@@ -122,7 +123,7 @@ internal static class SinkKeys
         {
             Group = "Body", AllowedValues = ["ignore", "delete", "fail"]
         },
-        new(Retries, ConfigType.Int, "How often a request is repeated before its records are rejected. Left out, it is repeated until it works.")
+        new(Retries, ConfigType.Int, "How often a request is repeated before the task fails. Left out, it is repeated until it works.")
         {
             Group = "Delivery", FindProblem = SourceKeys.AtLeast(0)
         },
@@ -133,6 +134,10 @@ internal static class SinkKeys
         new(RetryCodes, ConfigType.String, "The statuses after which a request is repeated: 400-499,503-.")
         {
             Default = HttpRetry.TemporaryStatuses, Group = "Delivery", Importance = ConfigImportance.Low, FindProblem = SourceKeys.FindRangeProblem
+        },
+        new(RejectCodes, ConfigType.String, "Further statuses with which the service refuses a record for its data. They are not retried.")
+        {
+            Default = "", Group = "Delivery", Importance = ConfigImportance.Low, FindProblem = SourceKeys.FindRangeProblem
         },
         new(TimeoutSeconds, ConfigType.Int, "The longest wait for an answer, in seconds.")
         {

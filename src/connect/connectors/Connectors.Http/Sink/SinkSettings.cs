@@ -18,7 +18,8 @@ internal enum NullBehavior
 internal sealed record SinkSettings(
     Template Url, HttpMethod Method, IReadOnlyList<KeyValuePair<string, Template>> Headers, string? MediaType, string IdempotencyHeader,
     bool QuotesTexts, bool HasNumericDecimals,
-    int BatchSize, string Prefix, string Suffix, string Separator, NullBehavior NullValues, int? Retries, TimeSpan Backoff, StatusCodes RetryCodes)
+    int BatchSize, string Prefix, string Suffix, string Separator, NullBehavior NullValues, int? Retries, TimeSpan Backoff, StatusCodes RetryCodes,
+    StatusCodes RejectCodes)
 {
     private const int UsualBatch = 500;
 
@@ -64,7 +65,8 @@ internal sealed record SinkSettings(
             },
             config.Find(SinkKeys.Retries) is null ? null : config.GetInt(SinkKeys.Retries),
             config.GetMs(SinkKeys.Backoff),
-            StatusCodes.Parse(config.GetString(SinkKeys.RetryCodes)));
+            StatusCodes.Parse(config.GetString(SinkKeys.RetryCodes)),
+            StatusCodes.Parse(config.GetString(SinkKeys.RejectCodes)));
     }
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
