@@ -6,11 +6,12 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.ClickHouse;
 
-/// <summary>Inserts records with one statement per table and set of fields.</summary>
+/// <summary>Inserts records with one statement per table, where the server allows that.</summary>
 internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
 {
     private const string TokenSetting = "insert_deduplication_token";
     private const string NamedTuples = "input_format_json_named_tuples_as_objects";
+    private const string OmittedDefaults = "input_format_defaults_for_omitted_fields";
 
     private readonly Dictionary<string, string> _names = [];
     private readonly HashSet<string> _missing = [];
@@ -111,11 +112,41 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         var blockSize = await _server.FindSettingAsync("max_insert_block_size", cancellation);
         var maxRows = int.TryParse(blockSize, CultureInfo.InvariantCulture, out var size) && size > 0 ? size : int.MaxValue;
 
-        // Use one statement per set of columns: a column that the statement names but a row omits would become zero instead of its default.
-        foreach (var block in rows.GroupBy(row => (row.Table, row.Columns)).SelectMany(group => group.Chunk(maxRows)))
+        foreach (var table in rows.GroupBy(row => row.Table))
         {
-            await WriteBatchAsync(block, row => row.Record, part => InsertAsync(part, cancellation), cancellation);
+            foreach (var block in (await DivideAsync([.. table], cancellation)).SelectMany(statement => statement.Chunk(maxRows)))
+            {
+                await WriteBatchAsync(block, row => row.Record, part => InsertAsync(part, cancellation), cancellation);
+            }
         }
+    }
+
+    /// <summary>Divides the rows of one table into statements.</summary>
+    private async Task<IEnumerable<IEnumerable<Row>>> DivideAsync(List<Row> rows, CancellationToken cancellation)
+    {
+        if (await _server.FindSettingAsync(OmittedDefaults, cancellation) == "1" || rows.TrueForAll(row => row.HasColumnsOf(rows[0])))
+        {
+            return [rows];
+        }
+
+        // Without that setting, a column that the statement names but a row omits would become zero instead of its default.
+        if (await _tables.KeepsAllRowsAsync(rows[0].Table, cancellation))
+        {
+            return rows.GroupBy(row => string.Join(',', row.Columns));
+        }
+
+        List<List<Row>> runs = [[]];
+        foreach (var row in rows)
+        {
+            if (runs[^1] is [var first, ..] && !row.HasColumnsOf(first))
+            {
+                runs.Add([]);
+            }
+
+            runs[^1].Add(row);
+        }
+
+        return runs;
     }
 
     /// <returns>Null for a record that is left out.</returns>
@@ -164,7 +195,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
 
         return known.Count == 0
             ? throw new DataException($"No field has a column in the table {name}, which has {string.Join(", ", table.Columns.Keys)}.")
-            : new Row(record, name, string.Join(", ", known.Select(one => Sql.Name(one.Column))), _writer!.Write(known, record.ValueSchema));
+            : new Row(record, name, known.ConvertAll(field => Sql.Name(field.Column)), _writer!.Write(known, record.ValueSchema));
     }
 
     private void TellWithoutColumn(string table, string field)
@@ -202,7 +233,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     private async Task InsertAsync(IReadOnlyList<Row> rows, CancellationToken cancellation)
     {
         using var statement = new MemoryStream();
-        statement.Write(Encoding.UTF8.GetBytes($"INSERT INTO {Sql.Name(rows[0].Table)} ({rows[0].Columns}) FORMAT JSONEachRow\n"));
+        var columns = string.Join(", ", rows.SelectMany(row => row.Columns).Distinct());
+        statement.Write(Encoding.UTF8.GetBytes($"INSERT INTO {Sql.Name(rows[0].Table)} ({columns}) FORMAT JSONEachRow\n"));
         foreach (var row in rows)
         {
             statement.Write(row.Line);
@@ -250,5 +282,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     }
 
     /// <param name="Columns">The column names, as written in the statement.</param>
-    private sealed record Row(SinkRecord Record, string Table, string Columns, byte[] Line);
+    private sealed record Row(SinkRecord Record, string Table, List<string> Columns, byte[] Line)
+    {
+        public bool HasColumnsOf(Row other) => Columns.SequenceEqual(other.Columns);
+    }
 }

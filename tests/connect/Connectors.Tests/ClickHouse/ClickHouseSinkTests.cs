@@ -33,6 +33,39 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
 
     [SkippableFact]
     [Trait("Set", "Full")]
+    public async Task The_last_record_of_a_key_wins_whichever_fields_the_records_have()
+    {
+        await using var sink = await StartAsync();
+        await server.RunAsync("CREATE TABLE latest (id Int64, n Int64, note String DEFAULT 'none') ENGINE = ReplacingMergeTree() ORDER BY id");
+        var random = new Random(1);
+        var changes = Enumerable.Range(0, 40).Select(n => (Id: random.NextInt64(8), N: (long)n, Note: random.Next(2) == 0 ? null : "set")).ToList();
+
+        await sink.PutAsync([.. changes.Select(change => Record("latest", ("id", change.Id), ("n", change.N), ("note", change.Note)))]);
+
+        var latest = changes.GroupBy(change => change.Id).Select(key => key.Last()).OrderBy(change => change.Id);
+        Assert.Equal(
+            string.Join('\n', latest.Select(change => $"{change.Id}\t{change.N}\t{change.Note ?? "none"}")),
+            await server.RunAsync("SELECT id, n, note FROM latest FINAL ORDER BY id"));
+    }
+
+    /// <remarks>Debian's server lacks the setting, so a mock stands for newer ones.</remarks>
+    [Fact]
+    public async Task A_server_that_fills_in_defaults_gets_rows_with_different_fields_in_one_statement()
+    {
+        await using var service = await TestService.StartAsync(request => new TestAnswer(
+            request.Body.Contains("system.settings", StringComparison.Ordinal) ? """{"data":[["input_format_defaults_for_omitted_fields","1"]]}"""
+            : """{"data":[["a","Int64"],["b","Int64"]]}"""));
+        await using var sink = await RunningSink.StartAsync(
+            new ClickHouseSinkConnector(), ("hostname", "127.0.0.1"), ("port", $"{service.Address.Port}"), ("ssl", "false"));
+
+        await sink.PutAsync(Record("t", ("a", 1L)), Record("t", ("b", 2L)), Record("t", ("a", 3L)));
+
+        var insert = Assert.Single(service.Requests, request => request.Body.StartsWith("INSERT", StringComparison.Ordinal));
+        Assert.Equal("INSERT INTO `t` (`a`, `b`) FORMAT JSONEachRow\n{\"a\":1}\n{\"b\":2}\n{\"a\":3}\n", insert.Body);
+    }
+
+    [SkippableFact]
+    [Trait("Set", "Full")]
     public async Task Records_that_do_not_fit_are_rejected_alone()
     {
         await using var sink = await StartAsync(("topic2TableMap", "orders=`odd` name\\"));

@@ -31,6 +31,12 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshEver
         return table;
     }
 
+    /// <summary>Whether the order of rows has no meaning. In other tables, such as <c>ReplacingMergeTree</c>, the last row of a key wins.</summary>
+    public async Task<bool> KeepsAllRowsAsync(string name, CancellationToken cancellation) =>
+        await server.QueryAsync(
+            $"SELECT engine FROM system.tables WHERE database = {Sql.Text(server.Database)} AND name = {Sql.Text(name)}", cancellation)
+            is [["MergeTree" or "ReplicatedMergeTree" or "SharedMergeTree" or "Memory" or "Log" or "TinyLog" or "StripeLog"]];
+
     /// <summary>The definitions of all materialized views, as one text.</summary>
     public async Task<string> ReadViewsAsync(CancellationToken cancellation)
     {
