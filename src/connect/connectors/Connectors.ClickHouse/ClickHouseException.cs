@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+
 namespace Milena.Connectors.ClickHouse;
 
 /// <summary>The server has responded with an error of its own.</summary>
@@ -6,6 +8,7 @@ namespace Milena.Connectors.ClickHouse;
 internal sealed class ClickHouseException(int code, string text) : Exception(Shorten(text))
 {
     private const int MaxLength = 500;
+    private const string InView = "while pushing to view";
 
     /// <summary>The same call may work later: a timeout, a lost replica, a read-only table, too many parts, or a lack of space or memory.</summary>
     public bool IsTemporary =>
@@ -16,7 +19,7 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
     public bool IsAboutTables => code is 16 or 20 or 44 or 47 or 60 && !IsFromView;
 
     /// <summary>A materialized view has failed. The table may have the rows.</summary>
-    public bool IsFromView => Has("while pushing to view");
+    public bool IsFromView => Has(InView);
 
     /// <summary>
     /// The rows or their number are the cause, and nothing was written. The server parses a block, computes its defaults and checks its constraints
@@ -39,6 +42,10 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
         36 or 49 or 53 => Has("the value of key"),
         _ => false,
     };
+
+    /// <summary>Whether the error names the view as one through which the rows went.</summary>
+    public bool IsFrom(MaterializedView view) => text.Replace("`", "", StringComparison.Ordinal).Split(InView).Skip(1)
+        .Any(rest => Regex.IsMatch(rest, $@"^ {Regex.Escape(view.Name)}(?!\w)"));
 
     private static string Shorten(string text) => text.Length <= MaxLength ? text : $"{text[..(MaxLength / 2)]} … {text[^(MaxLength / 2)..]}";
 

@@ -26,8 +26,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     /// <summary>Whether the tables were read again since the last batch that was written.</summary>
     private bool _hasLookedAgain;
 
-    /// <summary>The error of a materialized view, and the definitions that the views had then. Null while no view has failed.</summary>
-    private (RetriableException Error, string Views)? _failedView;
+    /// <summary>The error of a materialized view, and the views that may be its cause, as they were then. Null while no view has failed.</summary>
+    private (RetriableException Error, List<MaterializedView> Views)? _failedView;
 
     protected override string Destination => _server.Name;
 
@@ -61,7 +61,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         try
         {
             // The same statement would fail again, and add its rows to the table each time.
-            if (_failedView is { } failed && failed.Views == await _tables.ReadViewsAsync(cancellation))
+            if (_failedView is { } failed && failed.Views.TrueForAll((await _tables.ReadViewsAsync(cancellation)).Contains))
             {
                 throw failed.Error;
             }
@@ -261,9 +261,10 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             var (topic, partition, offset) = rows[0].Record.Origin;
             var error = new RetriableException(
                 $"A materialized view has failed on {rows.Count} records from {topic}-{partition}@{offset} on. The table {rows[0].Table} may have "
-                + $"them, so bad records cannot be isolated. They are sent again when a view is changed: {e.Message}",
+                + $"them, so bad records cannot be isolated. They are sent again when the view is changed: {e.Message}",
                 e);
-            _failedView = (error, await _tables.ReadViewsAsync(cancellation));
+            var views = await _tables.ReadViewsAsync(cancellation);
+            _failedView = (error, views.Exists(e.IsFrom) ? views.FindAll(e.IsFrom) : views);
             throw error;
         }
     }

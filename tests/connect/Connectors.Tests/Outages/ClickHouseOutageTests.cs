@@ -27,10 +27,14 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
         var target = await CreateAsync(server.Port);
         var database = target.Database;
         await server.RunAsync($"CREATE MATERIALIZED VIEW {database}.view {Engine} AS SELECT intDiv(1, id - 5) AS n FROM {database}.orders");
+        await server.RunAsync($"CREATE TABLE {database}.others (id Int32) {Engine}");
+        await server.RunAsync($"CREATE MATERIALIZED VIEW {database}.vie {Engine} AS SELECT id FROM {database}.others");
         await using var sink = await RunningSink.StartAsync(target.Connector, [.. target.Settings]);
         SinkRecord[] records = [.. Enumerable.Range(0, 64).Select(id => target.Record(id, isBad: false))];
 
         await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(records));
+        await server.RunAsync($"DROP TABLE {database}.vie");
+        await server.RunAsync($"CREATE MATERIALIZED VIEW {database}.view2 {Engine} AS SELECT id FROM {database}.others");
         var error = await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(records));
 
         Assert.Contains($"{database}.view", error.Message, StringComparison.Ordinal);

@@ -3,6 +3,9 @@ namespace Milena.Connectors.ClickHouse;
 /// <summary>A table, with the columns that values can be written to.</summary>
 internal sealed record Table(string Name, IReadOnlyDictionary<string, ColumnType> Columns);
 
+/// <param name="Name">With its database, and without quotes.</param>
+internal sealed record MaterializedView(string Name, string Definition);
+
 /// <summary>The tables of the database, read when they are first needed.</summary>
 /// <param name="refreshEvery">After how long they are read again; zero for never.</param>
 internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshEvery)
@@ -37,12 +40,12 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshEver
             $"SELECT engine FROM system.tables WHERE database = {Sql.Text(server.Database)} AND name = {Sql.Text(name)}", cancellation)
             is [["MergeTree" or "ReplicatedMergeTree" or "SharedMergeTree" or "Memory" or "Log" or "TinyLog" or "StripeLog"]];
 
-    /// <summary>The definitions of all materialized views, as one text.</summary>
-    public async Task<string> ReadViewsAsync(CancellationToken cancellation)
+    /// <summary>The materialized views of all databases.</summary>
+    public async Task<List<MaterializedView>> ReadViewsAsync(CancellationToken cancellation)
     {
         var views = await server.QueryAsync(
-            "SELECT create_table_query FROM system.tables WHERE engine = 'MaterializedView' ORDER BY database, name", cancellation);
-        return string.Join('\n', views.Select(view => view[0]));
+            "SELECT database, name, create_table_query FROM system.tables WHERE engine = 'MaterializedView'", cancellation);
+        return [.. views.Select(view => new MaterializedView($"{view[0]}.{view[1]}", view[2]))];
     }
 
     /// <summary>Forgets which tables were missing, because they may exist by the next batch.</summary>
