@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Milena.Operations.Connectors;
 using Milena.Operations.Services;
-using Milena.Patterns;
 
 namespace Milena.Operations.Resources;
 
@@ -62,11 +61,8 @@ internal sealed class ConnectorResources
                     }));
             }
 
-            AddConfiguredTopics(connector, exists ? before.Settings : [], plan.UsedTopics);
-            if (exists)
-            {
-                await AddActiveTopicsAsync(connector, plan.UsedTopics, cancellation);
-            }
+            var active = exists ? await FindActiveTopicsAsync(name, cancellation) : [];
+            new ConnectorTopics(connector, exists ? before.Settings : []).AddTo(plan.UsedTopics, active);
         }
 
         foreach (var name in existing.Keys.Except(wanted.Select(connector => connector.Name)))
@@ -157,44 +153,16 @@ internal sealed class ConnectorResources
         }
     }
 
-    /// <summary>A worker knows a connector's topic only after the first record, so whatever the settings could name counts too.</summary>
-    private static void AddConfiguredTopics(ConnectorResource connector, Dictionary<string, string> before, UsedTopics used)
-    {
-        foreach (var (key, given) in connector.Settings)
-        {
-            var value = (given.Text ?? before.GetValueOrDefault(key) ?? "").Trim();
-            used.Add(value.Split(',', StringSplitOptions.TrimEntries));
-            if (key == "topic.prefix" && value.Length > 0)
-            {
-                used.Add(topic => topic.StartsWith(value, StringComparison.Ordinal));
-            }
-            else if (key == "topics.regex" && value.Length > 0)
-            {
-                try
-                {
-                    used.Add(new RegularExpression(value, RegexDialect.Java, isWhole: true).IsMatch);
-                }
-                catch (FormatException)
-                {
-                    used.Unknown.Add((connector, $"topics.regex of the connector '{connector.Name}' is no pattern in Java's syntax."));
-                }
-            }
-        }
-    }
-
-    private async Task AddActiveTopicsAsync(ConnectorResource connector, UsedTopics used, CancellationToken cancellation)
+    /// <returns>Null if the worker does not tell, as with <c>topic.tracking.enable=false</c>.</returns>
+    private async Task<IReadOnlyList<string>?> FindActiveTopicsAsync(string name, CancellationToken cancellation)
     {
         try
         {
-            used.Add(await _worker.ListTopicsAsync(connector.Name, cancellation));
+            return await _worker.ListTopicsAsync(name, cancellation);
         }
         catch (ServiceException e) when (e.Code == 403)
         {
-            // The worker has topic.tracking.enable=false. A sink's settings name all its topics, but a source may write to any.
-            if (!connector.Settings.ContainsKey("topics") && !connector.Settings.ContainsKey("topics.regex"))
-            {
-                used.Unknown.Add((connector, $"the worker does not tell the topics of the connector '{connector.Name}': {e.Message}"));
-            }
+            return null;
         }
     }
 

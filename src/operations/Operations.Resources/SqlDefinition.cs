@@ -96,6 +96,6 @@ internal sealed partial class SqlDefinition
 
     private static string Unquoted(string text) => text[1..^1].Replace("''", "'", StringComparison.Ordinal);
 
-    [GeneratedRegex("""(?<comment>--.*|/\*[\s\S]*?\*/)|('[^']*')+|(`[^`]*`)+|("[^"]*")+|[\w@]+|\S""")]
+    [GeneratedRegex("""(?<comment>--.*|/\*[\s\S]*?\*/)|('[^']*')+|(`[^`]*`)+|("[^"]*")+|[\w@$]+|\S""")]
     private static partial Regex Word();
 }

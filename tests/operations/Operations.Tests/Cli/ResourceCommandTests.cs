@@ -1,5 +1,7 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Http;
 using Milena.Cli;
 using Milena.Client;
 using Milena.Commands;
@@ -189,7 +191,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     [Fact]
     public async Task Pruning_spares_the_topics_of_streams_and_connectors_before_and_after_they_exist()
     {
-        string[] used = ["used-clicks", "used-KAFKA_TOPIC", "used-JOINED", "used-typed", "used-input-1", "used-db.orders"];
+        string[] used = ["used-clicks", "used-KAFKA_TOPIC", "used-JOINED", "used-typed", "used-input-1", "used-db.orders", "used-hooks", "used-sign"];
         var unused = node.Write($"topics: {{{string.Join(", ", used.Append("unused").Select(topic => $"{topic}: {{}}"))}}}");
         Done(await node.RunAsync("apply", unused));
         var text = $$"""
@@ -201,10 +203,14 @@ public sealed class ResourceCommandTests(WholeNode node)
               prefix:
                 state: stopped
                 settings: {connector.class: JdbcSourceConnector, connection.url: 'jdbc:postgresql://{{node.Nowhere}}/db', topic.prefix: used-db.}
+              hooks:
+                state: stopped
+                settings: {connector.class: WebhookSourceConnector, webhook.topics: '/in=used-hooks', webhook.secret: secret-of-the-hooks}
             sql: |
               CREATE TYPE amount AS DECIMAL(9, 2);
               CREATE STREAM clicks (kafka_topic STRING, id INT) WITH ('kafka_topic'='used-clicks', 'value_format'='JSON');
               CREATE STREAM typed (total amount) WITH (VALUE_FORMAT='JSON', `KAFKA_TOPIC` /* ! */ = 'used-typed');
+              CREATE STREAM clicks$eu (id INT) WITH (KAFKA_TOPIC='used-sign', VALUE_FORMAT='JSON');
               SET 'ksql.output.topic.name.prefix' = 'used-';
               CREATE STREAM kafka_topic AS SELECT id, 'other' AS a FROM clicks;
               CREATE STREAM joined AS SELECT * FROM clicks;
@@ -226,6 +232,74 @@ public sealed class ResourceCommandTests(WholeNode node)
             Assert.Contains("- topic unused", deleted);
             Assert.DoesNotContain(deleted, line => line.StartsWith("- topic used", StringComparison.Ordinal));
         }
+    }
+
+    [Theory]
+    [InlineData("TopicNameStrategy", true)]
+    [InlineData("TopicRecordNameStrategy", true)]
+    [InlineData("RecordNameStrategy", false)]
+    public async Task Pruning_spares_the_subjects_that_a_converter_may_use(string strategy, bool prunesRecordNames)
+    {
+        string[] subjects = ["named-value", "named-shop.Order", ":.eu:named-value", "named-old-value", "shop.Order"];
+        var schemas = subjects.Select(subject => $$"""'{{subject}}': {schema: '"int"'}""");
+        Done(await node.RunAsync("apply", node.Write($"schemas: {{{string.Join(", ", schemas)}}}")));
+
+        var plan = await node.RunAsync("plan", "--prune", node.Write($$"""
+            schemas: {}
+            connectors:
+              named:
+                settings:
+                  connector.class: FileStreamSourceConnector
+                  file: '{{node.Folder}}/in'
+                  topic: named
+                  value.converter: io.confluent.connect.avro.AvroConverter
+                  value.converter.value.subject.name.strategy: io.confluent.kafka.serializers.subject.{{strategy}}
+            """));
+
+        Assert.Equal(prunesRecordNames ? subjects[3..] : subjects[3..4], subjects.Where(name => Done(plan).Lines.Contains($"- subject {name}")));
+        Done(await node.RunAsync("apply", node.Write("schemas: {}"), "--prune", "--yes"));
+    }
+
+    /// <remarks>Milena's workers always track topics, so a mock stands for Apache Kafka's.</remarks>
+    /// <param name="active">The topics that the worker reports; null for <c>topic.tracking.enable=false</c>.</param>
+    [Theory]
+    [InlineData("topic=in", "topic=in", null, "topic.tracking.enable")]
+    [InlineData("topics=in", "topics=in", null, null)]
+    [InlineData("topics=${env:IN}", "topics=${env:IN}", null, "topic.tracking.enable")]
+    [InlineData("topic=in", "topic=in", "", null)]
+    [InlineData("topic=in transforms=route", "topic=in transforms=route", "routed", null)]
+    [InlineData("topic=in transforms=route", "topic=in transforms=route", "", "only the records")]
+    [InlineData("topic=in", "topic=in transforms=route", "in", "only the records")]
+    [InlineData("kafka.topic=sf-${_ObjectType}", "kafka.topic=sf-${_ObjectType}", "", "only the records")]
+    [InlineData("table.whitelist=a", "table.whitelist=a,b", "a", "only the records")]
+    public async Task No_topic_is_pruned_while_those_of_a_connector_are_unknown(string before, string after, string? active, string? reason)
+    {
+        const string Status = """{"name": "c", "type": "source", "connector": {"state": "RUNNING", "worker_id": "w"}, "tasks": []}""";
+        Done(await node.RunAsync("apply", node.Write("topics: {spare: {}}")));
+        await using var worker = await MockHttpServer.StartAsync(context =>
+        {
+            var path = context.Request.Path.Value!;
+            var isRefused = path.EndsWith("/topics", StringComparison.Ordinal) && active is null;
+            context.Response.StatusCode = isRefused ? 403 : 200;
+            return context.Response.WriteAsync(path switch
+            {
+                _ when isRefused => """{"error_code": 403, "message": "No."}""",
+                "/connectors" => $$"""{"c": {"status": {{Status}}, "info": {"config": {{Settings(before)}} } } }""",
+                "/connectors/c/topics" => $$"""{"c": {"topics": [{{(active is "" ? "" : $"\"{active}\"")}}]} }""",
+                _ => """{"configs": []}""",
+            });
+        });
+        var file = node.Write($$"""{topics: {}, connectors: {c: {settings: {{Settings(after)}} } } }""");
+
+        var plan = await Run.OfAsync(["plan", file, "--prune", "--server", node.Server, "--worker", $"{worker.Address}"]);
+
+        Assert.Equal(reason is null, plan.Lines.Contains("- topic spare"));
+        Assert.Equal(reason is null ? ExitCodes.Success : ExitCodes.Failure, plan.ExitCode);
+        Assert.Contains(reason ?? "", plan.Errors, StringComparison.Ordinal);
+        Done(await node.RunAsync("apply", node.Write("topics: {}"), "--prune", "--yes"));
+
+        static string Settings(string pairs) =>
+            JsonSerializer.Serialize($"connector.class=Any {pairs}".Split(' ').ToDictionary(pair => pair.Split('=')[0], pair => pair.Split('=')[1]));
     }
 
     [Fact]

@@ -1,0 +1,87 @@
+using Milena.Patterns;
+
+namespace Milena.Operations.Resources;
+
+/// <summary>Finds the topics and subjects that a connector of the file uses.</summary>
+/// <remarks>A worker knows a connector's topic only after the first record, so whatever the settings could name counts too.</remarks>
+/// <param name="before">The settings that the worker has; empty for a new connector.</param>
+internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<string, string> before)
+{
+    private const string Prefix = "topic.prefix";
+    private const string Pattern = "topics.regex";
+
+    private static readonly string[] SinkKeys = ["topics", Pattern];
+    private static readonly string[] SourceKeys = ["topic", "kafka.topic", Prefix, "webhook.topics"];
+
+    private readonly Dictionary<string, string> _settings = connector.Settings.ToDictionary(
+        setting => setting.Key, setting => (setting.Value.Text ?? before.GetValueOrDefault(setting.Key) ?? "").Trim());
+
+    /// <summary>Whether the plan leaves the settings as they are, so that the topics that the worker knows are still the right ones.</summary>
+    private bool IsUnchanged =>
+        _settings.Count(setting => setting.Key != "name") == before.Count
+        && before.All(setting => _settings.GetValueOrDefault(setting.Key) == setting.Value.Trim());
+
+    /// <param name="active">The topics that the worker reports; null if it does not tell.</param>
+    public void AddTo(UsedTopics used, IReadOnlyList<string>? active)
+    {
+        used.Add(active ?? []);
+        foreach (var (key, value) in _settings.Where(setting => setting.Value.Length > 0))
+        {
+            AddSetting(used, key, value);
+        }
+
+        if (FindReasonUnknown(active) is { } reason)
+        {
+            used.Unknown.Add((connector, reason));
+        }
+    }
+
+    private void AddSetting(UsedTopics used, string key, string value)
+    {
+        // Lists have commas, and maps such as webhook.topics also equals signs.
+        used.Add(value.Split([',', '='], StringSplitOptions.TrimEntries));
+        if (key == Prefix)
+        {
+            used.Add(topic => topic.StartsWith(value, StringComparison.Ordinal));
+        }
+        else if (key == Pattern)
+        {
+            try
+            {
+                used.Add(new RegularExpression(value, RegexDialect.Java, isWhole: true).IsMatch);
+            }
+            catch (FormatException)
+            {
+                used.Unknown.Add((connector, $"{Pattern} of the connector '{connector.Name}' is no pattern in Java's syntax."));
+            }
+        }
+        else if (key.EndsWith(".subject.name.strategy", StringComparison.Ordinal) && value.Split('.')[^1] == "RecordNameStrategy")
+        {
+            used.HasRecordSubjects = true;
+        }
+    }
+
+    /// <returns>Why the connector may use further topics; null if all are known.</returns>
+    private string? FindReasonUnknown(IReadOnlyList<string>? active)
+    {
+        if (SinkKeys.Any(NamesTopics))
+        {
+            return null;
+        }
+
+        if (active is null)
+        {
+            return $"the worker does not tell the topics of the connector '{connector.Name}' (topic.tracking.enable).";
+        }
+
+        // Any transform may send a record to another topic.
+        var areNamed = SourceKeys.Any(NamesTopics) && _settings.GetValueOrDefault("transforms", "").Length == 0;
+        return areNamed || (IsUnchanged && active.Count > 0)
+            ? null
+            : $"only the records of the connector '{connector.Name}' can tell its topics. Apply the file without --prune, and let it run first.";
+    }
+
+    /// <summary>A placeholder stands for a part of the record, or for a value that only the worker can read.</summary>
+    private bool NamesTopics(string key) =>
+        _settings.GetValueOrDefault(key) is { Length: > 0 } value && !value.Contains("${", StringComparison.Ordinal);
+}
