@@ -19,18 +19,18 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
             var value = ValueOf(field);
             var parent = new Value.Object(field.Position, value is null ? [] : new() { [field.Path[^1]] = value });
             var nested = field.Path[..^1].Reverse().Aggregate(parent, (inner, name) => new Value.Object(field.Position, new() { [name] = inner }));
-            // A substitution is the usual way to extend or override an earlier value.
-            root = (Value.Object)Merge(root, nested, reports && !field.Parts.Any(part => part is Part.Substitution));
+            root = (Value.Object)Merge(root, nested, reports, overrides: field.Parts.Any(part => part is Part.Substitution));
         }
 
         return root;
     }
 
-    private Value Merge(Value earlier, Value later, bool reports)
+    /// <param name="overrides">Whether the later value has a substitution, which is the usual way to replace a value of the same key.</param>
+    private Value Merge(Value earlier, Value later, bool reports, bool overrides = false)
     {
         if (earlier is not Value.Object first || later is not Value.Object second)
         {
-            if (reports)
+            if (reports && (!overrides || earlier is Value.Object || later is Value.Object))
             {
                 replaced(earlier, later);
             }
@@ -41,7 +41,7 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
         var fields = new OrderedDictionary<string, Value>(first.Fields);
         foreach (var (name, value) in second.Fields)
         {
-            fields[name] = fields.TryGetValue(name, out var old) ? Merge(old, value, reports) : value;
+            fields[name] = fields.TryGetValue(name, out var old) ? Merge(old, value, reports, overrides) : value;
         }
 
         return first with { Fields = fields };

@@ -63,9 +63,11 @@ public sealed class HoconFileTests
     [InlineData("\"a.b\" = 1\na.b = 2", "a.b", "line 1: This setting has no effect, because line 2 sets it too.")]
     [InlineData("a = 1\na.b = 2", "a.b", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
     [InlineData("a.b = 1\na = 2", "a", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
+    [InlineData("a.b = 1\na = ${TWO}", "a", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
+    [InlineData("a = 1\na.b = ${?TWO}", "a.b", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
     public void A_value_that_a_later_line_replaces_is_a_warning(string text, string key, string warning)
     {
-        var file = new HoconFile(text, _ => null);
+        var file = new HoconFile(text, name => name == "TWO" ? "2" : null);
 
         Assert.Equal([new(key, "2")], file.Flatten(file.Root));
         Assert.StartsWith(warning, Assert.Single(file.Warnings), StringComparison.Ordinal);
