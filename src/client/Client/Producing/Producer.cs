@@ -124,7 +124,10 @@ public sealed class Producer : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for all records of a transaction. Failures are not thrown here, because the transaction tracks them itself.</summary>
+    /// <inheritdoc cref="Sender.HasFailedToPost"/>
+    internal bool HasFailedToPost(string topic) => _sender.HasFailedToPost(topic);
+
+    /// <summary>Waits for all records, and throws no failure. The caller learns of those from its transaction, or topic by topic.</summary>
     internal async Task WriteAllAsync(CancellationToken cancellation)
     {
         await SettleAsync(cancellation).ConfigureAwait(false);

@@ -37,6 +37,7 @@ internal sealed partial class Sender : IAsyncDisposable
     private long? _refreshedAt;
     private volatile bool _hasEnded;
     private ClientException? _postFailure;
+    private readonly ConcurrentDictionary<string, bool> _failedTopics = new();
     private readonly TransactionalId? _transactions;
 
     /// <param name="transactions">Null if the producer has none.</param>
@@ -64,6 +65,9 @@ internal sealed partial class Sender : IAsyncDisposable
 
     /// <summary>Returns and clears the first failure of a posted record.</summary>
     public ClientException? TakePostFailure() => Interlocked.Exchange(ref _postFailure, null);
+
+    /// <summary>Whether a posted record for the topic has ever failed.</summary>
+    public bool HasFailedToPost(string topic) => _failedTopics.ContainsKey(topic);
 
     /// <summary>Disables lingering until the result is disposed.</summary>
     public IDisposable Hurry()
@@ -562,6 +566,7 @@ internal sealed partial class Sender : IAsyncDisposable
     {
         if (batch.HasPosted)
         {
+            _failedTopics[batch.Partition.Topic] = true;
             Interlocked.CompareExchange(ref _postFailure, reason, null);
         }
 

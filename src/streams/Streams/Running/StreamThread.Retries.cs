@@ -6,11 +6,21 @@ namespace Milena.Streams;
 // What a thread does when a record fails, and when it meets that record again.
 internal sealed partial class StreamThread
 {
+    /// <remarks>After a failure in a rebalance callback, the tasks may belong to another instance.</remarks>
+    private bool MayCommitAt(Exception error) => setup.Options.CommitsAtFailure && _failed is null
+        && (error is StreamsException || (error is ClientException && _tasks.Values.Any(running => running.Made.Output.MayHaveLostRecords)));
+
     /// <summary>Commits the work before the record that has failed, so that the next attempt does not write its results again.</summary>
+    /// <remarks>
+    /// If the cluster has rejected a result, the tasks of other topics still commit. Otherwise they would fill their repartition topics again, and
+    /// the aggregates behind those would count each record twice.
+    /// </remarks>
     private async Task CommitAtFailureAsync()
     {
+        await _producer.WriteAllAsync(CancellationToken.None);
+
         // The times of a task that holds results may count windows as emitted that were not sent.
-        var tasks = _tasks.Values.Where(running => !running.Made.Output.IsHolding).ToList();
+        var tasks = _tasks.Values.Where(running => running.Made.Output is { IsHolding: false, MayHaveLostRecords: false }).ToList();
         tasks.ForEach(running => running.Task.Undo());
         try
         {

@@ -234,7 +234,7 @@ internal sealed partial class StreamThread(
                         setup.Retries.Note(running.Task, wasRejected: e is ClientException);
                     }
 
-                    await (e is StreamsException && setup.Options.CommitsAtFailure ? CommitAtFailureAsync() : Task.CompletedTask);
+                    await (MayCommitAt(e) ? CommitAtFailureAsync() : Task.CompletedTask);
                 }
 
                 throw;

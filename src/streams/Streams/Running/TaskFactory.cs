@@ -41,12 +41,17 @@ internal sealed record ThreadTask(StreamTask Task, ThreadOutput Output)
 /// <summary>Gives what a task writes to the thread that runs it.</summary>
 internal sealed class ThreadOutput : IOutput
 {
+    private readonly HashSet<string> _topics = [];
+    private string? _lastTopic;
     private ProducerOutput? _output;
     private Producer? _producer;
     private SoleOutput? _held;
 
     /// <summary>Whether results wait for <see cref="Release"/>. After a failure, they are never sent.</summary>
     public bool IsHolding { get; private set; }
+
+    /// <summary>Whether a record for one of the task's topics has failed. It may be that of another task.</summary>
+    public bool MayHaveLostRecords => _topics.Any(Producer.HasFailedToPost);
 
     public Producer Producer => _producer ?? throw NoThread();
 
@@ -78,6 +83,7 @@ internal sealed class ThreadOutput : IOutput
 
     public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
     {
+        NoteTopic(topic);
         if (IsHolding)
         {
             _held!.Send(topic, partition, record, keys, values);
@@ -90,8 +96,21 @@ internal sealed class ThreadOutput : IOutput
 
     public void Log(
         string topic, int partition, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs,
-        IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    {
+        NoteTopic(topic);
         Output.Log(topic, partition, key, value, timestampMs, headers);
+    }
+
+    private void NoteTopic(string topic)
+    {
+        // Most records go where the last one went, and need no look-up.
+        if (!ReferenceEquals(topic, _lastTopic))
+        {
+            _topics.Add(topic);
+            _lastTopic = topic;
+        }
+    }
 
     private static InvalidOperationException NoThread() => new("The task writes before a thread runs it.");
 }

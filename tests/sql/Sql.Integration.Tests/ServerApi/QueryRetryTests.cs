@@ -105,6 +105,32 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
         Assert.Equal(count, await CountResultsAsync(sql, Name));
     }
 
+    /// <remarks>The records pass through a repartition topic, which must not get them again in the next attempt.</remarks>
+    [Fact]
+    public async Task Regrouped_counts_are_right_after_the_broker_has_rejected_a_result()
+    {
+        const string Name = "recounted";
+        const string Limit = "max.message.bytes";
+        await using var sql = await StartAsync(Name, partitions: 2);
+        await sql.Client.Admin.CreateTopicAsync($"{Name}_results", 2, configs: new Dictionary<string, string> { [Limit] = "5000" });
+        var noise = new byte[6000];
+        new Random(1).NextBytes(noise);
+        await Task.WhenAll(Enumerable.Range(0, 40).Select(async id =>
+            await sql.Client.SendAsync(Name, id, $$"""{"mark":"{{(id == 0 ? Convert.ToHexString(noise) : "OK")}}"}""")));
+        var created = await sql.RunAsync(
+            $"""
+            SET 'auto.offset.reset' = 'earliest';
+            CREATE TABLE results WITH (KAFKA_TOPIC='{Name}_results') AS
+              SELECT id % 2 AS k, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks GROUP BY id % 2;
+            """);
+        await WhenFailedAsync(sql, (string)created[^1]!["commandStatus"]!["queryId"]!, attempts: 2);
+
+        await sql.Client.Admin.AlterConfigAsync(ConfigResource.Topic($"{Name}_results"), Limit, "100000");
+        await sql.WhenCommittedAsync();
+
+        Assert.Equal(["[0,20]", "[1,20]"], (await sql.AskAsync("SELECT k, n FROM results;")).Order(StringComparer.Ordinal));
+    }
+
     private static async Task<long> CountResultsAsync(SqlInTest sql, string name) =>
         (await sql.Client.Admin.ListOffsetsAsync($"{name}_results", OffsetSpec.Latest)).Sum(end => end.Value.Offset ?? 0);
 
