@@ -1,3 +1,4 @@
+using System.Net;
 using Milena.Client.Sql;
 using Milena.Operations.Sql;
 
@@ -49,6 +50,7 @@ internal sealed class SqlResources(ResourceServers servers)
             Plan(one, existing, strays, plan);
         }
 
+        await CheckSettingsAsync(plan, cancellation);
         plan.UsedTopics.Add(existing.Except(strays).Where(kept => kept.Definition.IsSource).Select(source => source.Topic).OfType<string>());
         await FindNewTopicsAsync(file, existing, plan, cancellation);
 
@@ -182,6 +184,26 @@ internal sealed class SqlResources(ResourceServers servers)
             stop => RunAsync(text, step.Settings, stop)));
 
         static IEnumerable<string> Lines(string prefix, string text) => text.ReplaceLineEndings("\n").Split('\n').Select(line => prefix + line);
+    }
+
+    /// <summary>Asks the server about the settings of the statements that will run.</summary>
+    private async Task CheckSettingsAsync(ResourcePlan plan, CancellationToken cancellation)
+    {
+        using var sql = new SqlClient(servers.Sql());
+        foreach (var name in _steps.SelectMany(step => step.Settings.Keys).Distinct())
+        {
+            try
+            {
+                if (await SqlCatalog.CheckSettingAsync(sql, name, cancellation) is { } warning)
+                {
+                    plan.Note($"SET: {warning}");
+                }
+            }
+            catch (SqlClientException e) when (e.ErrorCode / 100 == (int)HttpStatusCode.BadRequest)
+            {
+                plan.Refuse(_steps.First(step => step.Settings.ContainsKey(name)).Resource, $"A SET before this statement: {e.Message}");
+            }
+        }
     }
 
     /// <summary>Adds the topics of the streams and tables that the plan creates or replaces to the used ones.</summary>

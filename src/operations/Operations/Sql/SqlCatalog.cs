@@ -64,6 +64,11 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
             .Select(type => $"CREATE TYPE {SqlNames.Quoted(type.Name)} AS {Answers.TypeOf(type.Value)};"),
     ];
 
+    /// <returns>A warning if the setting has no effect on a statement; otherwise null.</returns>
+    /// <exception cref="SqlClientException">The server does not take the setting.</exception>
+    public static Task<string?> CheckSettingAsync(SqlClient sql, string name, CancellationToken cancellation) =>
+        sql.CheckPropertyAsync(name, cancellation);
+
     /// <summary>The server's settings that have a value.</summary>
     public static async Task<IReadOnlyDictionary<string, string>> LoadSettingsAsync(SqlClient sql, CancellationToken cancellation) =>
         (await sql.ExecuteAsync("SHOW PROPERTIES;", cancellation))
