@@ -40,6 +40,15 @@ public sealed record DropReport(long Total, long Recent, long RecentRead, DropCa
 public sealed record DropCause(
     string Cause, string? Field = null, string? Topic = null, int? Partition = null, long? Offset = null, string? Position = null, long Timestamp = 0)
 {
+    /// <summary>Part of the cause of records that retention or a user has deleted.</summary>
+    internal const string Deleted = "it was deleted before it was read";
+
+    /// <summary>The drop of a reader whose offset was no longer in the log.</summary>
+    /// <returns>Null for a gap of one offset, which may be only the marker of a transaction.</returns>
+    internal static DropCause? OfSkip(TopicPartition partition, long offset, long nextOffset) => nextOffset - offset <= 1 ? null : new(
+        string.Create(CultureInfo.InvariantCulture, $"{Deleted}, and reading went on at offset {nextOffset}"),
+        Topic: partition.Topic, Partition: partition.Partition, Offset: offset);
+
     /// <summary>A sentence such as <c>topic orders, partition 0, offset 7, field TOTAL: its value cannot be read as INTEGER.</c></summary>
     public override string ToString()
     {

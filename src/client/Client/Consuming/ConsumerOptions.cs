@@ -69,6 +69,11 @@ public sealed record ConsumerOptions
     /// <summary>Topics that the reader fills for itself. They are not replayed, and their offset reset is the earliest record.</summary>
     internal IReadOnlyCollection<string> OwnTopics { get; init; } = [];
 
+    /// <summary>
+    /// Called on any thread when the position was no longer in the log, and the offset reset has moved it forward. Gets the old and the new offset.
+    /// </summary>
+    internal Action<Model.TopicPartition, long, long>? OnSkipped { get; init; }
+
     /// <summary>How long the member may work between two calls for records. The protocol can express at most 24 days.</summary>
     internal TimeSpan LongestWork => StaysWhileWorking ? TimeSpan.FromDays(24) : MaxPollInterval;
 

@@ -19,6 +19,16 @@ internal sealed partial class DropLog(JobId job, WorkerParts parts, ILogger logg
         }
     }
 
+    /// <summary>Counts the offsets that a sink's consumer has passed over, because they were deleted.</summary>
+    public void AddSkipped(TopicPartition partition, long offset, long nextOffset)
+    {
+        if (DropCause.OfSkip(partition, offset, nextOffset) is { } cause)
+        {
+            AddRead(nextOffset - offset);
+            Add(cause, nextOffset - offset);
+        }
+    }
+
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Job} drops records, {Count} so far. The last: {Cause}")]
     private static partial void Dropped(ILogger log, JobId job, long count, DropCause cause);
 }

@@ -58,7 +58,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         // Create the objects that hold connections last, so that a wrong setting leaks none.
         _deadLetters = DeadLetters.Create(setup, RunnerSettings.Sink.Parse(Settings), writer, writing);
         _records = new SinkRecords(Errors, converters, transforms, _deadLetters);
-        _consumer = reader.CreateConsumer<byte[], byte[]>(SinkGroup.Of(setup.Connector, Settings), reading);
+        _consumer = reader.CreateConsumer<byte[], byte[]>(SinkGroup.Of(setup.Connector, Settings), reading with { OnSkipped = Drops.AddSkipped });
         var callbacks = new RebalanceCallbacks
         {
             Assigned = OpenAsync,

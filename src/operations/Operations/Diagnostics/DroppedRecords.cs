@@ -8,6 +8,7 @@ internal sealed class DroppedRecords : ICheck
 {
     private const double WarningShare = 0.01;
     private const double SeriousShare = 0.1;
+    private const string RaiseRetention = "Raise the topic's retention, so that records stay until they are read.";
 
     public IEnumerable<Finding> Look(Facts facts) => facts.Connectors.Items.Select(Of).Concat(facts.Queries.Items.Select(Of)).OfType<Finding>();
 
@@ -15,17 +16,23 @@ internal sealed class DroppedRecords : ICheck
     public static Finding? Of(ConnectorFacts connector) => Of(
         new Subject(SubjectKind.Connector, connector.Name),
         connector.Dropped,
-        "Correct the data, or the connector's converters, transforms or target. It does not read the dropped records again. "
+        $"{FixOfConnector(connector.Dropped?.Last?.Cause ?? "")} It does not read the dropped records again. "
             + $"To see each task's count: milena connect status {Checks.Word(connector.Name)}");
 
     private static Finding? Of(QueryFacts query) => Of(
         new Subject(SubjectKind.Query, query.Id),
         query.Dropped,
-        $"{FixOf(query.Dropped?.Last?.Cause ?? "")} It does not read the dropped records again. "
+        $"{FixOfQuery(query.Dropped?.Last?.Cause ?? "")} It does not read the dropped records again. "
             + $"To see its count: milena sql -e {Checks.Word($"EXPLAIN {query.Id};")}");
 
-    private static string FixOf(string cause) =>
-        cause.Contains("cannot be read", StringComparison.Ordinal) ? "Correct the producer, or declare the types and formats that the records have."
+    private static string FixOfConnector(string cause) => cause.StartsWith(DropCause.Deleted, StringComparison.Ordinal)
+        ? RaiseRetention
+        : "Correct the data, or the connector's converters, transforms or target.";
+
+    private static string FixOfQuery(string cause) =>
+        cause.StartsWith(DropCause.Deleted, StringComparison.Ordinal) ? RaiseRetention
+        : cause.Contains("cannot be read", StringComparison.Ordinal) ? "Correct the producer, or declare the types and formats that the records have."
+        : cause.Contains("needs keys", StringComparison.Ordinal) ? "Give the records keys, or declare the topic as a stream and use GROUP BY."
         : cause.Contains("window", StringComparison.Ordinal) ? "Give the window a longer GRACE PERIOD, or correct the times of the records."
         : cause.Contains("no time", StringComparison.Ordinal) ? "Correct the producer, or TIMESTAMP and TIMESTAMP_FORMAT."
         : "Correct the producer, or handle such records in the query: with IS NOT NULL in a WHERE, or with COALESCE.";

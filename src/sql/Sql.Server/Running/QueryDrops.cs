@@ -38,6 +38,7 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
             return response;
         },
         OnDropped = OnDropped,
+        Consumer = options.Consumer with { OnSkipped = OnSkipped },
         // The records of internal topics were counted in their sources.
         OnRead = (topic, count) => Counter.AddRead(SourceOf(topic) is null ? 0 : count),
     };
@@ -80,6 +81,16 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
         _log?.Unprocessed(plan, $"{record} is left out: {reason}.", cause: null, row: null);
     }
 
+    /// <summary>Only sources count: the query deletes from its internal topics what it has processed.</summary>
+    private void OnSkipped(TopicPartition partition, long offset, long nextOffset)
+    {
+        if (SourceOf(partition.Topic) is not null && DropCause.OfSkip(partition, offset, nextOffset) is { } cause)
+        {
+            Counter.AddRead(nextOffset - offset);
+            Count(cause, nextOffset - offset, error: null);
+        }
+    }
+
     private void Add(DropCause cause, (TopicPartition Partition, long Offset)? position, Exception? error)
     {
         if (position is var (partition, offset))
@@ -96,7 +107,12 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
             }
         }
 
-        if (Counter.AddDropped(cause))
+        Count(cause, 1, error);
+    }
+
+    private void Count(DropCause cause, long count, Exception? error)
+    {
+        if (Counter.AddDropped(cause, count))
         {
             Dropped(logger, plan.Id, Counter.Report().Total, cause, error is null ? "" : $" {error.Message}");
         }

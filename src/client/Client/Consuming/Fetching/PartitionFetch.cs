@@ -129,6 +129,11 @@ internal sealed partial class PartitionFetch(
                 }
                 else if (answer.Offset >= 0)
                 {
+                    if (position.FetchOffset >= 0 && answer.Offset > position.FetchOffset && !position.IsDropped)
+                    {
+                        options.OnSkipped?.Invoke(position.Partition, position.FetchOffset, answer.Offset);
+                    }
+
                     // Do not use the reported epoch for truncation checks: it belongs to the record at the offset, not to the preceding record.
                     fetcher.Locked(() => position.Found(answer.Offset, -1));
                 }
