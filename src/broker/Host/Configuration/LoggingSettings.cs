@@ -11,8 +11,8 @@ internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOn
     private static readonly string[] Names = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF"];
 
     /// <exception cref="StartupException">The format is unknown, or a logger has no name or no level.</exception>
-    public static LoggingSettings Read(IReadOnlyDictionary<string, string> own) => new(
-        Enum.TryParse<LogLevel>(own.GetValueOrDefault(NodeKeys.LogLevel), ignoreCase: true, out var level) ? level : LogLevel.Information,
+    public static LoggingSettings Read(IReadOnlyDictionary<string, string> own, Action<string> warn) => new(
+        LevelOf(own.GetValueOrDefault(NodeKeys.LogLevel, ""), warn),
         own.GetValueOrDefault(NodeKeys.LogFormat) switch
         {
             null or "text" => LogFormat.Text,
@@ -27,6 +27,27 @@ internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOn
         {
             levels.Set(logger, level);
         }
+    }
+
+    /// <summary>Takes Kafka's names and those of .NET. Another name is only a warning, because released versions start with it.</summary>
+    private static LogLevel LevelOf(string name, Action<string> warn)
+    {
+        if (Array.IndexOf(Names, name.ToUpperInvariant()) is >= 0 and var index)
+        {
+            return (LogLevel)index;
+        }
+
+        if (Enum.TryParse<LogLevel>(name, ignoreCase: true, out var level) && Enum.IsDefined(level))
+        {
+            return level;
+        }
+
+        if (name.Length > 0)
+        {
+            warn($"'{name}' is no value for {NodeKeys.LogLevel}: it takes {string.Join(", ", Names).ToLowerInvariant()}.");
+        }
+
+        return LogLevel.Information;
     }
 
     private static (string Logger, LogLevel Level) LoggerOf(string entry) =>

@@ -41,7 +41,7 @@ public sealed record NodeConfiguration
         Repair = DurabilitySettings.ReadRepair(own);
         NewCluster = NewClusterSettings.Read(own);
         Http = HttpSettings.Read(own);
-        Logging = LoggingSettings.Read(own);
+        Logging = LoggingSettings.Read(own, given.Warnings.Add);
         Remote = hasBroker ? null : RemoteSettings.Read(given);
         if (hasBroker)
         {
