@@ -18,6 +18,9 @@ public static class ConnectorKeys
     /// <summary>The last three are in responses, which users save and send again.</summary>
     private static readonly string[] OfRequest = ["name", "config", "initial_state", "tasks", "type", "warnings"];
 
+    /// <summary>Configurations from Java's connectors have these. They are about licences and classes, so nothing is lost without them.</summary>
+    private static readonly string[] OfJava = ["confluent.license", "confluent.topic.*", "task.class"];
+
     private static readonly (string Name, PluginKind Kind, string Default)[] Converters =
     [
         (ConnectorSettings.KeyConverter, PluginKind.Converter, RecordConverters.Json),
@@ -68,6 +71,7 @@ public static class ConnectorKeys
         [
             .. connector.Config.Concat(ConnectorSettings.Common).Concat(isSink ? RunnerSettings.Sink : RunnerSettings.Source).Select(key => key.Name),
             .. connector.OtherKeys,
+            .. OfJava,
             MirroredConnectors.Token,
             .. ClientKeys.Under(ClientSettings.ProducerPrefix, ClientSettings.ProducerKeys),
             .. isSink ? ClientKeys.Under(ClientSettings.ConsumerPrefix, ClientSettings.ConsumerKeys) : TopicCreation.KeysOf(settings),
@@ -95,7 +99,7 @@ public static class ConnectorKeys
             [
                 .. (isSink ? RunnerSettings.Source : RunnerSettings.Sink).Select(key => key.Name),
                 .. clients.SelectMany(client => ClientKeys.Under(client, ClientKeys.All)),
-                .. Converters.Select(converter => $"{converter.Name}.schemas.enable"),
+                .. Converters.SelectMany(converter => ClientKeys.Under($"{converter.Name}.", ["schemas.enable", "schema.registry.url"])),
             ]),
         };
     }

@@ -47,6 +47,10 @@ internal static class ChangeConfig
         "topic.delimiter", "topic.transaction",
     ];
 
+    /// <summary>The starts of Debezium's settings for its schema history, its queue and its driver, which these connectors do not have.</summary>
+    private static readonly string[] Unneeded =
+        ["schema.history.internal", "database.history", "database.allowPublicKeyRetrieval", "max.queue.size", "poll.interval.ms"];
+
     /// <param name="port">The default.</param>
     /// <param name="user">Describes the rights that the user needs.</param>
     public static IEnumerable<ConfigKey> ConnectionKeys(string port, string user) =>
@@ -162,7 +166,11 @@ internal static class ChangeConfig
     ];
 
     /// <summary>The keys that are no part of the definition, and are refused or read: see <see cref="Connector.OtherKeys"/>.</summary>
-    public static IEnumerable<string> OtherKeys => Missing.Select(start => $"{start}*");
+    public static IEnumerable<string> OtherKeys => Missing.Concat(Unneeded).Select(start => $"{start}*");
+
+    /// <summary>The keys of a configuration that only Debezium needs.</summary>
+    public static IEnumerable<string> FindUnneeded(ConfigValues config, ConfigDefinition definition) => config.Settings.Keys
+        .Where(name => definition.Find(name) is null && Unneeded.Any(start => name.StartsWith(start, StringComparison.Ordinal)));
 
     /// <summary>Says in the status which settings are ignored, and whether the converter makes values unreadable.</summary>
     public static void TellNotes(IConnectorContext context, ConfigValues config, IEnumerable<string> withoutEffect)
@@ -200,8 +208,7 @@ internal static class ChangeConfig
             .Select(one => one.Key)
             .Where(name => !ColumnMasks.Has(name) && Missing.Any(missing => name.StartsWith(missing, StringComparison.Ordinal))))
         {
-            yield return new ConfigProblem(
-                name, $"{name} is not supported: without it, the records would not be what you expect. Transforms may do the same.");
+            yield return Unsupported(name, " Transforms may do the same.");
         }
     }
 
@@ -211,7 +218,7 @@ internal static class ChangeConfig
 
     /// <summary>A problem for each of these unsupported settings that is set.</summary>
     public static IEnumerable<ConfigProblem> Refuse(ConfigValues config, IEnumerable<string> names) => FindSet(config, names)
-        .Select(name => new ConfigProblem(name, $"{name} is not supported: without it, the records would not be what you expect."));
+        .Select(name => Unsupported(name, ""));
 
     /// <summary>A list of patterns. Its type is string, because a pattern may contain a comma.</summary>
     public static ConfigKey List(string name, string documentation) =>
@@ -223,4 +230,11 @@ internal static class ChangeConfig
         };
 
     public static Func<object, string?> AtLeast(int least) => value => (int)value < least ? $"Write a number of at least {least}" : null;
+
+    private static ConfigProblem Unsupported(string name, string advice) => new(name, name.Split('.') switch
+    {
+        [var kind, "whitelist"] => $"{name} is not supported. Write {kind}.include.list.",
+        [var kind, "blacklist"] => $"{name} is not supported. Write {kind}.exclude.list.",
+        _ => $"{name} is not supported: without it, the records would not be what you expect.{advice}",
+    });
 }

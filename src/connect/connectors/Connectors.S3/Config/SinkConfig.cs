@@ -27,7 +27,7 @@ internal static class SinkConfig
     public static readonly IReadOnlyList<string> WithoutEffect =
     [
         "allow.optional.map.keys", "enable.conditional.writes", "enhanced.avro.schema.support", "max.files.scan.limit", "max.write.duration.ms",
-        "retry.backoff.ms", "schemas.cache.config", "shutdown.timeout.ms",
+        "retry.backoff.ms", "schema.generator.class", "schemas.cache.config", "shutdown.timeout.ms", "storage.class",
     ];
 
     private const string Naming = "Names";
