@@ -9,6 +9,7 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
 {
     private const int MaxShownLength = 200;
     private const int MaxWordLength = 24;
+    private const int MaxOmittedWords = 2;
 
     private readonly HashSet<string> _names = new(names, ignoreCase ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
 
@@ -37,7 +38,12 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
     public bool IsMistyped(string key) => !Has(key) && Spelling.FindMistyped(key, _names) is not null;
 
     /// <returns>Null if no key is near.</returns>
-    public string? Nearest(string key) => Spelling.Nearest(key, _names.Concat(WithoutEffect?._names ?? []).Where(name => !name.EndsWith('*')));
+    public string? Nearest(string key)
+    {
+        var known = _names.Concat(WithoutEffect?._names ?? []).Where(name => !name.EndsWith('*')).ToList();
+        var current = key.Replace("whitelist", "include", StringComparison.Ordinal).Replace("blacklist", "exclude", StringComparison.Ordinal);
+        return Spelling.FindMistyped(key, known) ?? Spelling.Nearest(current, known.Where(name => MayBeMeant(current, name, known)));
+    }
 
     /// <returns>Null for a key that has an effect, else a warning.</returns>
     public string? Check(string key) => Has(key) ? null
@@ -46,4 +52,13 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
 
     /// <summary>The warnings about some keys, in the order of the keys' names.</summary>
     public IEnumerable<string> Check(IEnumerable<string> keys) => keys.Order(StringComparer.Ordinal).Select(Check).OfType<string>();
+
+    /// <summary>Rules out a name that shares too few words with a key, and one that only stands above it, as <c>transforms</c> does.</summary>
+    private static bool MayBeMeant(string key, string name, List<string> known)
+    {
+        var (keyWords, nameWords) = (key.AsSpan().Count('.') + 1, name.AsSpan().Count('.') + 1);
+        var prefix = $"{name}.";
+        var isParent = key.StartsWith(prefix, StringComparison.Ordinal) && known.Exists(other => other.StartsWith(prefix, StringComparison.Ordinal));
+        return !isParent && nameWords <= keyWords + MaxOmittedWords && 2 * nameWords > keyWords;
+    }
 }

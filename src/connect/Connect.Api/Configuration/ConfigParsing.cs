@@ -21,7 +21,7 @@ internal static class ConfigParsing
             {
                 if (!key.AllowedValues.Contains(one, StringComparer.OrdinalIgnoreCase))
                 {
-                    throw new ConfigException(key.Name, one, $"Write one of {string.Join(", ", key.AllowedValues)}");
+                    throw new ConfigException(key.Name, one, $"Write one of {string.Join(", ", key.AllowedValues.Except([""]))}");
                 }
             }
         }

@@ -3,6 +3,7 @@ using System.Reflection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
+using Milena.Model;
 using Milena.Connect.Api.Databases;
 
 namespace Milena.Connect.Runtime;
@@ -63,24 +64,25 @@ public sealed partial class PluginCatalog
     public T Create<T>(PluginKind kind, string name, string? version = null)
         where T : class =>
         Find(kind, name, version) is { } plugin ? plugin.Create<T>() : throw Missing(
-            name, version, [kind], $"No {PluginKinds.NameOf(kind)} named {name} is installed. Available are: ");
+            name, version, [kind], $"No {PluginKinds.NameOf(kind)} named {name} is installed.");
 
     /// <summary>Like <see cref="Create"/>, with an error that names the setting.</summary>
     internal T CreateFor<T>(string setting, PluginKind kind, string name, string? version)
         where T : class =>
         Find(kind, name, version) is { } plugin
             ? plugin.Create<T>()
-            : throw new ConfigException(setting, name, Missing(name, version, [kind], $"Class {name} could not be found. Available are: ").Message);
+            : throw new ConfigException(setting, name, Missing(name, version, [kind], $"Class {name} could not be found.").Message);
 
     /// <summary>Creates the error for a plug-in that was not found: there is no such class, or not in this version.</summary>
-    /// <param name="noClass">The start of the message for an unknown class. The available names are appended.</param>
+    /// <param name="noClass">The start of the message for an unknown class. The nearest and the available names are appended.</param>
     internal ConfigException Missing(string name, string? version, IReadOnlyList<PluginKind> kinds, string noClass)
     {
         var all = All.Where(one => kinds.Contains(one.Kind)).ToList();
         var others = all.Where(one => one.Names.Contains(name.Trim())).Select(one => one.Version).Distinct().OrderBy(PluginVersions.Of).ToList();
         return new ConfigException(others.Count > 0
             ? $"The plug-in {name} is not there in a version that fits {version}. There is: {string.Join(", ", others)}"
-            : noClass + string.Join(", ", all.Select(one => one.ClassName).Distinct().Order(StringComparer.Ordinal)));
+            : $"{noClass}{Spelling.Suggest(name, all.SelectMany(plugin => plugin.Names))} Available are: "
+                + string.Join(", ", all.Select(one => one.ClassName).Distinct().Order(StringComparer.Ordinal)));
     }
 
     /// <summary>Scans the folders again after a miss, so that a plug-in that was just installed is found.</summary>

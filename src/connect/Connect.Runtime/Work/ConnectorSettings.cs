@@ -122,8 +122,6 @@ internal static class ConnectorSettings
             ?? throw new ConfigException($"The settings of {connector} have no connector.class.");
         var version = settings.GetValueOrDefault(PluginVersion);
         return plugins.FindConnector(name, version)
-            ?? throw plugins.Missing(
-                name, version, [PluginKind.Source, PluginKind.Sink],
-                $"No connector class named {name} is installed. Available are: ");
+            ?? throw plugins.Missing(name, version, [PluginKind.Source, PluginKind.Sink], $"No connector class named {name} is installed.");
     }
 }

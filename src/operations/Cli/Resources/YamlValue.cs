@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Model;
 using Milena.TextFiles;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
@@ -134,7 +135,8 @@ internal sealed class YamlValue
     {
         var fields = (IsBlank ? [] : Entries).ToDictionary(entry => entry.Key, entry => entry.Value);
         return fields.Values.FirstOrDefault(value => !known.Contains(value.Name)) is { } unknown
-            ? throw unknown.Mistake($"The key '{unknown.Name}' is unknown here. There are: {string.Join(", ", known)}.")
+            ? throw unknown.Mistake(
+                $"The key '{unknown.Name}' is unknown here. There are: {string.Join(", ", known)}.{Spelling.Suggest(unknown.Name, known)}")
             : fields;
     }
 

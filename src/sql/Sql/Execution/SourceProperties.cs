@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Model;
 using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
 
@@ -23,7 +24,8 @@ internal sealed class SourceProperties
         _given = given;
         if (given.Keys.FirstOrDefault(name => !Known.Contains(name)) is { } unknown)
         {
-            throw new SqlException($"{unknown.ToUpperInvariant()} is not a property that WITH takes in this statement.");
+            var hint = Spelling.Suggest(unknown, Known);
+            throw new SqlException($"{unknown.ToUpperInvariant()} is not a property that WITH takes in this statement.{hint}");
         }
 
         if (Text("FORMAT") is not null && (Text("KEY_FORMAT") ?? Text("VALUE_FORMAT")) is not null)
