@@ -76,7 +76,7 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
             var map = AsMap(data, Purpose).ToDictionary();
             foreach (var (name, to) in _fields)
             {
-                map[name] = Casting.To(to, map.GetValueOrDefault(name));
+                map[name] = CastField(name, to, null, map.GetValueOrDefault(name));
             }
 
             return With(record, null, map);
@@ -96,10 +96,22 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             var name = schema.Fields[i].Name;
-            result[name] = _fields.TryGetValue(name, out var to) ? To(to, schema.Fields[i].Schema, ValueOf(from, i)) : ValueOf(from, i);
+            result[name] = _fields.TryGetValue(name, out var to) ? CastField(name, to, schema.Fields[i].Schema, ValueOf(from, i)) : ValueOf(from, i);
         }
 
         return With(record, casted, result);
+    }
+
+    private static object? CastField(string name, SchemaType type, Schema? schema, object? value)
+    {
+        try
+        {
+            return To(type, schema, value);
+        }
+        catch (DataException e)
+        {
+            throw InField(name, e);
+        }
     }
 
     /// <summary>Only its schema tells a time that .NET's types cannot hold from a number.</summary>

@@ -43,6 +43,9 @@ public abstract class DataTransform(bool isKey) : Transform
 
     private protected object? ValueOf(Struct data, int field) => UsesDefaults ? data[field] : data.WithoutDefault(data.Schema.Fields[field].Name);
 
+    /// <summary>The error about a value, with the name of its field.</summary>
+    private protected static DataException InField(string name, DataException error) => new($"In the field '{name}': {error.Message}", error);
+
     /// <exception cref="DataException">The data are something else.</exception>
     private protected static Struct AsStruct(object? data, string purpose) =>
         data as Struct ?? throw new DataException(

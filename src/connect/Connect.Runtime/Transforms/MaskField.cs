@@ -47,7 +47,7 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
             var map = AsMap(data, Purpose).ToDictionary();
             foreach (var field in _fields)
             {
-                map[field] = Masked(map.GetValueOrDefault(field));
+                map[field] = Mask(field, map.GetValueOrDefault(field));
             }
 
             return With(record, null, map);
@@ -59,10 +59,22 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
             var ((name, type), value) = (schema.Fields[i], ValueOf(from, i));
             result[name] = !_fields.Contains(name) ? value
                 : LogicalTypes.IsWide(type, value) ? LogicalValues.ToLogical(type, value is int ? (object)0 : 0L)
-                : Masked(value);
+                : Mask(name, value);
         }
 
         return With(record, schema, result);
+    }
+
+    private object? Mask(string name, object? value)
+    {
+        try
+        {
+            return Masked(value);
+        }
+        catch (DataException e)
+        {
+            throw InField(name, e);
+        }
     }
 
     private object? Masked(object? value)

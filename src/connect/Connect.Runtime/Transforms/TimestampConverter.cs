@@ -78,7 +78,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         if (schema is null)
         {
             var map = AsMap(data, Purpose).ToDictionary();
-            map[_field] = Converted(null, map.GetValueOrDefault(_field));
+            map[_field] = ConvertField(null, map.GetValueOrDefault(_field));
             return With(record, null, map);
         }
 
@@ -95,10 +95,22 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             var name = schema.Fields[i].Name;
-            result[name] = name == _field ? Converted(schema.Fields[i].Schema, ValueOf(from, i)) : ValueOf(from, i);
+            result[name] = name == _field ? ConvertField(schema.Fields[i].Schema, ValueOf(from, i)) : ValueOf(from, i);
         }
 
         return With(record, changed, result);
+    }
+
+    private object? ConvertField(Schema? schema, object? value)
+    {
+        try
+        {
+            return Converted(schema, value);
+        }
+        catch (DataException e)
+        {
+            throw InField(_field, e);
+        }
     }
 
     private Schema TargetOf(Schema old)
