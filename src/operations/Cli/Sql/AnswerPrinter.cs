@@ -28,7 +28,7 @@ internal sealed class AnswerPrinter(Screen screen, OutputFormat format, TableSet
         ["variables"] = ("variables", [("Variable", "name"), ("Value", "value")]),
     };
 
-    public void Write(SqlResult result)
+    public void Write(SqlResult result, IEnumerable<string> shownWarnings)
     {
         if (format == OutputFormat.Json)
         {
@@ -45,7 +45,7 @@ internal sealed class AnswerPrinter(Screen screen, OutputFormat format, TableSet
             WriteOther(result);
         }
 
-        foreach (var warning in SqlAnswers.WarningsOf(result))
+        foreach (var warning in SqlAnswers.WarningsOf(result).Except(shownWarnings))
         {
             screen.WriteError($"Warning: {warning}");
         }

@@ -21,6 +21,9 @@ internal sealed partial class SqlShell : IDisposable
     private readonly ShellCommands _commands;
     private readonly ShellVariables _variables = new();
     private readonly Dictionary<string, string> _properties = [];
+
+    /// <summary>They are shown at their SET. The server repeats them with each later statement.</summary>
+    private readonly HashSet<string> _settingWarnings = [];
     private readonly ClientSettings _settings;
     private HttpClient _http;
     private SqlClient _client;
@@ -167,7 +170,7 @@ internal sealed partial class SqlShell : IDisposable
             var printer = new AnswerPrinter(_screen, Format, Table);
             foreach (var result in await Client.ExecuteAsync(statement, cancellation))
             {
-                printer.Write(result);
+                printer.Write(result, _settingWarnings);
             }
         }
     }
@@ -227,6 +230,7 @@ internal sealed partial class SqlShell : IDisposable
             var property = TextOf(set.Groups[1]);
             if (await Client.CheckPropertyAsync(property, cancellation) is { } warning)
             {
+                _settingWarnings.Add(warning);
                 _screen.WriteError($"Warning: {warning}");
             }
 
