@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
 using Milena.Node;
 using Milena.Support;
@@ -54,6 +55,20 @@ public sealed partial class UnknownSettingTests : IDisposable
         Assert.Contains(variable, warning, StringComparison.Ordinal);
         Assert.EndsWith($"The nearest known one is '{nearest}'.", warning, StringComparison.Ordinal);
         Assert.DoesNotContain(Secret, warning, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("warn", LogLevel.Warning, 0)]
+    [InlineData("warning", LogLevel.Warning, 0)]
+    [InlineData("FATAL", LogLevel.Critical, 0)]
+    [InlineData("off", LogLevel.None, 0)]
+    [InlineData("info", LogLevel.Information, 0)]
+    [InlineData("degub", LogLevel.Information, 1)]
+    public void A_log_level_is_used_or_named_in_a_warning(string name, LogLevel level, int warnings)
+    {
+        var configuration = Load([], ("MILENA_LOG_LEVEL", name));
+
+        Assert.Equal((level, warnings), (configuration.Logging.Level, configuration.Warnings.Count));
     }
 
     [Fact]

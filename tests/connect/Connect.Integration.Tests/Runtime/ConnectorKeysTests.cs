@@ -61,12 +61,20 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
     [InlineData("producer.linger.ms", "The nearest known one is 'producer.override.linger.ms'.")]
     [InlineData("topic.creation.defalt.partitions", "The nearest known one is 'topic.creation.default.partitions'.")]
     [InlineData("errors.deadletterqueue.topic.name", "has no effect here.")]
+    [InlineData("value.converter.schema.registry.url", "has no effect here.")]
+    [InlineData("transforms.hide.blacklist", "The nearest known one is 'transforms.hide.exclude'.")]
+    [InlineData("transforms.hide.whitelist", "The nearest known one is 'transforms.hide.include'.")]
+    [InlineData("transforms.hide.columns", "Unknown setting 'transforms.hide.columns'.")]
+    [InlineData("value.converter.pretty", "Unknown setting 'value.converter.pretty'.")]
+    [InlineData("type.name", "Unknown setting 'type.name'.")]
+    [InlineData("block.ms", "Unknown setting 'block.ms'.")]
     public void Keys_of_transforms_converters_and_clients_are_checked_too(string key, string end)
     {
         var warnings = Check(new()
         {
             [Class] = "JdbcSource",
-            ["transforms"] = "route",
+            ["transforms"] = "route,hide",
+            ["transforms.hide.type"] = "ReplaceField$Value",
             ["transforms.route.type"] = "RegexRouter",
             ["transforms.route.predicate"] = "is",
             ["predicates"] = "is",
@@ -76,6 +84,31 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
         });
 
         Assert.EndsWith(end, Assert.Single(warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("MySqlConnector", "schema.history.internal.kafka.bootstrap.servers", "schema.history.internal.producer.security.protocol")]
+    [InlineData("MySqlConnector", "database.history.kafka.topic", "database.allowPublicKeyRetrieval", "incremental.snapshot.chunk.size")]
+    [InlineData("PostgresConnector", "poll.interval.ms", "max.queue.size", "incremental.snapshot.chunk.size")]
+    [InlineData("SqlServerConnector", "schema.history.internal", "schema.history.internal.file.filename")]
+    [InlineData("S3SinkConnector", "storage.class", "schema.generator.class")]
+    [InlineData("MqttSourceConnector", "confluent.license", "confluent.topic.bootstrap.servers", "task.class")]
+    public void Keys_that_only_the_connector_s_Java_counterpart_needs_give_no_warning(string plugin, params string[] keys) =>
+        Assert.Empty(Check(new(keys.ToDictionary(key => key, string? (_) => "1")) { [Class] = plugin }));
+
+    [Theory]
+    [InlineData("table.whitelist", "table.include.list")]
+    [InlineData("column.blacklist", "column.exclude.list")]
+    [InlineData("database.whitelist", "database.include.list")]
+    public async Task An_old_list_of_Debezium_is_refused_with_its_new_name(string key, string newName)
+    {
+        await using var connector = BuiltIn.FindConnector("MySqlConnector")!.Create<Connector>();
+        var settings = new Dictionary<string, string?> { ["database.hostname"] = "db", ["database.user"] = "a", ["topic.prefix"] = "a", [key] = "b" };
+
+        var problems = await connector.FindProblemsAsync(connector.Config.Parse(settings), default);
+
+        Assert.Contains(problems, problem => problem.Message == $"{key} is not supported. Write {newName}.");
+        Assert.NotNull(connector.Config.Find(newName));
     }
 
     [Fact]

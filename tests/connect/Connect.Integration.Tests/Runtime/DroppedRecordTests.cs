@@ -2,6 +2,7 @@ using System.Text.Json;
 using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Connect.Integration.Tests.Runtime.Plugins;
+using Milena.Model;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
@@ -60,6 +61,22 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
 
         await connect.DoAsync("POST", "/connectors/dropping-source/tasks/0/restart");
         await connect.WhenStatusAsync("dropping-source", status => DroppedOf(status)?.GetProperty("recent").GetInt32() == 0);
+    }
+
+    [Fact]
+    public async Task Records_that_are_deleted_before_a_sink_reads_them_are_counted()
+    {
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(async number => await connect.Client.SendAsync("expired", "1", $"{number}")));
+        var partition = new TopicPartition("expired", 0);
+        var offsets = new Dictionary<TopicPartition, long> { [partition] = 5 };
+        (await connect.Client.Admin.AlterGroupOffsetsAsync("connect-overtaken", offsets)).ThrowIfFailed();
+        await connect.Client.Admin.DeleteRecordsAsync(partition, 90);
+        await connect.CreateAsync("overtaken", ("connector.class", typeof(KeepingSink).FullName!), ("topics", "expired"));
+
+        var last = (await WhenDroppedAsync("overtaken", 85, recent: 85)).GetProperty("last");
+        Assert.Equal(
+            ("it was deleted before it was read, and reading went on at offset 90", 5),
+            (last.GetProperty("cause").GetString(), last.GetProperty("offset").GetInt32()));
     }
 
     private static JsonElement? DroppedOf(JsonElement status) =>

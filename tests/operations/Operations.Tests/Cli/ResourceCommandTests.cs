@@ -115,6 +115,9 @@ public sealed class ResourceCommandTests(WholeNode node)
     [InlineData("{topics: {first: {}}, connectors: {new: {settings: {connector.class: NoSuchSink}}}}", "NoSuchSink")]
     [InlineData("{topics: {first: {}}, sql: 'CREATE STREAM b AS SELECT nothing FROM fixed;'}", "NOTHING")]
     [InlineData("{topics: {first: {}}, sql: \"CREATE STREAM fixed (b INT) WITH (KAFKA_TOPIC='fixed', FORMAT='JSON');\"}", "cannot upgrade")]
+    [InlineData("{topics: {first: {}}, sql: \"SET 'auto.ofset.reset'='none'; CREATE STREAM b AS SELECT * FROM fixed;\"}", "'auto.offset.reset'?")]
+    [InlineData("{topics: {first: {}}, sql: \"CREATE STREAM b WITH (PARTITONS=1) AS SELECT * FROM fixed;\"}", "Did you mean 'PARTITIONS'?")]
+    [InlineData("{topics: {first: {}}, connectors: {new: {settings: {connector.class: JdbcSorce}}}}", "Did you mean 'JdbcSource'?")]
     [InlineData("{topics: {first: {}}, sql: 'DROP STREAM fixed DELETE TOPIC;'}", "defines nothing")]
     public async Task What_cannot_be_done_is_refused_before_anything_changes(string text, string reason)
     {
@@ -130,15 +133,21 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
-    public async Task A_plan_warns_of_a_connectors_mistyped_setting()
+    public async Task A_plan_names_the_keys_without_effect_and_the_nearest_ones()
     {
-        var file = node.Write($$"""
+        var run = Done(await node.RunAsync("plan", node.Write("""
             connectors:
               mistyped:
-                settings: {connector.class: FileStreamSinkConnector, topics: a, file: '{{node.Folder}}/out', errors.tolerence: all}
-            """);
+                settings: {connector.class: FileStreamSink, topics: a, file: a.txt, errors.tolerence: all}
+            sql: |
+              SET 'ksql.fail.on.deserialisation.error' = 'true';
+              CREATE STREAM mistyped (a INT) WITH (KAFKA_TOPIC='mistyped', FORMAT='JSON', PARTITIONS=1);
+            """)));
 
-        Assert.Matches("The connector 'mistyped': .*'errors.tolerance'", Done(await node.RunAsync("plan", file)).Errors);
+        Assert.Matches("The connector 'mistyped': Unknown setting 'errors.tolerence'.*'errors.tolerance'", run.Errors);
+        Assert.Matches("SET: Unknown setting .*'ksql.fail.on.deserialization.error'", run.Errors);
+        var refused = await node.RunAsync("plan", node.Write("topics: {a: {partitons: 1}}"));
+        Assert.Contains("Did you mean 'partitions'?", refused.Errors, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -190,6 +190,16 @@ public sealed class CheckTests
         [Danger.Serious, Danger.Warning, Danger.Notice],
         Checks.Look(Machine(new(HugePages: "always", OpenFiles: 65536)) with { QuorumLeader = -1 }).Select(finding => finding.Danger));
 
+    [Theory]
+    [InlineData("it was deleted before it was read, and reading went on at offset 9", "Raise the topic's retention")]
+    [InlineData("a table needs keys", "Give the records keys")]
+    public void The_remedy_for_dropped_records_fits_their_cause(string cause, string remedy)
+    {
+        var facts = new Facts { Queries = new([new("Q1", Condition.Running) { Dropped = new(5, 5, 5, new(cause)) }]) };
+
+        Assert.StartsWith(remedy, Assert.Single(new DroppedRecords().Look(facts)).Remedy, StringComparison.Ordinal);
+    }
+
     private static void Finds<T>(Danger danger, string words, Facts bad, Facts good)
         where T : ICheck, new()
     {

@@ -2,6 +2,7 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Client.Sql;
+using Milena.Model;
 using Milena.Support;
 using Npgsql;
 
@@ -50,6 +51,31 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         Assert.Equal(Queries.Select(query => query.Dropped), ids.Select(id => Summarize(listed[id]!["droppedRecords"])));
         await logs.WhenLoggedAsync(
             $"The query {ids[4]} drops records, 1 so far on this node. The last: topic kinds, partition 0, offset 1, field CODE");
+    }
+
+    [Fact]
+    public async Task Records_that_are_deleted_behind_a_query_s_offset_are_counted_and_those_before_its_start_are_not()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "expired_");
+        await sql.RunAsync("""
+            CREATE STREAM parcels (grams INT) WITH (KAFKA_TOPIC='expired', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM copies (grams INT) WITH (KAFKA_TOPIC='expired_copies', VALUE_FORMAT='JSON', PARTITIONS=1);
+            """);
+        await Task.WhenAll(Enumerable.Range(0, 25).Select(async _ => await sql.Client.SendAsync("expired", "a", "{}")));
+        var partition = new TopicPartition("expired", 0);
+        var offsets = new Dictionary<TopicPartition, long> { [partition] = 5 };
+        (await sql.Client.Admin.AlterGroupOffsetsAsync("_confluent-ksql-expired_query_LATE", offsets)).ThrowIfFailed();
+        await sql.Client.Admin.DeleteRecordsAsync(partition, 22);
+
+        await sql.RunAsync(
+            "INSERT INTO copies WITH (QUERY_ID='LATE') SELECT * FROM parcels; INSERT INTO copies WITH (QUERY_ID='FRESH') SELECT * FROM parcels;",
+            new JsonObject { ["auto.offset.reset"] = "earliest", ["commit.interval.ms"] = "50" });
+        await sql.WhenCommittedAsync();
+
+        var queries = (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray();
+        var dropped = queries.ToDictionary(query => (string)query!["id"]!, query => Summarize(query!["droppedRecords"]));
+        Assert.Equal("17 at 5 in : it was deleted before it was read, and reading went on at offset 22", dropped["LATE"]);
+        Assert.Null(dropped["FRESH"]);
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Microsoft.AspNetCore.Http;
 using Milena.Cli.Sql;
 using Milena.Client;
 using Milena.Client.Sql;
@@ -26,6 +27,20 @@ public sealed class ShellSessionTests : ShellTest
         Assert.Equal("""{"auto.offset.reset":"earliest"}""", queries[0].GetProperty("properties").GetRawText());
         Assert.Equal("SELECT '${who}';", queries[1].GetProperty("sql").GetString());
         Assert.Equal("{}", queries[1].GetProperty("properties").GetRawText());
+    }
+
+    [Fact]
+    public async Task The_warning_about_a_setting_is_shown_once_though_the_server_repeats_it()
+    {
+        await using var server = await FakeServer.StartAsync((context, _) => context.Response.WriteAsync(context.Request.Path == "/ksql"
+            ? """[{"@type":"currentStatus","commandStatus":{"status":"SUCCESS"},"warnings":[{"message":"No effect."},{"message":"Other."}]}]"""
+            : """{"warning":"No effect."}"""));
+        using var errors = new StringWriter();
+
+        await new SqlCommand().RunAsync(
+            [server.Address, "-e", "SET 'ksql.a' = '1'; DROP STREAM a; DROP STREAM b;"], new Terminal(TextWriter.Null, errors));
+
+        Assert.Equal("Warning: No effect.\nWarning: Other.\nWarning: Other.\n", errors.ToString().ReplaceLineEndings("\n"));
     }
 
     [Theory]
