@@ -201,7 +201,8 @@ internal sealed class SqlResources(ResourceServers servers)
             }
             catch (SqlClientException e) when (e.ErrorCode / 100 == (int)HttpStatusCode.BadRequest)
             {
-                plan.Refuse(_steps.First(step => step.Settings.ContainsKey(name)).Resource, $"A SET before this statement: {e.Message}");
+                // The server ignores an unknown setting that comes with a statement, so the file can still be applied.
+                plan.Note($"SET: {e.Message}");
             }
         }
     }

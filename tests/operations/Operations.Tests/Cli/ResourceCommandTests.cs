@@ -115,7 +115,6 @@ public sealed class ResourceCommandTests(WholeNode node)
     [InlineData("{topics: {first: {}}, connectors: {new: {settings: {connector.class: NoSuchSink}}}}", "NoSuchSink")]
     [InlineData("{topics: {first: {}}, sql: 'CREATE STREAM b AS SELECT nothing FROM fixed;'}", "NOTHING")]
     [InlineData("{topics: {first: {}}, sql: \"CREATE STREAM fixed (b INT) WITH (KAFKA_TOPIC='fixed', FORMAT='JSON');\"}", "cannot upgrade")]
-    [InlineData("{topics: {first: {}}, sql: \"SET 'auto.ofset.reset'='none'; CREATE STREAM b AS SELECT * FROM fixed;\"}", "'auto.offset.reset'?")]
     [InlineData("{topics: {first: {}}, sql: \"CREATE STREAM b WITH (PARTITONS=1) AS SELECT * FROM fixed;\"}", "Did you mean 'PARTITIONS'?")]
     [InlineData("{topics: {first: {}}, connectors: {new: {settings: {connector.class: JdbcSorce}}}}", "Did you mean 'JdbcSource'?")]
     [InlineData("{topics: {first: {}}, sql: 'DROP STREAM fixed DELETE TOPIC;'}", "defines nothing")]
@@ -141,11 +140,13 @@ public sealed class ResourceCommandTests(WholeNode node)
                 settings: {connector.class: FileStreamSink, topics: a, file: a.txt, errors.tolerence: all}
             sql: |
               SET 'ksql.fail.on.deserialisation.error' = 'true';
+              SET 'auto.ofset.reset' = 'earliest';
               CREATE STREAM mistyped (a INT) WITH (KAFKA_TOPIC='mistyped', FORMAT='JSON', PARTITIONS=1);
             """)));
 
         Assert.Matches("The connector 'mistyped': Unknown setting 'errors.tolerence'.*'errors.tolerance'", run.Errors);
         Assert.Matches("SET: Unknown setting .*'ksql.fail.on.deserialization.error'", run.Errors);
+        Assert.Matches("SET: 'auto.ofset.reset' .*'auto.offset.reset'", run.Errors);
         var refused = await node.RunAsync("plan", node.Write("topics: {a: {partitons: 1}}"));
         Assert.Contains("Did you mean 'partitions'?", refused.Errors, StringComparison.Ordinal);
     }
