@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using Milena.Model;
 
 namespace Milena.Storage;
@@ -38,7 +39,7 @@ public sealed partial class Log
             return AppendResult.Refuse(ErrorCode.RecordListTooLarge, message, LogStartOffset);
         }
         EndTransactionMarker? marker = header.IsControl && EndTransactionMarker.TryRead(batch, out var read) ? read : null;
-        if (header.HasProducerId && CheckProducer(header, origin, marker, entry) is { } answer) return answer;
+        if (header.HasProducerId && CheckProducer(batch, header, origin, marker, entry) is { } answer) return answer;
 
         var baseOffset = _logEndOffset;
         // A log can have a later epoch than its leader by damage, or if its folder was copied. A batch with a descending epoch could not be read.
@@ -109,16 +110,39 @@ public sealed partial class Log
         if (Active.Size > 0) Guarded(() => RollAt(_logEndOffset));
     }
 
-    private AppendResult? CheckProducer(in RecordBatchHeader header, AppendOrigin origin, in EndTransactionMarker? marker, long entry)
+    private AppendResult? CheckProducer(
+        ReadOnlySpan<byte> batch, in RecordBatchHeader header, AppendOrigin origin, in EndTransactionMarker? marker, long entry)
     {
         var error = _producers.Check(header, origin, marker, entry, out var duplicate, out var message);
         return error switch
         {
             ErrorCode.None => null,
+            ErrorCode.DuplicateSequenceNumber when _settings.OwnFromEpoch > 0 && HasOtherRecords(duplicate, batch) => AppendResult.Refuse(
+                ErrorCode.OutOfOrderSequenceNumber,
+                $"Producer {header.ProducerId} has sent other records with sequence {header.BaseSequence} before. Another producer may have got "
+                    + "the same id from the source of a mirror. Restart this producer, so that it gets a new id.",
+                LogStartOffset),
             ErrorCode.DuplicateSequenceNumber => new AppendResult(
                 ErrorCode.None, duplicate.FirstOffset, duplicate.LastOffset, LogStartOffset, duplicate.Timestamp, IsDuplicate: true, null),
             _ => AppendResult.Refuse(error, message, LogStartOffset),
         };
+    }
+
+    // A running producer cannot be made to take a new id. One that got its id here before the first mirror may share it with one of the source, so
+    // equal sequences do not prove a duplicate. Timestamps are left out, because some clients set them anew when they retry.
+    private bool HasOtherRecords(in ProducerBatch stored, ReadOnlySpan<byte> batch)
+    {
+        using var slice = Read(stored.FirstOffset, stored.LastOffset + 1, maxBytes: 0, atLeastOneBatch: true, out _);
+        if (slice is null) return false;
+        var sent = new Dictionary<long, (ulong Key, ulong Value)>();
+        var firstOffset = stored.FirstOffset;
+        LogReplay.Run(batch, from: long.MinValue, (in _, in record) =>
+            sent[firstOffset + record.OffsetDelta] = (XxHash3.HashToUInt64(record.Key), XxHash3.HashToUInt64(record.Value)));
+        var differs = false;
+        LogReplay.Run(slice.ToArray(), firstOffset, (in header, in record) =>
+            differs |= sent.TryGetValue(header.BaseOffset + record.OffsetDelta, out var hashes)
+                && hashes != (XxHash3.HashToUInt64(record.Key), XxHash3.HashToUInt64(record.Value)));
+        return differs;
     }
 
     // Shrinking a file works even on a full disk. If it fails anyway, the next recovery finds the torn batch and removes it.

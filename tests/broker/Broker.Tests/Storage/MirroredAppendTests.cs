@@ -42,6 +42,28 @@ public sealed class MirroredAppendTests
         }
     }
 
+    [Theory]
+    [InlineData(CompressionCodec.None, 10)]
+    [InlineData(CompressionCodec.None, 900_000)]
+    [InlineData(CompressionCodec.Zstd, 900_000)]
+    public void Of_two_producers_with_one_id_neither_gets_an_acknowledgement_for_the_records_of_the_other(CompressionCodec codec, int valueBytes)
+    {
+        Mirror(Batches.Plain());
+        Assert.Equal(1, _fixture.Log.Append(Build(lastByte: 1, timestampMs: 5), 1).BaseOffset);
+
+        Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, _fixture.Log.Append(Build(lastByte: 2, timestampMs: 5), 1).Error);
+        var retried = _fixture.Log.Append(Build(lastByte: 1, timestampMs: 6), 1);
+        Assert.Equal((1, true), (retried.BaseOffset, retried.IsDuplicate));
+
+        byte[] Build(byte lastByte, long timestampMs)
+        {
+            using var builder = new RecordBatchBuilder { ProducerId = Producer, ProducerEpoch = 0, BaseSequence = 0, Codec = codec };
+            builder.Add(timestampMs, [1], [1]);
+            builder.Add(timestampMs, [2], [.. new byte[valueBytes], lastByte]);
+            return builder.Build();
+        }
+    }
+
     [Fact]
     public void An_open_foreign_transaction_outlasts_a_restart_and_is_aborted_by_its_marker()
     {
