@@ -1,3 +1,4 @@
+using System.Globalization;
 using Milena.Client;
 using Milena.Model;
 using Milena.Protocol;
@@ -68,6 +69,7 @@ internal sealed class TopicCopier : IMirrorCopier
             {
                 Name = topic.Name,
                 TopicId = topic.Id,
+                Epoch = LeaderEpochOf(topic),
                 Partitions = topic.Partitions.Count,
                 Replicas = topic.Partitions.Min(partition => partition.Replicas.Count),
                 Values = [.. TopicSettings.Wanted(one.Value).Select(set => new AlterMirrorRequest.NamedValue { Name = set.Key, Value = set.Value })],
@@ -111,10 +113,25 @@ internal sealed class TopicCopier : IMirrorCopier
             }
             else if (own.Values.TryGetValue(resource, out var here))
             {
+                await MarkLeaderEpochAsync(context, topic, LeaderEpochOf(described[topic.Name]), cancellation);
                 await GrowAsync(context, topic, described[topic.Name].Partitions.Count, notes, cancellation);
                 notes.AddRange(TopicSettings.LeftOut(settings[resource], here).Select(text => new MirrorNote(topic.Name, text)));
                 await ChangeAsync(context, resource, TopicSettings.Changes(settings[resource], here), notes, cancellation);
             }
+        }
+    }
+
+    /// <returns>0 for a source that has no leader epochs.</returns>
+    private static int LeaderEpochOf(TopicDescription topic) => topic.Partitions.Select(partition => partition.LeaderEpoch).Append(0).Max();
+
+    /// <summary>With the mark, the controller raises the topic's leader epochs above the source's.</summary>
+    private static async Task MarkLeaderEpochAsync(MirrorContext context, MirrorTopic topic, int sourceEpoch, CancellationToken cancellation)
+    {
+        if (!topic.Marks.TryGetValue(MirrorMarks.SourceLeaderEpoch, out var marked)
+            || sourceEpoch - int.Parse(marked, CultureInfo.InvariantCulture) > MirrorMarks.LeaderEpochGap / 2)
+        {
+            var mark = new Dictionary<string, string?> { [MirrorMarks.SourceLeaderEpoch] = sourceEpoch.ToString(CultureInfo.InvariantCulture) };
+            await context.MarkAsync(topic, mark, cancellation);
         }
     }
 

@@ -198,7 +198,9 @@ public sealed class OffsetForLeaderEpochHandler(BrokerContext broker) : ApiHandl
                     : broker.FindLeader(new TopicPartition(topic.Topic, partition.Partition), partition.CurrentLeaderEpoch, out replica);
                 if (answer.ErrorCode == ErrorCode.None)
                 {
-                    (answer.LeaderEpoch, answer.EndOffset) = replica!.EndOffsetForEpoch(partition.LeaderEpoch);
+                    (answer.LeaderEpoch, answer.EndOffset) = request.ReplicaId < 0
+                        ? MirroredEpochs.EndOf(broker.Image, replica!, partition.LeaderEpoch)
+                        : replica!.EndOffsetForEpoch(partition.LeaderEpoch);
                 }
 
                 answers.Partitions.Add(answer);

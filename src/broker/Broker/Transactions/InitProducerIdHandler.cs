@@ -53,7 +53,7 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
             return Refuse(ErrorCode.NotCoordinator);
         }
 
-        // The coordinator needs a spare id only for a new transactional id, or when all epochs are used up. It answers other requests without one.
+        // The coordinator needs a spare id for a new transactional id, and to replace a used-up or retired one. It answers others without one.
         var (error, spare) = await ids.TakeAsync(context.Connection.Closed);
         var answer = await routing.AskAsync(transactionalId, request, context.ApiVersion, error == ErrorCode.None ? spare : null);
         var response = (InitProducerIdResponse?)answer.Response ?? Refuse(answer.Error);

@@ -21,7 +21,8 @@ public sealed class ProducerIds(BrokerContext broker) : IDisposable
         await _gate.WaitAsync(cancellation);
         try
         {
-            return _next == _end && await RefillAsync() is var error and not ErrorCode.None ? (error, -1) : (ErrorCode.None, _next++);
+            var needsBlock = _next == _end || MirrorIdentities.IsRetired(_next, broker.Image.NextProducerId);
+            return needsBlock && await RefillAsync() is var error and not ErrorCode.None ? (error, -1) : (ErrorCode.None, _next++);
         }
         finally
         {

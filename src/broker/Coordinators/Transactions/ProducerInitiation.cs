@@ -1,3 +1,4 @@
+using Milena.Metadata.Controller;
 using Milena.Model;
 using Milena.Protocol;
 
@@ -54,7 +55,9 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
             return new() { ProducerId = transaction.ProducerId, ProducerEpoch = transaction.Epoch };
         }
 
-        if (!transaction.IsUsedUp)
+        // A producer that recovers keeps its id, because its repeated request is recognised by that.
+        var isRetired = !isKnown && spareProducerId is { } spare && MirrorIdentities.IsRetired(transaction.ProducerId, spare);
+        if (!transaction.IsUsedUp && !isRetired)
         {
             transaction.PreviousProducerId = isKnown ? transaction.ProducerId : Transaction.NoProducerId;
             transaction.Epoch++;

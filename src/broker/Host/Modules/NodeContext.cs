@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Host.Configuration;
 using Milena.Host.Services;
+using Milena.Metadata.Controller;
 using Milena.Security;
 
 namespace Milena.Host.Modules;
@@ -37,6 +38,9 @@ public sealed class NodeContext
 
     /// <summary>Null on a node without the broker role.</summary>
     public LocalBroker? Broker => Cluster as LocalBroker;
+
+    /// <summary>The cluster's <see cref="MirrorIdentities.SlotOf">slot</see>; null if it has none, and on a node without the broker role.</summary>
+    public int? IdentitySlot => Broker is { } broker ? MirrorIdentities.SlotOf(broker.Metadata.Current) : null;
 
     public NodeHttp Http { get; }
 

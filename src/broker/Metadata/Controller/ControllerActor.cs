@@ -55,7 +55,6 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
 
     private readonly IMetadataLog _log;
     private readonly ControllerContext _context;
-    private readonly string _clusterId;
     private readonly int _epoch;
     private readonly Queue<(long Offset, IResponseMessage Response, TaskCompletionSource<IResponseMessage> Reply)> _uncommitted = new();
     private readonly ILoggingAdapter _logger = Context.GetLogger();
@@ -64,7 +63,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
 
     public ControllerActor(IMetadataLog log, MetadataImage image, ControllerContext context, string clusterId, int epoch)
     {
-        (_log, _latest, _context, _clusterId, _epoch) = (log, image, context, clusterId, epoch);
+        (_log, _latest, _context, _epoch) = (log, image, context with { ClusterId = clusterId }, epoch);
         _applied = image.Offset;
         Receive<Decide>(OnDecide);
         Receive<Applied>(OnApplied);
@@ -72,6 +71,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         {
             Do(FirstUsers.Tend);
             Do(InternalTopics.Tend);
+            Do(MirrorIdentities.Tend);
         });
         Receive<BalanceLeaders>(_ => Do(ElectLeadersDecision.Balance));
         Receive<SweepTokens>(_ => Do(TokenDecisions.Sweep));
@@ -209,7 +209,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         AlterConfigsRequest alter => AlterConfigsDecision.Decide(_latest, alter, _context),
         AllocateProducerIdsRequest allocate => AllocateProducerIdsDecision.Decide(_latest, allocate),
         BrokerRegistrationRequest { BrokerId: NodeIdDecision.NoId } question => NodeIdDecision.Decide(_latest, question, _context),
-        BrokerRegistrationRequest register => RegisterBrokerDecision.Decide(_latest, register, _context, _log.EndOffset, _clusterId),
+        BrokerRegistrationRequest register => RegisterBrokerDecision.Decide(_latest, register, _context, _log.EndOffset, _context.ClusterId),
         BrokerHeartbeatRequest beat => BrokerHeartbeatDecision.Decide(_latest, beat, _context),
         AlterPartitionRequest alter => AlterPartitionDecision.Decide(_latest, alter, _context),
         AssignReplicasToDirsRequest assign => AssignReplicasToDirsDecision.Decide(_latest, assign, _context),

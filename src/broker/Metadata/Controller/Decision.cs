@@ -23,6 +23,8 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
 
     public int DefaultPartitions => Settings.GetInt("num.partitions");
 
+    public string ClusterId { get; init; } = "";
+
     /// <summary>
     /// Whether the cluster sees a registration's process alive. If so, another process that claims the broker id is a duplicate.
     /// If not, the broker is not unfenced.

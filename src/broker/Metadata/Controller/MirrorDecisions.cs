@@ -25,7 +25,13 @@ public static class MirrorDecisions
             MirrorAction.Pause or MirrorAction.Resume or MirrorAction.Switch or MirrorAction.Return => OfTopics(image, mirror, request, context),
             _ => StewardDecisions.Decide(image, mirror, request, context),
         };
-        return request.ValidateOnly ? decision with { Records = [] } : decision;
+        if (request.ValidateOnly || decision.Records.Count == 0)
+        {
+            return decision with { Records = [] };
+        }
+
+        // One append, so that no broker sees a new mirror or a switch while it still gives out the producer ids of a cluster without mirrors.
+        return decision with { Records = [.. MirrorIdentities.Reserve(image, [request.SourceClusterId], context), .. decision.Records] };
     }
 
     /// <summary>The settings that a start or a change would give a mirror.</summary>

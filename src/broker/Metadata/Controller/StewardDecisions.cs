@@ -51,7 +51,7 @@ internal static class StewardDecisions
             MirrorAction.AddPartitions => Grow(image, request, context),
             MirrorAction.Move => Move(image, topics, (MirrorState)request.State, context),
             MirrorAction.Mark => Accept(
-                topics.SelectMany(one => MirrorRecords.Write(image, Marked(one.Stored, one.Wanted)))
+                topics.SelectMany(one => Mark(image, one.Stored, one.Wanted))
                     .Concat(request.Settings.Select(mark => MirrorRecords.Mark(mirror, mark.Name, mark.Value))),
                 []),
             MirrorAction.Halt => Accept(
@@ -98,7 +98,14 @@ internal static class StewardDecisions
             {
                 Name = result.Name,
                 Since = context.Time.GetUtcNow(),
+                Marks = [new(MirrorMarks.SourceLeaderEpoch, wanted.Epoch.ToString(CultureInfo.InvariantCulture))],
             }).ToList();
+        var firstEpochs = topics.ToDictionary(topic => topic.Id, MirrorIdentities.MinLeaderEpoch);
+        foreach (var partition in created.Records.OfType<PartitionRecord>())
+        {
+            partition.LeaderEpoch = firstEpochs[partition.TopicId];
+        }
+
         return Accept(topics.SelectMany(topic => MirrorRecords.Write(image, topic)).Concat(created.Records), topics);
     }
 
@@ -146,7 +153,8 @@ internal static class StewardDecisions
             }));
             if ((isSwitch || (stored.State, to) is (MirrorState.HandingBack, MirrorState.Following)) && image.FindTopic(stored.Id) is { } topic)
             {
-                records.AddRange(MirrorRecords.ChangeHands(image, topic));
+                records.AddRange(MirrorIdentities.RaiseLeaderEpochs(image, stored));
+                records.AddRange(MirrorRecords.ChangeHands(image, topic, MirrorIdentities.MinLeaderEpoch(stored)));
             }
         }
 
@@ -164,9 +172,14 @@ internal static class StewardDecisions
         _ => false,
     };
 
-    private static MirroredTopic Marked(MirroredTopic topic, AlterMirrorRequest.AlteredTopic wanted) => topic with
+    private static IEnumerable<IMessage> Mark(MetadataImage image, MirroredTopic topic, AlterMirrorRequest.AlteredTopic wanted)
     {
-        Marks = wanted.Values.Aggregate(
-            topic.Marks, (marks, one) => one.Value is null ? marks.Remove(one.Name) : marks.SetItem(one.Name, one.Value)),
-    };
+        var marked = topic with
+        {
+            Marks = wanted.Values.Aggregate(
+                topic.Marks, (marks, mark) => mark.Value is null ? marks.Remove(mark.Name) : marks.SetItem(mark.Name, mark.Value)),
+        };
+        var follows = marked.State is MirrorState.Following or MirrorState.CatchingUp;
+        return MirrorRecords.Write(image, marked).Concat(follows ? MirrorIdentities.RaiseLeaderEpochs(image, marked) : []);
+    }
 }

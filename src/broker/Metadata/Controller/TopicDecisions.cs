@@ -293,7 +293,12 @@ public static class CreatePartitionsDecision
 
         if (error == ErrorCode.None)
         {
-            records.AddRange(assignment.Select((replicas, index) => PartitionAssignment.NewPartition(image, topic.Id, current + index, replicas)));
+            foreach (var (index, replicas) in assignment.Index())
+            {
+                var partition = PartitionAssignment.NewPartition(image, topic.Id, current + index, replicas);
+                partition.LeaderEpoch = MirrorIdentities.FirstLeaderEpoch(image, topic);
+                records.Add(partition);
+            }
         }
 
         return (error, message);

@@ -80,7 +80,7 @@ public static class ImageRecords
         InControlledShutdown = broker.InControlledShutdown,
     };
 
-    private static PartitionRecord Of(Guid topicId, int index, PartitionRegistration partition) => new()
+    internal static PartitionRecord Of(Guid topicId, int index, PartitionRegistration partition) => new()
     {
         TopicId = topicId,
         PartitionId = index,

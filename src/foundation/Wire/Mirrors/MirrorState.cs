@@ -62,7 +62,7 @@ public enum MirrorAction : sbyte
     Halt = 68,
 }
 
-/// <summary>The names of the marks that a switch leaves on a mirrored topic.</summary>
+/// <summary>The names of the marks that a steward and a switch leave on a mirrored topic.</summary>
 public static class MirrorMarks
 {
     /// <summary>The same for all topics that are switched together.</summary>
@@ -73,4 +73,10 @@ public static class MirrorMarks
 
     /// <summary>When the topic began to take writes, in milliseconds since 1970.</summary>
     public const string SwitchedAt = "switch.at.ms";
+
+    /// <summary>The topic's highest leader epoch at the source. It is renewed when the source has used up half of the gap.</summary>
+    public const string SourceLeaderEpoch = "source.leader.epoch";
+
+    /// <summary>How far the leader epochs of a mirrored topic lie above <see cref="SourceLeaderEpoch"/>.</summary>
+    public const int LeaderEpochGap = 1_000_000;
 }

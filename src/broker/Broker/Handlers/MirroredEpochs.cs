@@ -1,0 +1,29 @@
+using Milena.Metadata.Image;
+using Milena.Replication;
+using Milena.Storage;
+
+namespace Milena.Broker.Handlers;
+
+/// <summary>Where a leader epoch ends for a consumer that may have got it from the source of a mirror.</summary>
+/// <remarks>
+/// The log does not have the source's epochs. Its own answer would send such a consumer to the log's start, or make it reset its offset.
+/// </remarks>
+internal static class MirroredEpochs
+{
+    public static EpochEnd EndOf(MetadataImage image, Replica replica, int epoch)
+    {
+        var current = replica.Leadership.Epoch;
+        if (epoch >= 0 && epoch != current && ReadOnlyTopics.MayGrowFromSource(image, replica.Id.TopicId))
+        {
+            // The log is a prefix of the source's, so a consumer that is ahead of it waits.
+            return new EpochEnd(epoch, long.MaxValue);
+        }
+
+        // All epochs before the switch, of either cluster, end at the switch. A consumer that has read further at the source continues there.
+        var isSealed = image.Mirrors.Find(replica.Id.TopicId) is { IsReadOnly: true };
+        var lastShared = isSealed ? current : Math.Min(image.Mirrors.FirstEpochOf(replica.Id.TopicId, replica.TopicPartition.Partition) - 1, current);
+        return epoch >= 0 && epoch < lastShared
+            ? new EpochEnd(epoch, replica.EndOffsetForEpoch(lastShared).EndOffset)
+            : replica.EndOffsetForEpoch(epoch);
+    }
+}

@@ -1,0 +1,217 @@
+using System.Globalization;
+using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
+using Milena.Metadata.Snapshots;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Wire;
+
+namespace Milena.Broker.Tests.Metadata.Controller;
+
+public sealed class MirrorIdentityTests
+{
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, TestProfile.IsNightly ? 500 : 20)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void In_a_tree_of_mirrors_no_cluster_gives_out_an_identity_of_a_cluster_before_it(int seed)
+    {
+        var random = new Random(seed);
+        List<Site> sites = [new("root", seed)];
+        sites[0].CreateTopic();
+        var blocks = new List<long> { sites[0].Allocate() };
+        while (sites.Count < 6)
+        {
+            var source = sites[random.Next(sites.Count)];
+            var site = new Site($"{seed}-{sites.Count}", random.Next());
+            site.Allocate();
+            site.Follow(source, isEarlierVersion: random.Next(3) == 0);
+            sites.Add(site);
+            for (var steps = random.Next(6); steps > 0; steps--)
+            {
+                source.Elect(random.Next(MirrorMarks.LeaderEpochGap / 2));
+                site.MarkEpochOf(source);
+                Assert.True(site.Epochs.Min() > source.Epochs.Max());
+                site.Restart();
+                blocks.AddRange([source.Allocate(), site.Allocate()]);
+            }
+
+            // The mirror never learns of these elections.
+            source.Elect(random.Next(MirrorMarks.LeaderEpochGap / 2));
+            site.Switch();
+            Assert.Equal(site.Epochs, site.Image.Mirrors.FirstEpochs.Values.Single());
+            site.Stop();
+            site.Grow();
+            site.Restart();
+            blocks.AddRange([source.Allocate(), site.Allocate()]);
+            Assert.True(site.Epochs.Min() > source.Epochs.Max());
+            Assert.NotEqual(source.Slot, site.Slot);
+        }
+
+        blocks.Sort();
+        Assert.All(blocks.Zip(blocks.Skip(1)), pair => Assert.True(pair.Second - pair.First >= AllocateProducerIdsDecision.BlockSize));
+        Assert.True(blocks[^1] < 1L << 53);
+        Assert.Null(sites[0].Slot);
+    }
+
+    [Fact]
+    public void A_cluster_whose_id_gives_the_slot_of_its_source_takes_another()
+    {
+        var (root, first, second) = (new Site("root", 1), new Site("same", 1), new Site("same", 1));
+        root.CreateTopic();
+        first.Follow(root, isEarlierVersion: false);
+        second.Follow(first, isEarlierVersion: false);
+        Assert.Equal(first.Slot + 1, second.Slot);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_mirror_of_an_earlier_version_gets_a_slot_without_its_source(bool isStopped)
+    {
+        var (source, site) = (new Site("source", 1), new Site("site", 2));
+        source.CreateTopic();
+        site.Follow(source, isEarlierVersion: true);
+        if (isStopped)
+        {
+            site.Switch();
+            site.Stop();
+            site.ForgetSlot();
+        }
+
+        Assert.Null(site.Slot);
+        site.Restart();
+        Assert.NotNull(site.Slot);
+        Assert.True(MirrorIdentities.IsRetired(source.Allocate(), site.Allocate()));
+    }
+
+    [Fact]
+    public void A_cluster_without_mirrors_counts_from_zero_also_after_a_dry_run()
+    {
+        var site = new Site("alone", 1);
+        site.Start("source", validateOnly: true);
+        site.CreateTopic();
+        site.Elect(5);
+        site.Grow();
+        site.Restart();
+        Assert.Equal((null, 0L), (site.Slot, site.Allocate()));
+        Assert.Equal([5, 5, 0], site.Epochs);
+    }
+
+    [Fact]
+    public void The_highest_epoch_of_a_source_leaves_room_for_elections()
+    {
+        var (source, site) = (new Site("source", 1), new Site("site", 2));
+        source.CreateTopic();
+        source.Elect(int.MaxValue);
+        site.Follow(source, isEarlierVersion: false);
+        site.Switch();
+        Assert.All(site.Epochs, epoch => Assert.InRange(epoch, MirrorMarks.LeaderEpochGap, int.MaxValue - MirrorMarks.LeaderEpochGap));
+    }
+
+    /// <summary>The controller of a cluster with one topic.</summary>
+    private sealed class Site(string clusterId, int seed)
+    {
+        private readonly ControllerContext _context = Decisions.Context() with { ClusterId = clusterId, Random = new Random(seed) };
+        private string _sourceId = "";
+
+        public MetadataImage Image { get; private set; } = Images.Of(Broker());
+
+        public int? Slot => MirrorIdentities.SlotOf(Image);
+
+        public IEnumerable<int> Epochs => Topic.Partitions.Select(partition => partition.LeaderEpoch);
+
+        private TopicImage Topic => Image.FindTopic("orders")!;
+
+        private MirroredTopic Mirrored => Image.Mirrors.Find(Topic.Id)!;
+
+        public void CreateTopic() => Image = Image.Apply(
+            Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1), Images.Partition(Images.Orders, 1, 1));
+
+        public void Elect(int times) => SetEpochs(epoch => epoch + times);
+
+        public void Grow() => Apply(CreatePartitionsDecision.Decide(
+            Image, new() { Topics = [new() { Name = "orders", Count = Topic.Partitions.Length + 1, Assignments = null }] }, _context));
+
+        public long Allocate() => ((AllocateProducerIdsResponse)Apply(
+            AllocateProducerIdsDecision.Decide(Image, new() { BrokerId = 1, BrokerEpoch = 0 }))).ProducerIdStart;
+
+        /// <summary>A new controller reads a snapshot.</summary>
+        public void Restart()
+        {
+            Image = Images.Of([.. ImageRecords.Of(Image)]);
+            Image = Image.Apply([.. MirrorIdentities.Tend(Image, _context)]);
+        }
+
+        public void Start(string sourceId, bool validateOnly = false)
+        {
+            _sourceId = sourceId;
+            Alter(MirrorAction.Start, new()
+            {
+                Settings = [new() { Name = "bootstrap.servers", Value = "source:9092" }, new() { Name = "topics", Value = "*" }],
+                ValidateOnly = validateOnly,
+            });
+        }
+
+        /// <param name="isEarlierVersion">Whether the metadata is left as a version without slots stored it.</param>
+        public void Follow(Site source, bool isEarlierVersion)
+        {
+            Start(source._context.ClusterId);
+            Alter(MirrorAction.AddTopics, new() { Topics = [new() { Name = "orders", Partitions = 2, Epoch = source.Epochs.Max() }] });
+            if (isEarlierVersion)
+            {
+                Image = Image.Apply([.. MirrorRecords.Write(Image, Mirrored with { Marks = [] })]);
+                SetEpochs(_ => 0);
+                ForgetSlot();
+                if (source.Slot is not null || source.Epochs.Max() > 0)
+                {
+                    MarkEpochOf(source);
+                }
+            }
+        }
+
+        public void ForgetSlot() => Image = Image.Apply(new ProducerIdsRecord { NextProducerId = AllocateProducerIdsDecision.BlockSize });
+
+        public void MarkEpochOf(Site source)
+        {
+            var topic = Named();
+            topic.Values = [new() { Name = MirrorMarks.SourceLeaderEpoch, Value = source.Epochs.Max().ToString(CultureInfo.InvariantCulture) }];
+            Alter(MirrorAction.Mark, new() { Topics = [topic] });
+        }
+
+        public void Switch()
+        {
+            Alter(MirrorAction.Switch, new() { Topics = [Named()], IsFinal = true });
+            var topic = Named();
+            topic.SwitchOffsets = [0, 0];
+            Alter(MirrorAction.Move, new() { State = (sbyte)MirrorState.Switched, Topics = [topic] });
+        }
+
+        public void Stop() => Alter(MirrorAction.Stop, new());
+
+        private static RegisterBrokerRecord Broker()
+        {
+            var broker = Images.Broker(1);
+            broker.Features = [new() { Name = MirrorsImage.Feature, MaxSupportedVersion = 1 }];
+            return broker;
+        }
+
+        private AlterMirrorRequest.AlteredTopic Named() => new() { Name = "orders", TopicId = Topic.Id, Epoch = Mirrored.Epoch };
+
+        private void SetEpochs(Func<int, int> change) => Image = Image.Apply([.. Topic.Partitions.Select(
+            (partition, index) => ImageRecords.Of(Topic.Id, index, partition with { LeaderEpoch = change(partition.LeaderEpoch) }))]);
+
+        private void Alter(MirrorAction action, AlterMirrorRequest request)
+        {
+            (request.Mirror, request.Action, request.SourceClusterId) = ("old", (sbyte)action, _sourceId);
+            Assert.Equal(ErrorCode.None, ((AlterMirrorResponse)Apply(MirrorDecisions.Decide(Image, request, _context))).ErrorCode);
+        }
+
+        private IResponseMessage Apply(Decision decision)
+        {
+            Image = Image.Apply([.. decision.Records]);
+            return decision.Response;
+        }
+    }
+}
