@@ -72,7 +72,7 @@ public sealed class SchemasService(NodeContext node) : INodeService
 
             if (_registry is null)
             {
-                var options = node.Configuration.SettingsOf<RegistryOptions>();
+                var options = node.Configuration.SettingsOf<RegistryOptions>() with { IdentitySlot = () => node.IdentitySlot };
                 var mirrors = node.Find<IRegistryMirrors>();
                 var registry = new LocalRegistry(mirrors is null ? options : options with { Mirrors = mirrors.All }, node.Logs);
                 _client = node.CreateClient("schema-registry");

@@ -30,7 +30,7 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         Log = new RegistryLog(options, (logs ?? NullLoggerFactory.Instance).CreateLogger("Milena.SchemaRegistry"));
         Keys = new KeyLog(Log, options);
         Compatibility = new Compatibility(Reader);
-        Registration = new Registration(Reader, Compatibility, () => options.Mirrors().Count > 0);
+        Registration = new Registration(Reader, Compatibility, next => RegistryMirror.NewId(next, options));
     }
 
     internal RegistryLog Log { get; }

@@ -27,6 +27,9 @@ public sealed record RegistryOptions
     /// <summary>The mirrors that copy schemas into this registry now. It asks their sources for what it lacks, and avoids their ids.</summary>
     public Func<IReadOnlyList<RegistryMirror>> Mirrors { get; init; } = () => [];
 
+    /// <summary>The last four digits of new ids, in a cluster that has or had a mirror; otherwise null. The source's ids end with others.</summary>
+    public Func<int?> IdentitySlot { get; init; } = () => null;
+
     /// <summary>The clock of timeouts and of the periodic check. Pauses before a retry follow the system's clock.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 

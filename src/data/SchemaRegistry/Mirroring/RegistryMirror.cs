@@ -17,10 +17,10 @@ public sealed record SchemaNote(string Subject, string Text, bool IsConflict = f
 /// <remarks>Each write is decided on the topic's newest state, so any number of nodes may copy at once.</remarks>
 public sealed class RegistryMirror
 {
-    /// <summary>While a registry has a mirror, the ids that it gives begin here, far above those of the source.</summary>
+    /// <summary>Once a cluster has had a mirror, the ids that it gives begin here, far above those of the source.</summary>
     internal const int FirstOwnId = 10_000_000;
 
-    /// <summary>The source continues after the highest id that it is sent. So each own id leaves at least this many free behind it.</summary>
+    /// <summary>The source continues after the highest id that it is sent. So an own id lies at least this far above the highest.</summary>
     private const int IdGap = 10_000;
 
     private readonly RegistryLog _log;
@@ -65,9 +65,20 @@ public sealed class RegistryMirror
         ];
     }
 
-    /// <summary>The id for a new schema. The random part keeps two registries apart that both have a mirror.</summary>
-    /// <param name="next">Negative if all ids are taken, as is the result then.</param>
-    internal static int OwnIdFrom(int next) => next < 0 ? next : Math.Max(next, FirstOwnId) + IdGap + Random.Shared.Next(IdGap);
+    /// <summary>The id for a new schema. The gap avoids the ids of a source that counts, and the slot those of a source with a mirror.</summary>
+    /// <param name="next">The id after the highest. Negative if all ids are taken, as is the result then.</param>
+    internal static int NewId(int next, RegistryOptions options)
+    {
+        // A mirror's cluster has no slot while its controller runs an earlier version.
+        if (next < 0 || (options.IdentitySlot() ?? (options.Mirrors().Count > 0 ? Random.Shared.Next(IdGap) : null)) is not { } slot)
+        {
+            return next;
+        }
+
+        var lowest = Math.Max(next - 1L, FirstOwnId) + IdGap;
+        var id = lowest + ((slot - (lowest % IdGap) + IdGap) % IdGap);
+        return id <= int.MaxValue ? (int)id : -1;
+    }
 
     /// <summary>Copies the versions that the source has now.</summary>
     /// <param name="path">If the source has nothing at this path, nothing is copied; null to copy in any case.</param>

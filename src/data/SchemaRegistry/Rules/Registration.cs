@@ -2,15 +2,14 @@ using System.Buffers.Text;
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Milena.SchemaRegistry.Api;
-using Milena.SchemaRegistry.Mirroring;
 using Milena.SchemaRegistry.Storage;
 using Milena.Schemas;
 
 namespace Milena.SchemaRegistry.Rules;
 
 /// <summary>Finds schemas under their subjects, and adds new versions. Decides only; <see cref="RegistryLog"/> writes.</summary>
-/// <param name="isMirrored">Whether another registry gives ids too.</param>
-internal sealed class Registration(SchemaReader reader, Compatibility compatibility, Func<bool>? isMirrored = null)
+/// <param name="newId">The id of a new schema, given the one after the highest; null to take that one.</param>
+internal sealed class Registration(SchemaReader reader, Compatibility compatibility, Func<int, int>? newId = null)
 {
     private const int MaxRememberedChars = 64 << 10;
 
@@ -293,9 +292,9 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         var context = SubjectName.ContextOf(schema.Subject);
         if (wanted is not >= 0)
         {
-            return state.Ids.TryGetValue(SchemaFingerprint.Of(schema), out var id) ? id
-                : isMirrored?.Invoke() == true ? RegistryMirror.OwnIdFrom(state.NextId(context))
-                : state.NextId(context);
+            return state.Ids.TryGetValue(SchemaFingerprint.Of(schema), out var id)
+                ? id
+                : newId?.Invoke(state.NextId(context)) ?? state.NextId(context);
         }
 
         return state.ById.GetValueOrDefault(new ContextId(context, wanted.Value)) is [var other, ..]

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using Milena.SchemaRegistry;
 using Milena.SchemaRegistry.Mirroring;
 using Milena.Testing;
 using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
@@ -120,6 +121,25 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         var (written, writes) = (_own.Local.Log.State.NextOffset, _link.Writes);
         await _mirrors[0].CopyAsync(_ => true, _ => true, default);
         Assert.Equal((written, writes), (_own.Local.Log.State.NextOffset, _link.Writes));
+    }
+
+    [Theory]
+    [InlineData(null, 0)]
+    [InlineData(9999, 0)]
+    [InlineData(0, 9999)]
+    [InlineData(5, 4)]
+    public void No_new_id_is_one_that_was_lost_with_the_source_also_if_that_had_a_mirror(int? sourceSlot, int ownSlot)
+    {
+        var (source, own) = (new RegistryOptions { IdentitySlot = () => sourceSlot }, new RegistryOptions { IdentitySlot = () => ownSlot });
+        foreach (var highestCopied in new[] { 0, 1, RegistryMirror.FirstOwnId - 1, RegistryMirror.FirstOwnId + ownSlot, 1_500_000_001 })
+        {
+            Assert.Empty(IdsAfter(highestCopied, source).Intersect(IdsAfter(highestCopied, own)));
+        }
+
+        Assert.True(RegistryMirror.NewId(int.MaxValue - 5, own) < 0);
+
+        static IEnumerable<int> IdsAfter(int highest, RegistryOptions options) =>
+            Enumerable.Range(0, 9999).Select(_ => highest = RegistryMirror.NewId(highest + 1, options));
     }
 
     [Fact]

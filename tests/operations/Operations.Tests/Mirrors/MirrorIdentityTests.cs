@@ -1,0 +1,99 @@
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Model;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Mirrors;
+
+[Collection(TwoClusters.Name)]
+public sealed class MirrorIdentityTests(TwoClusters clusters)
+{
+    private MilenaClient Source => clusters.Source.Client;
+
+    private MilenaClient Own => clusters.Own.Client;
+
+    [Fact]
+    public async Task A_consumer_with_a_leader_epoch_of_the_source_continues_where_it_was_or_at_the_switch()
+    {
+        var partition = new TopicPartition("epochs", 0);
+        await Source.Admin.CreateTopicAsync("epochs", 1);
+        await SendAsync(Source, "0", "1", "2");
+        await clusters.StartAsync("epochs", "epochs");
+        await clusters.WhenCaughtUpAsync("epochs");
+        Assert.Equal("1", await ReadAsync(offset: 1, leaderEpoch: 7));
+
+        // This consumer is ahead of the mirror.
+        var ahead = ReadAsync(offset: 4, leaderEpoch: 7);
+        await SendAsync(Source, "3", "4");
+        Assert.Equal("4", await ahead);
+
+        await clusters.PauseAsync("epochs");
+        await Own.Admin.SwitchMirrorAsync("epochs", ["epochs"], now: true, Wait.Timeout);
+        await Own.Admin.StopMirrorAsync("epochs");
+        await SendAsync(Own, "new 5", "new 6", "new 7", "new 8");
+        foreach (var leaderEpoch in new[] { 0, 1, 7 })
+        {
+            Assert.Equal("2", await ReadAsync(offset: 2, leaderEpoch));
+            Assert.Equal("new 5", await ReadAsync(offset: 8, leaderEpoch));
+        }
+
+        Assert.Equal("new 8", await ReadAsync(offset: 8, (await Own.Admin.DescribeTopicsAsync(["epochs"]))["epochs"].Partitions[0].LeaderEpoch));
+
+        static async Task SendAsync(MilenaClient client, params string[] values)
+        {
+            foreach (var value in values)
+            {
+                await client.SendAsync("epochs", "key", value);
+            }
+        }
+
+        async Task<string?> ReadAsync(long offset, int leaderEpoch)
+        {
+            await using var client = clusters.Own.CreateClient();
+            await using var consumer = client.CreateConsumer<string, string>();
+            consumer.Assign(partition);
+            consumer.Seek(partition, offset, leaderEpoch);
+            return (await consumer.NextBatchAsync())[0].Value;
+        }
+    }
+
+    [Fact]
+    public async Task Producer_ids_and_schema_ids_are_none_of_a_cluster_that_counts_even_after_the_mirror_is_stopped()
+    {
+        await using var own = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["local"], SchemaRegistry = true });
+        using var registry = new HttpClient { BaseAddress = new Uri(own.SchemaRegistryUrl), Timeout = Wait.Timeout };
+        Assert.Equal(1, await RegisterAsync("int"));
+        var before = await ProduceAsync();
+        Assert.All(before, id => Assert.InRange(id, 0, 999));
+
+        await Source.Admin.CreateTopicAsync("counted", 1);
+        await own.Client.Admin.StartMirrorAsync("counted", TwoClusters.SettingsOf(clusters.Source, "counted"));
+        await own.Client.Admin.StopMirrorAsync("counted", deleteTopics: true);
+        await own.WaitForMetadataAsync();
+
+        // The broker still has a block of earlier ids, and the transactional id has one of them.
+        var after = (await ProduceAsync()).Except(before).ToList();
+        Assert.Equal(2, after.Count);
+        Assert.All(after, id => Assert.True(id > uint.MaxValue));
+        Assert.True(await RegisterAsync("long") > 10_000_000);
+
+        async Task<List<long>> ProduceAsync()
+        {
+            await using var client = own.CreateClient();
+            await client.SendAsync("local", "key", "idempotent");
+            await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "kept" });
+            await using var transaction = await producer.BeginTransactionAsync();
+            await producer.SendAsync("local", "key"u8.ToArray(), "transactional"u8.ToArray());
+            await transaction.CommitAsync();
+            return [.. (await client.Admin.DescribeProducersAsync([new("local", 0)]))[new("local", 0)].Select(state => state.ProducerId)];
+        }
+
+        async Task<int> RegisterAsync(string type)
+        {
+            using var response = await registry.PostAsJsonAsync($"subjects/{type}/versions", new JsonObject { ["schema"] = $"\"{type}\"" });
+            return (int)(await response.Content.ReadFromJsonAsync<JsonObject>())!["id"]!;
+        }
+    }
+}
