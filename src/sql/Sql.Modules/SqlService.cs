@@ -79,6 +79,7 @@ internal sealed class SqlService(NodeContext node, IReadOnlyDictionary<string, s
     private SqlOptions ForThisNode(SqlOptions options) => WithWorker(options) with
     {
         NodesHandler = node.Http.PeerHandler,
+        IdentitySlot = () => node.IdentitySlot,
         NodeName = $"node{node.Cluster.NodeId}",
         StateDirectory = options.StateDirectory ?? Path.Combine(node.Configuration.FirstDirectory, "sql-state"),
     };

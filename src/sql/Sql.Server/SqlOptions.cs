@@ -72,6 +72,9 @@ public sealed record SqlOptions
     /// <summary>All settings by ksqlDB's names, for statements that come without settings of their own.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>The number with which the ids of new queries end, in a cluster that has or had a mirror; otherwise null.</summary>
+    public Func<int?> IdentitySlot { get; init; } = () => null;
+
     /// <summary>
     /// The secret that other nodes must present if clients have to log in; otherwise null. They read it from the queries' consumer groups, together
     /// with this node's address.

@@ -32,6 +32,10 @@ namespace Milena.Sql.Server.Commands;
 /// <param name="BindsAll">As <see cref="AddQuery.BindsAll"/>.</param>
 /// <param name="ExactNumbers">False in plans of earlier versions, whose queries keep their numbers: see <see cref="AsEarlier"/>.</param>
 /// <param name="IsPaused">As <see cref="AddQuery.IsPaused"/>. Only mirrors write it, which no cluster with earlier versions has.</param>
+/// <param name="Groups">
+/// As <see cref="PauseOrResume.NewGroups"/>. The kind is then <see cref="ResumeInNewGroups"/>, at which a node of an earlier version waits: it would
+/// run the query a second time in another group.
+/// </param>
 internal sealed record SavedPlan(
     [property: JsonRequired] string Change,
     string? Id = null,
@@ -50,12 +54,14 @@ internal sealed record SavedPlan(
     bool MovesStreams = false,
     bool BindsAll = false,
     bool ExactNumbers = false,
-    bool IsPaused = false)
+    bool IsPaused = false,
+    IReadOnlyDictionary<string, string>? Groups = null)
 {
     /// <summary>The name of the record header that holds the plan.</summary>
     public const string Header = "milena.plan";
 
     private const string ExactLiterals = "-with-exact-literals";
+    private const string ResumeInNewGroups = "resume-in-new-groups";
 
     public static byte[] Write(Change change) => JsonSerializer.SerializeToUtf8Bytes(Of(change), SavedPlanJson.Default.SavedPlan);
 
@@ -72,7 +78,7 @@ internal sealed record SavedPlan(
                 plan.QueryOf(create.Query, statement.Text),
             ("query" or $"query{ExactLiterals}", InsertInto insert) => plan.QueryOf(insert.Query, statement.Text),
             ("alter", _) => new AlterColumns(plan.Sink!.ToSource(statement.Text)),
-            ("pause" or "resume", _) => new PauseOrResume(plan.Id, plan.Change == "pause"),
+            ("pause" or "resume" or ResumeInNewGroups, _) => new PauseOrResume(plan.Id, plan.Change == "pause") { NewGroups = plan.Groups },
             ("setting", _) => new ChangeSetting(plan.Name!, plan.Value!),
             ("drop", _) => new RemoveSource(
                 plan.Name!,
@@ -112,6 +118,7 @@ internal sealed record SavedPlan(
             Topics = remove.Topic is var (topic, id) ? new Dictionary<string, Guid> { [topic] = id } : null,
         },
         AlterColumns alter => new SavedPlan("alter", Sink: SavedSource.Of(alter.Source)),
+        PauseOrResume { NewGroups: { } groups } resume => new SavedPlan(ResumeInNewGroups, resume.Id, Groups: groups),
         PauseOrResume pause => new SavedPlan(pause.IsPaused ? "pause" : "resume", pause.Id),
         ChangeSetting setting => new SavedPlan("setting", Name: setting.Name, Value: setting.Value),
         EndQuery end => new SavedPlan("terminate", end.Id),

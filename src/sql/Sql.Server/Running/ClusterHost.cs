@@ -179,8 +179,10 @@ internal sealed partial class ClusterHost(
     {
         var atEnd =
             query.Planned!.From.Sources.Where(source => QueryOptions.BeginsAtEnd(source, query.Settings)).Select(source => source.Topic).Distinct();
+        // A mirror's source may have a query with the same name and number, whose group has been copied.
+        var suffix = query.Id is null && options.IdentitySlot() is { } slot ? $"_M{slot}" : "";
         // The id is saved, so that the query keeps its group and state if the command topic is copied and its records get other offsets.
-        return query with { Id = query.IdAt(number), Begins = await EndsOfAsync(atEnd, cancellation) };
+        return query with { Id = query.IdAt(number) + suffix, Begins = await EndsOfAsync(atEnd, cancellation) };
     }
 
     /// <summary>

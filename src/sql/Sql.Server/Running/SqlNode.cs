@@ -13,6 +13,7 @@ using Milena.Sql.Functions.Extensions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Entities;
+using Milena.Sql.Server.Mirroring;
 
 namespace Milena.Sql.Server.Running;
 
@@ -248,9 +249,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
                         QueryOptions.Check(Engine.Settings.With(settings));
                     }
 
+                    CopiedQueries.CheckReplacement(statement, before);
                     var prepared = Engine.Prepare(statement, Engine.Settings.With(settings), maker: new UserHost(_host, SchemasOf(rights), rights));
                     CheckPartitions(statement, prepared);
-                    return prepared;
+                    return prepared is PauseOrResume { IsPaused: false } resume ? CopiedQueries.WithNewGroups(resume, Engine.Catalog) : prepared;
                 },
                 cancellation);
             if (change is null)

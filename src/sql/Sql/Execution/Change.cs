@@ -62,7 +62,11 @@ internal sealed record EndQuery(string? Id) : Change;
 
 /// <summary>PAUSE and RESUME. A resumed query continues where it stopped.</summary>
 /// <param name="Id">Null for all.</param>
-internal sealed record PauseOrResume(string? Id, bool IsPaused) : Change;
+internal sealed record PauseOrResume(string? Id, bool IsPaused) : Change
+{
+    /// <summary>By query id: the group in which a query that <see cref="Plan.IsUnstartedCopy"/> computes its state. Null for none.</summary>
+    public IReadOnlyDictionary<string, string>? NewGroups { get; init; }
+}
 
 /// <summary>ALTER STREAM or TABLE: the source with its new columns. Running queries keep the old columns.</summary>
 internal sealed record AlterColumns(Source Source) : Change;

@@ -280,6 +280,7 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
             FirstSource = firstSource,
             Problem = problem,
             IsPaused = add.IsPaused,
+            IsUnstartedCopy = add.IsPaused && (replaced?.IsUnstartedCopy ?? true),
             // The new query processes the records that the replaced query has not read yet.
             Begins = replaced is null ? add.Begins : replaced.Begins,
             // Never reuse a group: a terminated query with the same id may still have offsets and state in the cluster.
@@ -345,7 +346,13 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
     {
         foreach (var query in Queries.Where(query => (change.Id is null || query.Id == change.Id) && query.IsPaused != change.IsPaused).ToList())
         {
-            var changed = query with { IsPaused = change.IsPaused };
+            var changed = query with { IsPaused = change.IsPaused, IsUnstartedCopy = false };
+            if (query.IsUnstartedCopy && change.NewGroups?.GetValueOrDefault(query.Id) is { } group)
+            {
+                // Without start offsets of any topic, the query reads each from its beginning.
+                changed = changed with { Group = group, Begins = new Dictionary<string, BeginOfTopic>() };
+            }
+
             Catalog = Catalog with { Queries = [.. Queries.Select(other => other.Id == changed.Id ? changed : other)] };
             if (changed.IsPaused)
             {

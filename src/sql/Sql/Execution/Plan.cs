@@ -13,6 +13,9 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
     /// <summary>Whether the query is paused until RESUME.</summary>
     public bool IsPaused { get; init; }
 
+    /// <summary>Whether a mirror has copied the query, and it has never run in this cluster.</summary>
+    public bool IsUnstartedCopy { get; init; }
+
     public required Query Query { get; init; }
 
     /// <summary>The statement that started the query.</summary>
