@@ -2,6 +2,7 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Mirrors;
 using Milena.Support;
 using Milena.Testing;
 
