@@ -3,6 +3,7 @@ using Milena.Coordinators.Runtime;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Wire;
 
 namespace Milena.Coordinators.Groups.Sharing;
 
@@ -56,7 +57,10 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
             groups.Set(new ShareGroup(request.GroupId, work));
         }
 
-        if (Check(request.GroupId, out var group) is { Error: not ErrorCode.None } refusal)
+        // A forced switch cuts start offsets back to the ends of its topics. It then raises the leader epochs, so leaders load the new state.
+        var isSwitching = offsets.Count > 0 && offsets.TrueForAll(
+            offset => cluster.Mirrors.Find(offset.Partition.Topic) is { State: MirrorState.Sealing, IsForced: true });
+        if (Check(request.GroupId, out var group, mayHaveMembers: isSwitching) is { Error: not ErrorCode.None } refusal)
         {
             step.Effects.Reply(envelope.ReplyTo, new AlterShareGroupOffsetsResponse { ErrorCode = refusal.Error, ErrorMessage = refusal.Message });
             return;
@@ -172,9 +176,10 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
     }
 
     /// <param name="group">Set where there is no refusal.</param>
-    private (ErrorCode Error, string? Message) Check(string groupId, out ShareGroup group) =>
+    private (ErrorCode Error, string? Message) Check(string groupId, out ShareGroup group, bool mayHaveMembers = false) =>
         !groups.TryGet(groupId, out group!) ? (ErrorCode.GroupIdNotFound, ErrorText.Clip($"Share group {groupId} not found."))
-        : group.Members.Count > 0 ? (ErrorCode.NonEmptyGroup, "The share group has members. Its offsets can be changed when they have left.")
+        : group.Members.Count > 0 && !mayHaveMembers
+            ? (ErrorCode.NonEmptyGroup, "The share group has members. Its offsets can be changed when they have left.")
         : work.IsBusy(groupId) ? (ErrorCode.CoordinatorLoadInProgress, Busy)
         : (ErrorCode.None, null);
 
