@@ -27,4 +27,9 @@ internal static class ReadOnlyTopics
     /// <summary>Whether the source may hold offsets beyond the end of the topic's logs that will still arrive.</summary>
     public static bool MayGrowFromSource(MetadataImage image, Guid topicId) =>
         image.Mirrors.Find(topicId) is { IsReadOnly: true } and not { State: MirrorState.Sealing, IsForced: true };
+
+    /// <summary>Whether a consumer whose offset is beyond the end of a log waits, instead of getting OFFSET_OUT_OF_RANGE.</summary>
+    /// <param name="checksEpochs">Whether it checks its offset under each new leader epoch. It then learns the end after a forced switch.</param>
+    public static bool LetsWait(MetadataImage image, Guid topicId, bool checksEpochs) =>
+        checksEpochs ? image.Mirrors.Find(topicId) is { IsReadOnly: true } : MayGrowFromSource(image, topicId);
 }

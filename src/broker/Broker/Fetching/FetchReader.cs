@@ -151,7 +151,8 @@ public sealed class FetchReader(BrokerContext broker)
             }
         }
 
-        if (limits.Follower is null && offset > log.LogEndOffset && ReadOnlyTopics.MayGrowFromSource(broker.Image, replica.Id.TopicId))
+        if (limits.Follower is null && offset > log.LogEndOffset
+            && ReadOnlyTopics.LetsWait(broker.Image, replica.Id.TopicId, checksEpochs: state.CurrentLeaderEpoch >= 0))
         {
             // A consumer that has moved here may be ahead of the mirror. It waits, because OFFSET_OUT_OF_RANGE would reset its offset.
             data.AbortedTransactions = limits.Committed ? [] : null;

@@ -79,6 +79,10 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
                 group.Topics = WithoutStale(image, group.Topics, byId);
                 group.Topics.RemoveAll(topic => !context.WouldAllow(Operation.Describe, Resource.Topic(topic.Name)));
             }
+            else if (!image.Mirrors.IsEmpty)
+            {
+                group.Topics.ForEach(topic => AddLeaderEpochs(image, topic));
+            }
 
             group.Topics.AddRange(unserved[group.GroupId]);
         }
@@ -106,6 +110,22 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
         var waiting = groups.Where((_, index) => !areCurrent[index]).ToHashSet();
         groups.RemoveAll(waiting.Contains);
         return waiting.Select(group => Refuse(group, ErrorCode.CoordinatorLoadInProgress));
+    }
+
+    /// <summary>
+    /// Gives offsets in a topic that follows a mirror's source the present leader epoch. A consumer that waits beyond the end then notices a forced
+    /// switch, and continues at that end.
+    /// </summary>
+    private static void AddLeaderEpochs(MetadataImage image, OffsetFetchResponse.OffsetFetchResponseTopics topic)
+    {
+        if ((image.FindTopic(topic.TopicId) ?? image.FindTopic(topic.Name)) is { } found
+            && ReadOnlyTopics.LetsWait(image, found.Id, checksEpochs: true))
+        {
+            foreach (var partition in topic.Partitions.Where(partition => partition is { CommittedOffset: >= 0, CommittedLeaderEpoch: < 0 }))
+            {
+                partition.CommittedLeaderEpoch = found.Find(partition.PartitionIndex)?.LeaderEpoch ?? -1;
+            }
+        }
     }
 
     /// <summary>Takes topics whose id the cluster does not know out of the request, and answers them.</summary>
