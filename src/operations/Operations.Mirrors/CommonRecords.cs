@@ -10,19 +10,41 @@ public static class CommonRecords
     /// <summary>The mark of a topic whose way back was found open. Its value names the switch, so it says nothing about a later one.</summary>
     private const string Flows = "back.open";
 
-    /// <summary>By partition, the offset from which the source's records may differ from ours; null while they are the same.</summary>
-    /// <remarks>Asking for the way back changes nothing yet: the source may have records of its own, and the way is then closed.</remarks>
-    public static IReadOnlyList<long>? CommonEnds(this MirrorTopic topic) =>
-        topic.State < MirrorState.Switched || topic.FlowsBack() ? null : topic.SwitchOffsets;
+    /// <summary>By partition, the offset from which the source's records may differ from ours; null while the topic follows.</summary>
+    /// <remarks>Records that have flowed back count as far as the stored checkpoints of the way back go.</remarks>
+    public static IReadOnlyList<long>? CommonEnds(this MirrorTopic topic) => topic.State < MirrorState.Switched
+        ? null
+        : Larger(topic.SwitchOffsets, topic.HasFlowedBack() ? Back.TopicReturn.CheckpointsOf(topic) : []);
 
-    /// <summary>Whether the way back was asked for, and found open.</summary>
-    internal static bool FlowsBack(this MirrorTopic topic) =>
-        topic.State is MirrorState.Returning or MirrorState.HandingBack && topic.Marks.GetValueOrDefault(Flows) == SwitchOf(topic);
+    /// <summary>As <see cref="CommonEnds(MirrorTopic)"/>, with what the way back has verified on this node since its last checkpoint.</summary>
+    public static IReadOnlyList<long>? CommonEnds(this MirrorContext context, MirrorTopic topic) =>
+        topic.State >= MirrorState.Switched && context.VerifiedEnds.TryGetValue(topic.Id, out var verified) && verified.SwitchedAt == topic.SwitchedAt
+            ? Larger(topic.CommonEnds()!, verified.Ends)
+            : topic.CommonEnds();
+
+    /// <summary>Whether the source's next records will not arrive: the topic is switched, or a forced switch has begun.</summary>
+    internal static bool HasLeftSource(this MirrorTopic topic) => topic.State >= MirrorState.Switched || topic.IsBeingForced();
+
+    /// <summary>Whether a forced switch is sealing the topic.</summary>
+    internal static bool IsBeingForced(this MirrorTopic topic) => topic is { State: MirrorState.Sealing, IsForced: true };
+
+    /// <summary>Whether the way back was found open at some time since the last switch.</summary>
+    internal static bool HasFlowedBack(this MirrorTopic topic) =>
+        topic.State >= MirrorState.Switched && topic.Marks.GetValueOrDefault(Flows) == SwitchOf(topic);
+
+    /// <summary>Whether the way back is asked for, and was found open.</summary>
+    internal static bool FlowsBack(this MirrorTopic topic) => topic.State != MirrorState.Switched && topic.HasFlowedBack();
 
     /// <summary>Notes that the source has no records of its own since the switch.</summary>
     internal static Task MarkFlowAsync(this MirrorContext context, MirrorTopic topic, CancellationToken cancellation) => topic.FlowsBack()
         ? Task.CompletedTask
         : context.MarkAsync(topic, new Dictionary<string, string?> { [Flows] = SwitchOf(topic) }, cancellation);
+
+    private static List<long> Larger(IReadOnlyList<long> first, IReadOnlyList<long> second) =>
+    [
+        .. Enumerable.Range(0, Math.Max(first.Count, second.Count))
+            .Select(index => Math.Max(first.ElementAtOrDefault(index), second.ElementAtOrDefault(index))),
+    ];
 
     private static string SwitchOf(MirrorTopic topic) => topic.SwitchedAt.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
 }

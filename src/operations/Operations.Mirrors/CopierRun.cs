@@ -140,7 +140,16 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
 
     private async Task<IReadOnlyList<MirrorNote>> CheckAndCopyAsync(MirrorContext context, CancellationToken cancellation)
     {
-        await context.CheckSourceAsync(cancellation);
+        try
+        {
+            await context.CheckSourceAsync(cancellation);
+        }
+        catch (Exception e) when (e is ClientException or MirrorRefusedException)
+        {
+            await copier.CopyAloneAsync(context, cancellation);
+            throw;
+        }
+
         return await copier.CopyAsync(context, cancellation);
     }
 }

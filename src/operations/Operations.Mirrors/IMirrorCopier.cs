@@ -22,6 +22,9 @@ public interface IMirrorCopier
     /// <returns>What does not come along, and why.</returns>
     Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation);
 
+    /// <summary>The part of a round that needs no source. It runs in place of a round while the source is away.</summary>
+    Task CopyAloneAsync(MirrorContext context, CancellationToken cancellation) => Task.CompletedTask;
+
     /// <summary>The last round before a switch: the topics are sealed, and writers are not let in yet. It may run more than once.</summary>
     /// <exception cref="MirrorRefusedException">The switch must not take place. A forced switch only notes that.</exception>
     Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) => CopyAsync(context, cancellation);

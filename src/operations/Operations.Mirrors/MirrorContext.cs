@@ -33,6 +33,9 @@ public sealed class MirrorContext
 
     internal StoredMirror Stored { get; }
 
+    /// <inheritdoc cref="MirrorLink.VerifiedEnds"/>
+    internal IDictionary<Guid, (DateTimeOffset SwitchedAt, IReadOnlyList<long> Ends)> VerifiedEnds => _link.VerifiedEnds;
+
     /// <summary>Changes the state of all these topics, or of none.</summary>
     /// <exception cref="ClientException">The state of one has changed since it was read.</exception>
     public Task MoveAsync(IReadOnlyList<MirrorTopic> topics, MirrorState to, string? note, CancellationToken cancellation) =>
@@ -68,6 +71,9 @@ public sealed class MirrorContext
                 $"The cluster at {Settings.Servers} has the id {id}, and the mirror follows {Stored.SourceClusterId}. Nothing is copied from it.");
         }
     }
+
+    /// <summary>The topics as they are by now.</summary>
+    internal IReadOnlyList<MirrorTopic> FindLatestTopics() => _link.Host.Find(Name)?.Topics ?? [];
 
     internal static AlterMirrorRequest.AlteredTopic Named(MirrorTopic topic, string? note = null) =>
         new() { Name = topic.Name, TopicId = topic.Id, Epoch = topic.Epoch, Note = note };

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Wire;
@@ -26,6 +27,9 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
     internal TimeProvider Time => time;
 
     internal ILogger Log => log;
+
+    /// <summary>By topic id: up to which offsets the way back has found both clusters to agree since a switch.</summary>
+    internal ConcurrentDictionary<Guid, (DateTimeOffset SwitchedAt, IReadOnlyList<long> Ends)> VerifiedEnds { get; } = new();
 
     /// <summary>Made at its first use, so that a missing certificate file fails a round, and the next round tries again.</summary>
     internal MilenaClient Source

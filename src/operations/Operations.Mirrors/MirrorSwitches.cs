@@ -1,6 +1,7 @@
 using System.Globalization;
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Mirrors.Positions;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
@@ -11,6 +12,12 @@ namespace Milena.Operations.Mirrors;
 /// <param name="Since">What was written to the source after this time may be missing; null if all may be.</param>
 public sealed record MirrorGap(TopicPartition Partition, long? EndOffset, long? Missing, DateTimeOffset? Since)
 {
+    /// <summary>The first offset of the transactions that are open here, which the switch aborts; null if there are none.</summary>
+    public long? AbortedFrom { get; init; }
+
+    /// <summary>The offsets that are known to be missing; null for none.</summary>
+    public OffsetSpan? MissingOffsets => OffsetSpan.Of(EndOffset, EndOffset + Missing);
+
     /// <summary>A few sentences about the partitions of one topic.</summary>
     public static string Summarize(IReadOnlyList<MirrorGap> gaps)
     {
@@ -22,7 +29,13 @@ public sealed record MirrorGap(TopicPartition Partition, long? EndOffset, long? 
 
         if (gaps.Where(gap => gap.Missing > 0).ToList() is { Count: > 0 } known)
         {
-            sentences.Add($"At least {known.Sum(gap => gap.Missing)} are missing, in {Named(known)}.");
+            sentences.Add($"At least {known.Sum(gap => gap.Missing)} are missing, in {Named(known)}: offsets "
+                + $"{string.Join(", ", known.Select(gap => $"{gap.MissingOffsets?.First} to {gap.MissingOffsets?.Last}"))}.");
+        }
+
+        if (gaps.Where(gap => gap.AbortedFrom is not null).ToList() is { Count: > 0 } aborted)
+        {
+            sentences.Add($"Transactions are aborted in {Named(aborted)}, from offset {string.Join(", ", aborted.Select(gap => gap.AbortedFrom))}.");
         }
 
         if (gaps.Where(gap => gap.Since is null).ToList() is { Count: > 0 } unknown)
@@ -87,18 +100,31 @@ public static class MirrorSwitches
             var gaps = (
                 from topic in topics
                 let reported = topic.Partitions.ToDictionary(partition => partition.Partition)
+                let forced = topic.HasLeftSource() ? ForcedEnds.Find(topic) : null
                 from index in Enumerable.Range(0, topic.PartitionCount)
-                let one = reported.GetValueOrDefault(index)
+                let progress = reported.GetValueOrDefault(index)
+                let ends = index < forced?.Count ? forced[index] : default(LogEnds?)
+                let end = ends?.End ?? progress?.EndOffset
                 select new MirrorGap(
                     new TopicPartition(topic.Name, index),
-                    one?.EndOffset,
-                    one?.SourceEndOffset - one?.EndOffset is { } missing ? Math.Max(0, missing) : null,
-                    now - one?.CaughtUpAgo)).ToList();
+                    end,
+                    progress?.SourceEndOffset - end is { } missing ? Math.Max(0, missing) : null,
+                    now - progress?.CaughtUpAgo)
+                {
+                    AbortedFrom = ends?.Stable < end ? ends?.Stable : null,
+                }).ToList();
+            var open = topics.SelectMany(topic => topic.Partitions.Where(partition => partition.HasOpenTransaction)
+                .Select(partition => new TopicPartition(topic.Name, partition.Partition)));
+            var stable = await admin.ListOffsetsAsync(open.ToDictionary(partition => partition, _ => OffsetSpec.Latest), true, cancellation);
             // A leader that began after the source was lost knows only the time of its newest record.
             var newest = await admin.ListOffsetsAsync(
                 gaps.Where(gap => gap is { Since: null, EndOffset: > 0 }).ToDictionary(gap => gap.Partition, _ => OffsetSpec.MaxTimestamp),
                 cancellation: cancellation);
-            return gaps.ConvertAll(gap => gap with { Since = gap.Since ?? newest.Values.GetValueOrDefault(gap.Partition)?.Timestamp });
+            return gaps.ConvertAll(gap => gap with
+            {
+                Since = gap.Since ?? newest.Values.GetValueOrDefault(gap.Partition)?.Timestamp,
+                AbortedFrom = gap.AbortedFrom ?? stable.Values.GetValueOrDefault(gap.Partition)?.Offset,
+            });
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Milena.Client;
+using Milena.Operations.Mirrors.Positions;
 using Milena.Protocol;
 using Milena.Wire;
 
@@ -170,14 +171,18 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
             return;
         }
 
-        var gaps = (await context.Own.Admin.FindMirrorGapsAsync(ended, stopping)).ToLookup(gap => gap.Partition.Topic);
+        var unread = await TryAsync(limit => ForcedEnds.StoreAsync(context, ended, limit), ForcedLimits.Copiers, stopping) is { } reason
+            ? $" Which transactions were aborted is not known: {reason}"
+            : "";
+        var gaps = (await context.Own.Admin.FindMirrorGapsAsync(await ProgressAsync(context, topics, stopping), stopping))
+            .ToLookup(gap => gap.Partition.Topic);
         await WithoutRoundsAsync(
             interrupt: true,
             async () =>
             {
                 if (link.FindContext() is { } now && IsCurrent(topics))
                 {
-                    var failure = await TryFinishAsync(now, ended, stopping);
+                    var failure = unread + await TryFinishAsync(now, ended, stopping);
                     await OpenAsync(now, ended, topic => $"Switched with --now. {MirrorGap.Summarize([.. gaps[topic.Name]])}{failure}", stopping);
                 }
             },

@@ -152,6 +152,12 @@ internal sealed class TopicCopier : IMirrorCopier
     private static async Task GrowAsync(
         MirrorContext context, MirrorTopic topic, int partitions, List<MirrorNote> notes, CancellationToken cancellation)
     {
+        if (partitions > topic.PartitionCount && !topic.Marks.ContainsKey(Groups.OffsetCut.FirstPartitionCount))
+        {
+            await context.MarkAsync(
+                topic, new Dictionary<string, string?> { [Groups.OffsetCut.FirstPartitionCount] = $"{topic.PartitionCount}" }, cancellation);
+        }
+
         var named = MirrorContext.Named(topic);
         named.Partitions = partitions;
         if (partitions > topic.PartitionCount && await TryAsync(context, MirrorAction.AddPartitions, [named], cancellation) is { } reason)

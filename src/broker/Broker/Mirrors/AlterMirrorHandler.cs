@@ -19,7 +19,7 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
     private static readonly string[] Local =
     [
         "topics", "topics.exclude", "groups", "groups.exclude", "access", "schemas.url", "connect.url", "sql.service.id", "max.bytes.per.second",
-        "switch.quiet.ms", "groups.wait.ms",
+        "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers",
     ];
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AlterMirrorRequest request)

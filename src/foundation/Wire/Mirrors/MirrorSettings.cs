@@ -15,6 +15,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     private readonly Lazy<NamePatterns> _excludedTopics;
     private readonly Lazy<NamePatterns> _groups;
     private readonly Lazy<NamePatterns> _excludedGroups;
+    private readonly Lazy<NamePatterns> _readerGroups;
+    private readonly Lazy<NamePatterns> _writerGroups;
 
     /// <summary>Takes the settings as they are. <see cref="Check"/> finds mistakes.</summary>
     public MirrorSettings(IReadOnlyDictionary<string, string> all)
@@ -23,6 +25,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
         (_topics, _excludedTopics) = (new(() => PatternOf("topics")), new(() => PatternOf("topics.exclude")));
         _topicParts = new(() => [.. PartsOf("topics").Select(part => (part, new Lazy<NamePatterns>(() => new([part]))))]);
         (_groups, _excludedGroups) = (new(() => PatternOf("groups")), new(() => PatternOf("groups.exclude")));
+        _readerGroups = new(() => PatternOf("groups.readers"));
+        _writerGroups = new(() => PatternOf("groups.writers"));
     }
 
     /// <summary>All settings by name, with their secrets.</summary>
@@ -85,6 +89,12 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     /// <summary>Whether <c>groups</c> and <c>groups.exclude</c> choose a group.</summary>
     public bool TakesGroup(string name) => _groups.Value.IsMatch(name) && !_excludedGroups.Value.IsMatch(name);
 
+    /// <summary>Whether <c>groups.readers</c> says that a group's application writes to no mirrored topic.</summary>
+    public bool IsReaderGroup(string name) => _readerGroups.Value.IsMatch(name);
+
+    /// <summary>Whether <c>groups.writers</c> says that a group's application may write to any mirrored topic.</summary>
+    public bool IsWriterGroup(string name) => _writerGroups.Value.IsMatch(name);
+
     /// <summary>Finds a mistake that shows without asking the source.</summary>
     /// <returns>Null if there is none.</returns>
     public string? Check()
@@ -92,6 +102,7 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
         try
         {
             _ = (Security, MaxBytesPerSecond, SwitchQuiet, GroupsWait, _topics.Value, _excludedTopics.Value, _groups.Value, _excludedGroups.Value);
+            _ = (_readerGroups.Value, _writerGroups.Value);
         }
         catch (FormatException e)
         {

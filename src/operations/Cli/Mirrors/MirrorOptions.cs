@@ -32,7 +32,10 @@ internal sealed partial class MirrorOptions
     public IEnumerable<Option> All => [.. _named.Values, _access, _file, _set];
 
     private KnownKeys Known => field ??= new(
-        [.. _named.Keys, "access", "switch.quiet.ms", "groups.wait.ms", "client.id", "connect.own.url", .. ClientKeys.Security])
+    [
+        .. _named.Keys, "access", "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers", "client.id", "connect.own.url",
+        .. ClientKeys.Security,
+    ])
     {
         WithoutEffect = new(ClientKeys.All),
     };

@@ -65,9 +65,20 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             var isWarning = isAskedFor && time.GetElapsedTime(_failingSince ??= began) > Patience;
             Note = new MirrorNote(topic.Name, $"The way back is held up, and is tried again. {e.Message}", isWarning);
         }
+        finally
+        {
+            round.Context.VerifiedEnds[topic.Id] = (topic.SwitchedAt, _partitions.ConvertAll(partition => partition.Settled));
+        }
 
         return false;
     }
+
+    /// <summary>By partition, the offset up to which a steward has last stored that both logs agree.</summary>
+    public static List<long> CheckpointsOf(MirrorTopic topic) =>
+    [
+        .. Enumerable.Range(0, int.MaxValue).Select(chunk => topic.Marks.GetValueOrDefault(MarkOf(chunk))).TakeWhile(text => text is not null)
+            .SelectMany(text => text!.Split(',')).Select(offset => long.Parse(offset, CultureInfo.InvariantCulture)),
+    ];
 
     /// <summary>Whether only an operator can remove the cause, if anybody can.</summary>
     private static bool IsLasting(Exception error) => error is MirrorRefusedException or NotSupportedException or ClientException
@@ -181,17 +192,14 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             throw new ClientException(ErrorCode.UnknownTopicId, "The topic was deleted here.");
         }
 
-        string[] checkpoints = [];
-        for (int first = _partitions.Count, index = first; index < round.Own.PartitionsOf(topic.Name); index++)
+        var checkpoints = CheckpointsOf(topic);
+        for (var index = _partitions.Count; index < round.Own.PartitionsOf(topic.Name); index++)
         {
-            var (chunk, place) = Math.DivRem(index, PartitionsPerMark);
-            checkpoints = index == first || place == 0 ? topic.Marks.GetValueOrDefault(MarkOf(chunk))?.Split(',') ?? [] : checkpoints;
-
             // A checkpoint from before the last switch is below its offset, and so has no effect.
             _partitions.Add(new PartitionReturn(
                 new TopicPartition(topic.Name, index),
                 topic.SwitchOffsets.ElementAtOrDefault(index),
-                place < checkpoints.Length ? long.Parse(checkpoints[place], CultureInfo.InvariantCulture) : 0,
+                checkpoints.ElementAtOrDefault(index),
                 new Pace(rate, time),
                 topic.IsForced));
         }

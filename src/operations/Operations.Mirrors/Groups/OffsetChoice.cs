@@ -26,29 +26,28 @@ internal static class OffsetChoice
     public static bool HasMovedHere(MirroredOffset here, long limit) => !here.IsCopied && (here.Offset != here.SourceOffset || here.Offset > limit);
 
     /// <inheritdoc cref="HasMovedHere" path="/param"/>
-    public static OffsetVerdict Choose(MirroredOffset? here, CommittedOffset source, long limit)
+    /// <param name="next">What the mirror would store for the source's offset.</param>
+    public static OffsetVerdict Choose(MirroredOffset? here, CommittedOffset source, CommittedOffset next, long limit)
     {
-        var offset = Math.Min(source.Offset, limit);
         return here switch
         {
             null => OffsetVerdict.Take,
             _ when here.SourceOffset == source.Offset =>
-                here.IsCopied && (here.Offset != offset || here.Metadata != source.Metadata) ? OffsetVerdict.Take : OffsetVerdict.Keep,
+                here.IsCopied && (here.Offset != next.Offset || here.Metadata != next.Metadata) ? OffsetVerdict.Take : OffsetVerdict.Keep,
             _ when !HasMovedHere(here, limit) => OffsetVerdict.Take,
             // The group has left this cluster again, and has got at least as far on the source.
-            { SourceOffset: >= 0, IsRead: false } when offset >= here.Offset => OffsetVerdict.Take,
+            { SourceOffset: >= 0, IsRead: false } when Math.Min(source.Offset, limit) >= here.Offset => OffsetVerdict.Take,
             _ => OffsetVerdict.Note,
         };
     }
 
     /// <summary>The offset to commit on the source on the way back; null for none.</summary>
     /// <param name="source">Null where the group has no offset there.</param>
-    /// <param name="sourceEnd">A consumer would find an offset beyond it out of range, and start elsewhere.</param>
-    public static long? ToReturn(MirroredOffset here, long? source, long sourceEnd)
+    /// <param name="limit">The offset up to which the source is known to have this cluster's records.</param>
+    public static long? ToReturn(MirroredOffset here, long? source, long limit)
     {
-        var offset = Math.Min(here.Offset, sourceEnd);
-        return HasMovedHere(here, long.MaxValue) && offset != source && (source is null || source == here.SourceOffset || source < offset)
-            ? offset
-            : null;
+        var offset = Math.Min(here.Offset, limit);
+        var mayReplace = source is null || source < offset || (source == here.SourceOffset && source <= limit);
+        return HasMovedHere(here, long.MaxValue) && offset != source && mayReplace ? offset : null;
     }
 }

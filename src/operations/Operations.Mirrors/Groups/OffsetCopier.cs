@@ -7,12 +7,11 @@ namespace Milena.Operations.Mirrors.Groups;
 /// <summary>Copies the offsets of all chosen groups in rounds, so that they are here when the source is lost.</summary>
 internal sealed class OffsetCopier : IMirrorCopier
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
-
     /// <summary>How long the status names a group after it has committed on both sides. Groups do not commit in every round.</summary>
     private static readonly TimeSpan Memory = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<(string Group, string Topic), long> _onBothSides = [];
+    private readonly GroupPositions _positions = new();
 
     public string Kind => "groups";
 
@@ -23,7 +22,7 @@ internal sealed class OffsetCopier : IMirrorCopier
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
         // The final round alone knows where the topics of a forced switch end.
-        var topics = context.Topics.Where(topic => topic is not { State: MirrorState.Sealing, IsForced: true }).ToList();
+        var topics = context.Topics.Where(topic => !topic.IsBeingForced()).ToList();
         if (topics.Count == 0)
         {
             return [];
@@ -32,15 +31,19 @@ internal sealed class OffsetCopier : IMirrorCopier
         var returned = await OffsetReturn.RunAsync(context, topics.FindAll(topic => topic.FlowsBack()), cancellation).ConfigureAwait(false);
         var transfer = new OffsetTransfer(context, topics);
         var readOnBothSides = new HashSet<(string Group, string Topic)>();
+        var pending = new List<MirrorNote>();
         var listed = await context.Source.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
         foreach (var (some, areShare) in Choose(context, listed))
         {
             var here = await transfer.ReadHereAsync(some.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
             var source = await transfer.ReadSourceAsync(here.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
-            await transfer.WriteAsync(here, source, cancellation).ConfigureAwait(false);
+            var held = await _positions.HoldAsync(context, here, source, outputs: null, onlyLost: false, cancellation);
+            await transfer.WriteAsync(here, source, held, cancellation).ConfigureAwait(false);
+            pending.AddRange(here.Where(group => held.ContainsKey(group.Id) && IsHeld(group, source[group.Id])).Select(PendingNote));
             readOnBothSides.UnionWith(await FindReadOnBothSidesAsync(context, some, here, cancellation).ConfigureAwait(false));
         }
 
+        _positions.Retain(listed.Select(group => group.Id));
         Remember(transfer.OnBothSides, context.Time);
         return
         [
@@ -50,19 +53,30 @@ internal sealed class OffsetCopier : IMirrorCopier
                 IsWarning: true)),
             .. transfer.Errors.Select(error => new MirrorNote(OffsetTransfer.SubjectOf(error.Key), error.Value.Message, IsWarning: true)),
             .. transfer.Notes,
+            .. pending,
             .. returned,
             .. LeftOut(context, listed),
         ];
     }
 
-    public async Task FinishAloneAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
-        (await CutAsync(context, topics, cancellation).ConfigureAwait(false)).ThrowIfFailed();
+    public async Task CopyAloneAsync(MirrorContext context, CancellationToken cancellation) =>
+        (await OffsetCut.RunAsync(context, [], _positions, cancellation)).ThrowIfIncomplete();
 
+    public async Task FinishAloneAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
+        (await OffsetCut.RunAsync(context, topics, _positions, cancellation)).ThrowIfIncomplete();
+
+    /// <remarks>Covers the other topics too, because offsets in them may have waited for results in these.</remarks>
     public async Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         // This comes first, because it needs no source.
-        var transfer = await CutAsync(context, topics, cancellation).ConfigureAwait(false);
-        await ForAllAsync(context, context.Source, transfer, CopyFinalAsync, cancellation).ConfigureAwait(false);
+        var transfer = await OffsetCut.RunAsync(context, topics, topics[0].IsForced ? _positions : null, cancellation);
+        foreach (var (some, areShare) in await ListAsync(context, context.Source, cancellation))
+        {
+            await transfer.RepeatAsync(some.Select(group => group.Id), areShare, here => CopyFinalAsync(here, areShare), cancellation);
+            await transfer.RepeatAsync(
+                some.Select(group => group.Id), areShare, here => OffsetCut.ApplyAsync(context, transfer, here, cancellation), cancellation);
+        }
+
         transfer.ThrowIfFailed();
 
         async Task<List<string>> CopyFinalAsync(List<GroupHere> here, bool areShare)
@@ -87,10 +101,11 @@ internal sealed class OffsetCopier : IMirrorCopier
                         return;
                     }
 
-                    await Task.Delay(Pause, context.Time, cancellation).ConfigureAwait(false);
+                    await Task.Delay(OffsetTransfer.RetryPause, context.Time, cancellation).ConfigureAwait(false);
                 }
             })).ConfigureAwait(false);
-            return await transfer.WriteAsync(here, source, cancellation).ConfigureAwait(false);
+            var held = await _positions.HoldAsync(context, here, source, outputs: null, onlyLost: false, cancellation);
+            return await transfer.WriteAsync(here, source, held, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -98,6 +113,20 @@ internal sealed class OffsetCopier : IMirrorCopier
     internal static async Task<IEnumerable<(GroupListing[] Groups, bool AreShare)>> ListAsync(
         MirrorContext context, MilenaClient cluster, CancellationToken cancellation) =>
         Choose(context, await cluster.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false));
+
+    /// <summary>Whether the offsets of a group are copied by its name. Those of SQL queries come with their statements.</summary>
+    internal static bool Copies(MirrorSettings settings, string group) => settings.TakesGroup(group)
+        && !(settings.SqlServiceId is { } service && group.StartsWith($"{GroupOutputs.SqlPrefix}{service}query_", StringComparison.Ordinal));
+
+    /// <summary>Whether the mirror still sets an offset of a group, and that offset is not the source's.</summary>
+    private static bool IsHeld(GroupHere group, Dictionary<TopicPartition, CommittedOffset> source) => source.Any(
+        there => !group.Offsets.TryGetValue(there.Key, out var here) || (here.IsCopied && here.Offset != there.Value.Offset));
+
+    private MirrorNote PendingNote(GroupHere group)
+    {
+        var (text, isLost) = _positions.Describe(group.Id)!.Value;
+        return new(OffsetTransfer.SubjectOf(group.Id), isLost ? $"{text} If it writes none of them, add it to groups.readers." : text, isLost);
+    }
 
     /// <summary>A mistyped pattern would else show only when a consumer has moved, and has lost its place.</summary>
     private static MirrorNote[] LeftOut(MirrorContext context, IEnumerable<GroupListing> listed) =>
@@ -107,45 +136,10 @@ internal sealed class OffsetCopier : IMirrorCopier
             : [];
 
     private static IEnumerable<(GroupListing[] Groups, bool AreShare)> Choose(MirrorContext context, IEnumerable<GroupListing> listed) =>
-        listed.Where(group => group.Id.Length > 0 && context.Settings.TakesGroup(group.Id))
-            .GroupBy(group => group.Type.Equals(OffsetTransfer.ShareType, StringComparison.OrdinalIgnoreCase))
-            // Start offsets are set without a comparison, so little time may pass between reading and writing them.
-            .SelectMany(kind => kind.Chunk(kind.Key ? 1 : OffsetTransfer.GroupsAtOnce).Select(some => (some, kind.Key)));
-
-    /// <summary>Moves the offsets that lie beyond the ends of sealed topics back to them.</summary>
-    private static async Task<OffsetTransfer> CutAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
-    {
-        var ends = await context.Own.Admin.ListOffsetsAsync(
-            PartitionsOf(topics).ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: cancellation).ConfigureAwait(false);
-        ends.ThrowIfFailed();
-        var transfer = new OffsetTransfer(context, topics) { Ends = ends.Values.ToDictionary(end => end.Key, end => end.Value.Offset!.Value) };
-        await ForAllAsync(context, context.Own, transfer, (here, _) => transfer.CutAsync(here, cancellation), cancellation).ConfigureAwait(false);
-        return transfer;
-    }
+        OffsetTransfer.Portions(listed.Where(group => Copies(context.Settings, group.Id)));
 
     private static IEnumerable<TopicPartition> PartitionsOf(IEnumerable<MirrorTopic> topics) =>
         topics.SelectMany(topic => Enumerable.Range(0, topic.PartitionCount).Select(partition => new TopicPartition(topic.Name, partition)));
-
-    /// <param name="pass">Returns the groups that need another pass.</param>
-    private static async Task ForAllAsync(
-        MirrorContext context, MilenaClient cluster, OffsetTransfer transfer, Func<List<GroupHere>, bool, Task<List<string>>> pass,
-        CancellationToken cancellation)
-    {
-        foreach (var (some, areShare) in await ListAsync(context, cluster, cancellation).ConfigureAwait(false))
-        {
-            List<string> open = [.. some.Select(group => group.Id)];
-            while (true)
-            {
-                open = await pass(await transfer.ReadHereAsync(open, areShare, cancellation).ConfigureAwait(false), areShare).ConfigureAwait(false);
-                if (open.Count == 0)
-                {
-                    break;
-                }
-
-                await Task.Delay(Pause, context.Time, cancellation).ConfigureAwait(false);
-            }
-        }
-    }
 
     /// <summary>Members on both sides are in order as long as they read different topics.</summary>
     private static async Task<IEnumerable<(string Group, string Topic)>> FindReadOnBothSidesAsync(

@@ -24,6 +24,11 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
     /// <returns>False if the consumer has to ask again.</returns>
     public async Task<bool> TryAsync(MirrorContext context, string group, bool isShare, IReadOnlyList<TopicPartition> partitions)
     {
+        if (!OffsetCopier.Copies(context.Settings, group))
+        {
+            return true;
+        }
+
         var names = partitions.Select(partition => partition.Topic).ToHashSet();
         var topics = context.Topics.Where(topic => names.Contains(topic.Name)).ToList();
         var began = time.GetTimestamp();
@@ -57,12 +62,13 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         MirrorContext context, List<MirrorTopic> topics, string id, bool isShare, IReadOnlyList<TopicPartition> partitions,
         CancellationToken cancellation)
     {
-        if (topics.Find(topic => topic is { State: MirrorState.Sealing, IsForced: true }) is { } sealing)
+        if (topics.Find(topic => topic.IsBeingForced()) is { } sealing)
         {
             throw new ClientException(ErrorCode.OffsetNotAvailable, $"The end of {sealing.Name} is not final yet.");
         }
 
         var transfer = new OffsetTransfer(context, topics);
+        await transfer.RepeatAsync([id], isShare, groups => OffsetCut.ApplyAsync(context, transfer, groups, cancellation), cancellation);
         var here = await transfer.ReadHereAsync([id], isShare, cancellation).ConfigureAwait(false);
         transfer.ThrowIfFailed();
         var switched = topics.Where(topic => topic.State == MirrorState.Switched).Select(topic => topic.Name).ToHashSet();
@@ -78,8 +84,17 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         var (source, isStable) = isShare
             ? (await ReadSharesAsync().ConfigureAwait(false), true)
             : await ReadStableAsync().ConfigureAwait(false);
-        var again = await transfer.WriteAsync(here, source, cancellation).ConfigureAwait(false);
+        // While the source answers, results that are on their way will arrive.
+        var held = await new GroupPositions().HoldAsync(context, here, source, outputs: null, onlyLost: true, cancellation);
+        var again = await transfer.WriteAsync(here, source, held, cancellation).ConfigureAwait(false);
         transfer.ThrowIfFailed();
+        var returning = topics.Where(topic => topic.FlowsBack()).Select(topic => topic.Name).ToHashSet();
+        if ((source.GetValueOrDefault(id) ?? []).Any(there => returning.Contains(there.Key.Topic) && there.Value.Offset > transfer.LimitOf(there.Key)
+            && there.Value.Offset != here[0].Offsets.GetValueOrDefault(there.Key)?.Offset))
+        {
+            throw new ClientException(ErrorCode.OffsetNotAvailable, "The group has read records there that are not known to be this cluster's.");
+        }
+
         return isStable && again.Count == 0;
 
         async Task<Dictionary<string, Dictionary<TopicPartition, CommittedOffset>>> ReadSharesAsync()

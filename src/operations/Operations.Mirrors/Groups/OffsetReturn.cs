@@ -36,7 +36,7 @@ internal static class OffsetReturn
                     {
                         transfer.Errors[group.Id] = unknown;
                     }
-                    else if (OffsetChoice.ToReturn(group.Offsets[partition], committed, ends[partition].Offset!.Value) is { } offset)
+                    else if (OffsetChoice.ToReturn(group.Offsets[partition], committed, LimitOf(partition)) is { } offset)
                     {
                         offsets[partition] = new CommittedOffset(offset, group.Offsets[partition].Metadata);
                     }
@@ -50,6 +50,9 @@ internal static class OffsetReturn
                     transfer.Errors[group.Id] = refusal;
                 }
             }
+
+            // A consumer would find an offset beyond the source's end out of range, and start elsewhere.
+            long LimitOf(TopicPartition partition) => Math.Min(ends[partition].Offset!.Value, transfer.LimitOf(partition) ?? 0);
         }
 
         return

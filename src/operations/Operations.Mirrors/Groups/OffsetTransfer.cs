@@ -1,16 +1,10 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Groups;
+using Milena.Operations.Mirrors.Positions;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Groups;
-
-/// <summary>A group in this cluster.</summary>
-/// <param name="Offsets">Those of <paramref name="Stored"/>; for a share group its start offsets, with what was noted about them.</param>
-internal sealed record GroupHere(string Id, bool IsShare, MirroredGroup Stored, IReadOnlyDictionary<TopicPartition, MirroredOffset> Offsets)
-{
-    /// <summary>Whether the id belongs to a group here that cannot take the source's offsets.</summary>
-    public bool IsOfOtherKind => Stored.Type.Length > 0 && IsShare != (Stored.Type == OffsetTransfer.ShareType);
-}
 
 /// <summary>One pass that brings offsets of some topics from the source. Not thread-safe.</summary>
 /// <remarks>
@@ -24,11 +18,14 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     /// <summary>Bounds the size of requests.</summary>
     public const int GroupsAtOnce = 200;
 
+    public static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
+
+    private readonly Dictionary<string, IReadOnlyList<long>?> _commonEnds = [];
     private readonly Dictionary<string, MirrorTopic> _topics = topics.ToDictionary(topic => topic.Name);
     private Dictionary<string, Guid>? _sourceIds;
 
     /// <summary>The end offsets of topics that are sealed, and have no <see cref="MirrorTopic.SwitchOffsets"/> yet.</summary>
-    public IReadOnlyDictionary<TopicPartition, long>? Ends { get; init; }
+    public IReadOnlyDictionary<TopicPartition, long> Ends { get; private init; } = new Dictionary<TopicPartition, long>();
 
     public List<MirrorNote> Notes { get; } = [];
 
@@ -40,15 +37,63 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
 
     public static string SubjectOf(string group) => $"group {group}";
 
+    /// <summary>A pass over all topics but those whose forced switch has yet to make their ends final.</summary>
+    /// <param name="sealedTopics">The topics of a switch, with their final ends.</param>
+    public static OffsetTransfer OfAllTopics(MirrorContext context, IReadOnlyList<MirrorTopic> sealedTopics)
+    {
+        var others = context.Topics.Where(topic => !topic.IsBeingForced());
+        var ends =
+            from topic in sealedTopics
+            from partition in topic.Partitions
+            select (new TopicPartition(topic.Name, partition.Partition), partition.EndOffset);
+        return new(context, sealedTopics.UnionBy(others, topic => topic.Name)) { Ends = ends.ToDictionary() };
+    }
+
+    /// <summary>Groups in portions of one kind.</summary>
+    public static IEnumerable<(GroupListing[] Groups, bool AreShare)> Portions(IEnumerable<GroupListing> listed) =>
+        listed.Where(group => group.Id.Length > 0).GroupBy(group => group.Type.Equals(ShareType, StringComparison.OrdinalIgnoreCase))
+            // Start offsets are set without a comparison, so little time may pass between reading and writing them.
+            .SelectMany(kind => kind.Chunk(kind.Key ? 1 : GroupsAtOnce).Select(some => (some, kind.Key)));
+
+    /// <summary>The topics of this pass in which a group has offsets.</summary>
+    public IEnumerable<MirrorTopic> TopicsOf(GroupHere group) =>
+        group.Offsets.Keys.Select(partition => partition.Topic).Distinct().Select(_topics.GetValueOrDefault).OfType<MirrorTopic>();
+
     /// <summary>The offset up to which both clusters have the same records; null for a partition that does not come from the source.</summary>
-    public long? LimitOf(TopicPartition partition) =>
-        !_topics.TryGetValue(partition.Topic, out var topic) || partition.Partition >= topic.PartitionCount ? null
-        : Ends is not null ? Ends[partition]
-        : topic.CommonEnds() is not { } ends ? long.MaxValue
-        : partition.Partition < ends.Count ? ends[partition.Partition]
-        : topic.State == MirrorState.Switched ? null
-        // The way back adds the partition to the source, and reads the offsets there.
-        : 0;
+    public long? LimitOf(TopicPartition partition)
+    {
+        if (!_topics.TryGetValue(partition.Topic, out var topic) || partition.Partition >= topic.PartitionCount)
+        {
+            return null;
+        }
+
+        if (!_commonEnds.TryGetValue(topic.Name, out var ends))
+        {
+            ends = _commonEnds[topic.Name] = context.CommonEnds(topic);
+        }
+
+        return Ends.TryGetValue(partition, out var end) ? end
+            : ends is null ? long.MaxValue
+            : partition.Partition < ends.Count ? ends[partition.Partition]
+            : topic.State == MirrorState.Switched ? null
+            // The way back adds the partition to the source, and reads the offsets there.
+            : 0;
+    }
+
+    public PartitionBounds BoundsOf(TopicPartition partition, long start) =>
+        new(start, Math.Max(start, LimitOf(partition) ?? 0), _topics[partition.Topic].HasFlowedBack());
+
+    /// <summary>Reads groups here and runs a pass over them, until it names no group that needs another.</summary>
+    public async Task RepeatAsync(
+        IEnumerable<string> groups, bool areShare, Func<List<GroupHere>, Task<List<string>>> pass, CancellationToken cancellation)
+    {
+        var open = await pass(await ReadHereAsync(groups, areShare, cancellation));
+        while (open.Count > 0)
+        {
+            await Task.Delay(RetryPause, context.Time, cancellation);
+            open = await pass(await ReadHereAsync(open, areShare, cancellation));
+        }
+    }
 
     /// <summary>The ids of the topics that the source still has. Offsets in a new topic of the same name do not fit the records here.</summary>
     public async Task<IReadOnlyDictionary<string, Guid>> SourceIdsAsync(CancellationToken cancellation)
@@ -73,31 +118,8 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         return _sourceIds;
     }
 
-    public async Task<List<GroupHere>> ReadHereAsync(IEnumerable<string> groups, bool areShare, CancellationToken cancellation)
-    {
-        var stored = Keep(await context.Own.Admin.CopyGroupOffsetsAsync(groups, areShare, null, cancellation).ConfigureAwait(false));
-        if (!areShare)
-        {
-            return [.. stored.Select(group => new GroupHere(group.Key, IsShare: false, group.Value, group.Value.Offsets))];
-        }
-
-        var existing = stored.Where(group => group.Value.Type == ShareType).Select(group => group.Key);
-        var starts = Keep(await context.Own.Admin.ListShareOffsetsAsync(existing, cancellation).ConfigureAwait(false));
-        return
-        [
-            .. stored.Where(group => !Errors.ContainsKey(group.Key)).Select(group => new GroupHere(
-                group.Key,
-                IsShare: true,
-                group.Value,
-                (starts.GetValueOrDefault(group.Key) ?? new Dictionary<TopicPartition, CommittedOffset>()).ToDictionary(
-                    start => start.Key, start => WithNote(start.Value.Offset, group.Value, start.Key)))),
-        ];
-
-        static MirroredOffset WithNote(long start, MirroredGroup group, TopicPartition partition) =>
-            group.Offsets.TryGetValue(partition, out var note)
-                ? new(start, "", note.SourceOffset, IsCopied: note.IsCopied && note.Offset == start, note.IsRead)
-                : new(start, "", SourceOffset: -1, IsCopied: false);
-    }
+    public Task<List<GroupHere>> ReadHereAsync(IEnumerable<string> groups, bool areShare, CancellationToken cancellation) =>
+        GroupHere.ReadAsync(context.Own.Admin, groups, areShare, Errors, cancellation);
 
     /// <summary>The offsets that are committed on the source by now. Open transactions are not waited for.</summary>
     public async Task<Dictionary<string, Dictionary<TopicPartition, CommittedOffset>>> ReadSourceAsync(
@@ -113,11 +135,15 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     }
 
     /// <param name="source">By group; only partitions that have a limit.</param>
+    /// <param name="held">For each group that is held back, its offsets whose results have arrived.</param>
     /// <returns>The groups that need another pass, because they changed here meanwhile.</returns>
     public async Task<List<string>> WriteAsync(
-        IEnumerable<GroupHere> groups, Dictionary<string, Dictionary<TopicPartition, CommittedOffset>> source, CancellationToken cancellation)
+        IEnumerable<GroupHere> groups, Dictionary<string, Dictionary<TopicPartition, CommittedOffset>> source,
+        Dictionary<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>> held, CancellationToken cancellation)
     {
         var (changes, areShare) = (new Dictionary<string, List<MirroredOffsetChange>>(), false);
+        var starts = await PartitionOffsets.FindAsync(
+            context.Own, [.. held.Keys.SelectMany(group => source[group].Keys).Distinct()], OffsetSpec.Earliest, cancellation);
         foreach (var group in groups.Where(group => source.GetValueOrDefault(group.Id) is { Count: > 0 }))
         {
             areShare = group.IsShare;
@@ -125,7 +151,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             {
                 Warn(group.Id, $"Its offsets are not copied: this cluster has a {group.Stored.Type} group with this id. Delete that group.");
             }
-            else if (await ChangesOfAsync(group, source[group.Id], cancellation).ConfigureAwait(false) is { Count: > 0 } some)
+            else if (await ChangesOfAsync(group, source[group.Id], held.GetValueOrDefault(group.Id), starts, cancellation) is { Count: > 0 } some)
             {
                 changes[group.Id] = some;
             }
@@ -134,24 +160,19 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         return await ApplyAsync(changes, areShare, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Moves the offsets that lie beyond <see cref="Ends"/> back to it. The group would otherwise skip the records that come next.</summary>
+    /// <summary>Sets offsets of a group, and keeps what is noted with them.</summary>
     /// <inheritdoc cref="WriteAsync" path="/returns"/>
-    public async Task<List<string>> CutAsync(IEnumerable<GroupHere> groups, CancellationToken cancellation)
+    public async Task<List<string>> CorrectAsync(GroupHere group, Dictionary<TopicPartition, long> offsets, CancellationToken cancellation)
     {
-        var again = new List<string>();
-        foreach (var group in groups)
+        if (offsets.Count == 0 || (group.IsShare && !await TryMoveSharesAsync(group, offsets, cancellation)))
         {
-            var beyond = group.Offsets.Where(one => one.Value.Offset > LimitOf(one.Key)).ToList();
-            var ends = beyond.ToDictionary(one => one.Key, one => LimitOf(one.Key)!.Value);
-            if (beyond.Count > 0 && (!group.IsShare || await TryMoveSharesAsync(group, ends, cancellation).ConfigureAwait(false)))
-            {
-                var changes = beyond.ConvertAll(one =>
-                    Change(group, one.Key, new(ends[one.Key], one.Value.Metadata), one.Value.SourceOffset) with { IsCopied = one.Value.IsCopied });
-                again.AddRange(await ApplyAsync(new() { [group.Id] = changes }, group.IsShare, cancellation).ConfigureAwait(false));
-            }
+            return [];
         }
 
-        return again;
+        var changes = offsets.Select(offset => group.Offsets.TryGetValue(offset.Key, out var former)
+            ? Change(group, offset.Key, new(offset.Value, former.Metadata), former.SourceOffset) with { IsCopied = former.IsCopied }
+            : Change(group, offset.Key, new(offset.Value), sourceOffset: -1));
+        return await ApplyAsync(new() { [group.Id] = [.. changes] }, group.IsShare, cancellation);
     }
 
     public void ThrowIfFailed()
@@ -162,22 +183,37 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         }
     }
 
+    /// <summary>Throws if a group could not be read or written, or if its offsets stay pending.</summary>
+    public void ThrowIfIncomplete()
+    {
+        ThrowIfFailed();
+        if (Notes is [var note, ..])
+        {
+            throw new ClientException(ErrorCode.OffsetNotAvailable, $"{note.Subject}: {note.Text}");
+        }
+    }
+
     private async Task<List<MirroredOffsetChange>> ChangesOfAsync(
-        GroupHere group, Dictionary<TopicPartition, CommittedOffset> source, CancellationToken cancellation)
+        GroupHere group, Dictionary<TopicPartition, CommittedOffset> source, IReadOnlyDictionary<TopicPartition, CommittedOffset>? released,
+        IReadOnlyDictionary<TopicPartition, long> starts, CancellationToken cancellation)
     {
         var (changes, taken) = (new List<MirroredOffsetChange>(), new Dictionary<TopicPartition, long>());
         foreach (var (partition, there) in source)
         {
             var (here, limit) = (group.Offsets.GetValueOrDefault(partition), LimitOf(partition)!.Value);
-            var next = new CommittedOffset(Math.Min(there.Offset, limit), there.Metadata);
-            var verdict = OffsetChoice.Choose(here, there, limit);
+            CommittedOffset? safe = (released ?? source).TryGetValue(partition, out var found) ? found : null;
+            var bounds = BoundsOf(partition, Math.Min(starts.GetValueOrDefault(partition), limit));
+            var offset = PositionRule.Choose(there.Offset, safe?.Offset, here?.Offset, bounds);
+            var next = new CommittedOffset(offset, safe?.Metadata ?? here?.Metadata ?? "");
+            var verdict = OffsetChoice.Choose(here, there, next, limit);
             if (verdict == OffsetVerdict.Keep)
             {
                 continue;
             }
 
             // A share group's record here is always the source's offset: its own is at the share coordinator.
-            changes.Add(Change(group, partition, verdict == OffsetVerdict.Take || group.IsShare ? next : null, there.Offset));
+            CommittedOffset? noted = group.IsShare ? new(Math.Min(there.Offset, limit)) : null;
+            changes.Add(Change(group, partition, verdict == OffsetVerdict.Take ? next : noted, there.Offset));
             if (verdict == OffsetVerdict.Take && next.Offset != here?.Offset)
             {
                 taken[partition] = next.Offset;
@@ -201,9 +237,13 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         {
             case null:
                 return true;
+            case { Code: ErrorCode.NonEmptyGroup } when starts.Keys.All(partition => _topics[partition.Topic].IsBeingForced()):
+                // The coordinator has yet to learn of the switch.
+                await Task.Delay(RetryPause, context.Time, cancellation);
+                return await TryMoveSharesAsync(group, starts, cancellation);
             case { Code: ErrorCode.NonEmptyGroup }:
-                Warn(group.Id, $"Its start offsets in {string.Join(", ", starts.Keys.Select(one => one.Topic).Distinct())} cannot be set while it "
-                    + "has members in this cluster. Move all members of a share group together.");
+                Warn(group.Id, $"Its start offsets in {string.Join(", ", starts.Keys.Select(one => one.Topic).Distinct())} are pending while it "
+                    + "has members in this cluster. Stop them all for a moment.");
                 return false;
             case var error:
                 Errors[group.Id] = error;
@@ -225,14 +265,5 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
 
     private void Warn(string group, string text) => Notes.Add(new(SubjectOf(group), text, IsWarning: true));
 
-    private IReadOnlyDictionary<string, T> Keep<T>(Results<string, T> results)
-    {
-        // A group that is not found has no offsets.
-        foreach (var (group, error) in results.Errors.Where(one => one.Value.Code != ErrorCode.GroupIdNotFound))
-        {
-            Errors[group] = error;
-        }
-
-        return results.Values;
-    }
+    private IReadOnlyDictionary<string, T> Keep<T>(Results<string, T> results) => GroupHere.Keep(results, Errors);
 }

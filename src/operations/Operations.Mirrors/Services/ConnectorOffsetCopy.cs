@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Groups;
+using Milena.Operations.Mirrors.Positions;
 using Milena.Operations.Services;
 using Milena.Wire;
 
@@ -18,8 +19,8 @@ internal sealed class ConnectorOffsetCopy
     /// </summary>
     private const int QuietFactor = 5;
 
-    /// <summary>A source connector's offsets, and the ends of its topics after they were read. They wait for the records up to these ends.</summary>
-    private (Dictionary<string, string> Offsets, IReadOnlyDictionary<TopicPartition, long> Ends)? _waiting;
+    /// <summary>A source connector's offsets, which wait for the records that it had written by then.</summary>
+    private readonly PendingPositions<Dictionary<string, string>> _positions = new(AreSame);
 
     /// <summary>The offsets of a stopped connector, and since when they are unchanged.</summary>
     private (Dictionary<string, string> Offsets, long Since)? _resting;
@@ -50,67 +51,27 @@ internal sealed class ConnectorOffsetCopy
     private async Task<(Dictionary<string, string>? Offsets, string? Obstacle)> OfSourceAsync(
         MirrorContext context, IReadOnlyList<string>? written, Dictionary<string, string> offsets, CancellationToken cancellation)
     {
-        var following = context.Topics.Where(topic => !IsOurs(topic) && written?.Contains(topic.Name) != false).ToList();
-        // A topic that the mirror is about to create counts too: its records are not here yet.
-        var coming = written?.FirstOrDefault(name => context.Settings.TakesTopic(name) && !context.Topics.Any(topic => topic.Name == name)
-            && !context.Stored.Deleted.Contains(name));
-        if (coming is not null && await ExistsAsync(context, coming, cancellation))
+        var backlog = await Backlog.ReadAsync(context, written, cancellation);
+        _positions.Add(offsets, backlog.ToDictionary(missing => missing.Partition, missing => missing.Required));
+        _positions.Release(await Backlog.ReadArrivedAsync(context, _positions.Awaited, cancellation));
+        if (backlog.Where(missing => missing.IsLost && missing.Required != LogEnds.Unknown).Min(missing => missing.Partition.Topic) is { } left)
         {
-            return (null, $"The mirror has not got its topic {coming}.");
-        }
-
-        if (await FindLeftBehindAsync(context, written, cancellation) is { } left)
-        {
-            return (null, $"The source has records in {left} that came too late for the switch, so its offsets there are not taken. "
+            return (_positions.Released, $"The source has records in {left} that came too late for the switch, so its offsets there are not taken. "
                 + $"To go on from those that were copied last, unset {ListedConnector.MarkSetting}.");
         }
 
-        if (following.Count == 0)
-        {
-            _waiting = null;
-            return (offsets, null);
-        }
-
-        var (ready, obstacle) = (default(Dictionary<string, string>), $"Switch {string.Join(", ", following.Select(topic => topic.Name))}.");
-        var asked = following.SelectMany(topic => Enumerable.Range(0, topic.PartitionCount).Select(index => new TopicPartition(topic.Name, index)))
-            .ToDictionary(partition => partition, _ => OffsetSpec.Latest);
-        var ends = await context.Source.Admin.ListOffsetsAsync(asked, cancellation: cancellation);
-        ends.ThrowIfFailed();
-        var reached = await PartitionOffsets.FindAsync(context.Own, asked.Keys, OffsetSpec.Latest, cancellation);
-        var now = (Offsets: offsets, Ends: ends.Values.ToDictionary(one => one.Key, one => one.Value.Offset ?? 0));
-        if (HaveArrived(now.Ends))
-        {
-            (ready, _waiting) = (offsets, null);
-        }
-        else if (_waiting is not { } waiting || HaveArrived(waiting.Ends))
-        {
-            (ready, _waiting) = (_waiting?.Offsets, now);
-        }
-
-        return (ready, obstacle);
-
-        bool HaveArrived(IReadOnlyDictionary<TopicPartition, long> wanted) =>
-            wanted.All(end => !asked.ContainsKey(end.Key) || reached.GetValueOrDefault(end.Key) >= end.Value);
+        var mirrored = context.Topics.Select(topic => topic.Name).ToHashSet();
+        var following = context.Topics.Where(topic => !IsOurs(topic) && written?.Contains(topic.Name) != false).ToList();
+        string?[] obstacles =
+        [
+            backlog.Find(missing => !mirrored.Contains(missing.Partition.Topic)) is { } coming
+                ? $"The mirror has not got its topic {coming.Partition.Topic}."
+                : null,
+            following.Count > 0 ? $"Switch {string.Join(", ", following.Select(topic => topic.Name))}." : null,
+            _positions.IsPending ? $"Its newest offsets are pending until its records have arrived: {Backlog.Describe(_positions.Newest)}." : null,
+        ];
+        return (_positions.Released, obstacles.Any(obstacle => obstacle is not null) ? string.Join(' ', obstacles.OfType<string>()) : null);
     }
-
-    /// <summary>A switched topic whose last records at the source will never arrive. Offsets that cover them would lose them.</summary>
-    private static async Task<string?> FindLeftBehindAsync(MirrorContext context, IReadOnlyList<string>? written, CancellationToken cancellation)
-    {
-        var common = context.Topics.Where(topic => written?.Contains(topic.Name) != false)
-            .SelectMany(topic => (topic.CommonEnds() ?? []).Select((end, index) => (new TopicPartition(topic.Name, index), end))).ToDictionary();
-        var ends = await context.Source.Admin.ListOffsetsAsync(
-            common.ToDictionary(one => one.Key, _ => OffsetSpec.Latest), cancellation: cancellation);
-        if (ends.Errors.Values.Any(error => error.Code != ErrorCode.UnknownTopicOrPartition))
-        {
-            ends.ThrowIfFailed();
-        }
-
-        return ends.Values.Where(end => end.Value.Offset > common[end.Key]).Select(end => end.Key.Topic).Min(StringComparer.Ordinal);
-    }
-
-    private static async Task<bool> ExistsAsync(MirrorContext context, string topic, CancellationToken cancellation) =>
-        (await context.Source.Admin.DescribeTopicsAsync([topic], cancellation: cancellation)).Errors.Values
-            .All(error => error.Code != ErrorCode.UnknownTopicOrPartition);
 
     private static async Task<(Dictionary<string, string>? Offsets, string? Obstacle)> OfSinkAsync(
         MirrorContext context, ListedConnector original, Dictionary<string, string> offsets, CancellationToken cancellation)
@@ -132,7 +93,7 @@ internal sealed class ConnectorOffsetCopy
         foreach (var (key, partition, offset) in read)
         {
             // What the source got after a switch is not what this cluster has at these offsets.
-            var common = Math.Min(offset, topics[partition.Topic].CommonEnds()?.ElementAtOrDefault(partition.Partition) ?? long.MaxValue);
+            var common = Math.Min(offset, context.CommonEnds(topics[partition.Topic])?.ElementAtOrDefault(partition.Partition) ?? long.MaxValue);
             isBehind |= common > ends[partition];
             wanted[key] = new JsonObject { ["kafka_offset"] = Math.Min(common, ends[partition]) }.ToJsonString();
         }

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Operations.Mirrors;
+using Milena.Operations.Mirrors.Groups;
 using Milena.Schemas;
 using Milena.Sql.Server;
 using Milena.Sql.Server.Mirroring;
@@ -11,7 +12,11 @@ namespace Milena.Operations.Modules.Mirrors;
 /// <param name="settings">This node's settings for SQL, by ksqlDB's names.</param>
 internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settings, Func<ISchemaRegistry> schemas) : IMirrorCopier
 {
+    private readonly QueryOffsets _offsets = new();
     private StatementMirror? _mirror;
+
+    /// <summary>That of the call that runs.</summary>
+    private MirrorContext? _context;
 
     public string Kind => "statements";
 
@@ -19,17 +24,27 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
-        var topics = context.Topics.ToDictionary(topic => topic.Name, topic => new MirroredSqlTopic(
-            topic.State is MirrorState.Switched or MirrorState.Returning, topic.CommonEnds()));
+        var topics = context.Topics.ToDictionary(
+            topic => topic.Name, topic => new MirroredSqlTopic(topic.State is MirrorState.Switched or MirrorState.Returning));
         var notes = (await Open(context).CopyAsync(topics, cancellation)).Select(note => new MirrorNote(note.Subject, note.Text, note.NeedsUser));
         return context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack)
             ? [.. notes, new("way back", "Statements and positions of queries do not go back. Pause a query here before it runs there again.")]
             : [.. notes];
     }
 
+    public Task CopyAloneAsync(MirrorContext context, CancellationToken cancellation) => _offsets.CutAsync(context, [], cancellation);
+
+    public Task FinishAloneAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
+        _offsets.CutAsync(context, topics, cancellation);
+
     /// <summary>A query that is idle now would write its next results to the source, after the switch.</summary>
     public async Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
+        if (topics[0].IsForced)
+        {
+            await FinishAloneAsync(context, topics, cancellation);
+        }
+
         if (await Open(context).FindWritersAsync([.. topics.Select(topic => topic.Name)], cancellation) is { Count: > 0 } queries)
         {
             throw new MirrorRefusedException(
@@ -40,6 +55,15 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
         await CopyAsync(context, cancellation);
     }
 
-    private StatementMirror Open(MirrorContext context) =>
-        _mirror ??= new StatementMirror(context.Source, context.Own, schemas(), SqlOptions.Of(settings), context.Settings.SqlServiceId!);
+    private StatementMirror Open(MirrorContext context)
+    {
+        _context = context;
+        return _mirror ??= new StatementMirror(
+            context.Source,
+            context.Own,
+            schemas(),
+            SqlOptions.Of(settings),
+            context.Settings.SqlServiceId!,
+            (group, offsets, output, cancellation) => _offsets.CopyAsync(_context, group, offsets, output, cancellation));
+    }
 }

@@ -17,8 +17,15 @@ public sealed record StatementNote(string Subject, string Text, bool NeedsUser =
 
 /// <summary>A topic that a mirror copies.</summary>
 /// <param name="IsWritable">Whether it is switched to this cluster.</param>
-/// <param name="CommonEnds">For each partition, the offset from which the source's records are not ours; null while they all are.</param>
-public sealed record MirroredSqlTopic(bool IsWritable, IReadOnlyList<long>? CommonEnds = null);
+public sealed record MirroredSqlTopic(bool IsWritable);
+
+/// <summary>Stores the offsets of a paused query in this cluster, as far as the mirror's rule for positions allows.</summary>
+/// <param name="group">The query's group in this cluster.</param>
+/// <param name="offsets">Its offsets at the source.</param>
+/// <param name="output">The topic that it writes to.</param>
+/// <returns>Whether the query could continue at the stored offsets, and a sentence if they are held back.</returns>
+public delegate Task<(bool IsSet, string? Pending)> QueryOffsetWriter(
+    string group, IReadOnlyDictionary<TopicPartition, long> offsets, string output, CancellationToken cancellation);
 
 /// <summary>
 /// Copies the statements of another cluster's command topic into this cluster's, each with its plan. Queries arrive paused, and are resumed at the
@@ -26,7 +33,8 @@ public sealed record MirroredSqlTopic(bool IsWritable, IReadOnlyList<long>? Comm
 /// </summary>
 /// <param name="options">Those of this cluster's SQL servers.</param>
 /// <param name="sourceServiceId">The <c>ksql.service.id</c> of the source's servers.</param>
-public sealed class StatementMirror(MilenaClient source, MilenaClient own, ISchemaRegistry schemas, SqlOptions options, string sourceServiceId)
+public sealed class StatementMirror(
+    MilenaClient source, MilenaClient own, ISchemaRegistry schemas, SqlOptions options, string sourceServiceId, QueryOffsetWriter writeOffsets)
 {
     /// <summary>Each cluster's servers make this stream by themselves.</summary>
     private const string ProcessingLog = "KSQL_PROCESSING_LOG";
@@ -222,7 +230,7 @@ public sealed class StatementMirror(MilenaClient source, MilenaClient own, ISche
         var group = _theirs.GroupBefore(original);
         var hasMembers = await QueryPosition.HasMembersAsync(source.Admin, group, cancellation);
         var position = await QueryPosition.ReadAsync(source.Admin, group, original, _created[id], cancellation);
-        var isBehind = await CommitAsync(query, position, topics, cancellation);
+        var (isSet, pending) = await writeOffsets(options.GroupOf(query), position.Offsets, query.Sink.Topic, cancellation);
         // A query that ksqlDB has paused stays in its group, and commits once more.
         var rests = !hasMembers || (original.IsPaused && _seen.GetValueOrDefault(id)?.ToHashSet().SetEquals(position.Offsets) == true);
         _seen.Remove(id);
@@ -231,14 +239,12 @@ public sealed class StatementMirror(MilenaClient source, MilenaClient own, ISche
             _seen[id] = position.Offsets;
         }
 
-        if (!isSwitched || !rests || isBehind)
+        if (!isSwitched || !rests || !isSet)
         {
-            return new(
-                id,
-                hasMembers && !original.IsPaused
-                    ? $"The query runs at the source. To move it, pause it there{(isSwitched ? "" : $", and switch {query.Sink.Topic}")}."
-                    : $"The query continues here when {(isSwitched ? "its last offsets have arrived" : $"{query.Sink.Topic} is switched")}.",
-                isSwitched && hasMembers && !original.IsPaused);
+            var text = hasMembers && !original.IsPaused
+                ? $"The query runs at the source. To move it, pause it there{(isSwitched ? "" : $", and switch {query.Sink.Topic}")}."
+                : $"The query continues here when {(isSwitched ? "its last offsets have arrived" : $"{query.Sink.Topic} is switched")}.";
+            return new(id, $"{text} {pending}".TrimEnd(), isSwitched && hasMembers && !original.IsPaused);
         }
 
         if (!position.IsKnown)
@@ -249,32 +255,6 @@ public sealed class StatementMirror(MilenaClient source, MilenaClient own, ISche
         var command = Command.Of(resume, new Dictionary<string, string>(), options.Settings);
         await WriteAsync($"resume/{id}/execute", command, new PauseOrResume(id, IsPaused: false), $"resume:{query.Group}", cancellation);
         return null;
-    }
-
-    /// <returns>Whether this cluster lacks records that the query has read at the source.</returns>
-    private async Task<bool> CommitAsync(
-        Plan query, QueryPosition position, IReadOnlyDictionary<string, MirroredSqlTopic> topics, CancellationToken cancellation)
-    {
-        var (group, isBehind, changed) = (options.GroupOf(query), false, new Dictionary<TopicPartition, long>());
-        var committed = await own.Admin.ListGroupOffsetsAsync(group, cancellation);
-        var ends = await own.Admin.ListOffsetsAsync(position.Offsets.ToDictionary(one => one.Key, _ => OffsetSpec.Latest), false, cancellation);
-        foreach (var (partition, offset) in position.Offsets)
-        {
-            var wanted = Math.Min(offset, topics[partition.Topic].CommonEnds?.ElementAtOrDefault(partition.Partition) ?? long.MaxValue);
-            var end = ends.Values.GetValueOrDefault(partition)?.Offset;
-            isBehind |= end is null || end < wanted;
-            if (end is { } reached && Math.Min(wanted, reached) is var next && (!committed.TryGetValue(partition, out var old) || old.Offset != next))
-            {
-                changed[partition] = next;
-            }
-        }
-
-        if (changed.Count > 0)
-        {
-            (await own.Admin.AlterGroupOffsetsAsync(group, changed, cancellation)).ThrowIfFailed();
-        }
-
-        return isBehind;
     }
 
     private async Task WriteAsync(string key, Command command, Change change, string origin, CancellationToken cancellation) =>

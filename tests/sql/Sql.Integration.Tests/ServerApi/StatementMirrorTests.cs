@@ -43,7 +43,7 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         Assert.DoesNotContain("GONE", (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name));
 
         // Another node has taken over the mirror's work.
-        mirror = new StatementMirror(Client, Client, sql.Schemas, new SqlOptions { ServiceId = "moved_" }, "old_");
+        mirror = new StatementMirror(Client, Client, sql.Schemas, new SqlOptions { ServiceId = "moved_" }, "old_", CommitAsync);
         notes = await mirror.CopyAsync(Topics(switched: true, "things", "BIG", "COUNTS"), default);
         Assert.Equal([("ODD", true), ("CTAS_COUNTS_19", true)], notes.Select(note => (note.Subject, note.NeedsUser)));
         await sql.WhenRowsAsync("SELECT * FROM big;", "[3]", "[4]");
@@ -97,7 +97,14 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
     {
         await sql.RunAsync("SHOW STREAMS;");
         await Client.Admin.CreateTopicAsync($"_confluent-ksql-{source}_command_topic", partitions: 1);
-        return new StatementMirror(Client, Client, sql.Schemas, new SqlOptions { ServiceId = service }, source);
+        return new StatementMirror(Client, Client, sql.Schemas, new SqlOptions { ServiceId = service }, source, CommitAsync);
+    }
+
+    private async Task<(bool IsSet, string? Pending)> CommitAsync(
+        string group, IReadOnlyDictionary<TopicPartition, long> offsets, string output, CancellationToken cancellation)
+    {
+        (await Client.Admin.AlterGroupOffsetsAsync(group, offsets, cancellation)).ThrowIfFailed();
+        return (true, null);
     }
 
     private async Task WriteAsync(string service, string key, string statement, string? queryId = null) => await Client.SendAsync(

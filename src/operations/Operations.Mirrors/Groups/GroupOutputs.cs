@@ -1,0 +1,44 @@
+using System.Buffers.Text;
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Mirrors.Positions;
+using Milena.Wire;
+
+namespace Milena.Operations.Mirrors.Groups;
+
+/// <summary>Guesses which topics a group's application writes its results to. Kafka's protocol does not tell. No I/O.</summary>
+internal static class GroupOutputs
+{
+    public const string SinkPrefix = "connect-";
+    public const string SqlPrefix = "_confluent-ksql-";
+
+    /// <param name="offsets">The group's offsets at the source.</param>
+    /// <returns>Whether missing records may be results of the group; null if it writes none.</returns>
+    public static Func<MissingRecords, bool>? Of(
+        MirrorSettings settings, GroupHere here, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
+    {
+        var group = here.Id;
+        if (settings.IsWriterGroup(group))
+        {
+            return _ => true;
+        }
+
+        if (settings.IsReaderGroup(group) || here.IsShare || group.StartsWith(SinkPrefix, StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        var inputs = offsets.Keys.Union(here.Offsets.Keys).Select(partition => partition.Topic).ToHashSet();
+        var isStreams = group.StartsWith(SqlPrefix, StringComparison.Ordinal) || inputs.Any(IsInternal)
+            || offsets.Values.Any(offset => IsOfStreams(offset.Metadata));
+        return missing => IsInternal(missing.Partition.Topic)
+            || (!inputs.Contains(missing.Partition.Topic) && (isStreams || missing.IsTransactional));
+
+        bool IsInternal(string topic) => topic.StartsWith($"{group}-", StringComparison.Ordinal)
+            && (topic.EndsWith("-changelog", StringComparison.Ordinal) || topic.EndsWith("-repartition", StringComparison.Ordinal));
+    }
+
+    /// <summary>Kafka Streams commits, in Base64, a version of 1 or 2 and the partition's time in 8 bytes.</summary>
+    private static bool IsOfStreams(string metadata) =>
+        Base64.IsValid(metadata, out var length) && length > sizeof(long) && Convert.FromBase64String(metadata)[0] is 1 or 2;
+}

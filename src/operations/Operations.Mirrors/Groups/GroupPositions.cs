@@ -1,0 +1,128 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Mirrors.Positions;
+using Milena.Wire;
+using Offsets = System.Collections.Generic.IReadOnlyDictionary<Milena.Model.TopicPartition, Milena.Client.CommittedOffset>;
+
+namespace Milena.Operations.Mirrors.Groups;
+
+/// <summary>Holds the offsets of groups back, from pass to pass, until their results have arrived. Not thread-safe.</summary>
+/// <remarks>A new instance knows no released offsets. Those that are stored here were released by an earlier one, and stay meanwhile.</remarks>
+internal sealed class GroupPositions
+{
+    private readonly Dictionary<string, TrackedGroup> _groups = [];
+
+    private sealed class TrackedGroup(bool isShare)
+    {
+        public bool IsShare => isShare;
+
+        public PendingPositions<Offsets> Positions { get; } = new((first, second) => first.ToHashSet().SetEquals(second));
+
+        public Offsets Released => Positions.Released ?? new Dictionary<TopicPartition, CommittedOffset>();
+
+        /// <summary>Its offsets here at the start of the last pass.</summary>
+        public IReadOnlyDictionary<TopicPartition, MirroredOffset>? LastSeen { get; set; }
+
+        public bool WaitsForLostRecords { get; set; }
+    }
+
+    /// <summary>Takes note of the source's offsets. Call it between reading and writing them.</summary>
+    /// <param name="outputs">The topics that the groups write to; null if they are not known.</param>
+    /// <param name="onlyLost">Takes results that are still on their way as arrived.</param>
+    /// <returns>For each group that is held back, its released offsets.</returns>
+    public async Task<Dictionary<string, Offsets>> HoldAsync(
+        MirrorContext context, IEnumerable<GroupHere> groups, Dictionary<string, Dictionary<TopicPartition, CommittedOffset>> source,
+        IReadOnlyCollection<string>? outputs, bool onlyLost, CancellationToken cancellation)
+    {
+        var left = context.Topics.Where(topic => topic.HasLeftSource()).ToList();
+        var forced = left.Where(topic => topic.IsForced).Select(topic => topic.Name).ToHashSet();
+        var switched = left.Where(topic => topic.State != MirrorState.Sealing).Select(topic => topic.Name).ToHashSet();
+        var changed = new List<(GroupHere Here, TrackedGroup Tracked)>();
+        List<MissingRecords>? backlog = null;
+        foreach (var group in groups)
+        {
+            var offsets = source.GetValueOrDefault(group.Id) ?? [];
+            var mayWrite = outputs is null ? GroupOutputs.Of(context.Settings, group, offsets) : _ => true;
+            if (mayWrite is null || offsets.Count == 0)
+            {
+                continue;
+            }
+
+            var tracked = _groups[group.Id] = _groups.GetValueOrDefault(group.Id) ?? new(group.IsShare);
+            if (tracked.Positions.IsReleased(offsets))
+            {
+                continue;
+            }
+
+            backlog ??= await Backlog.ReadAsync(context, onlyLost ? left.ConvertAll(topic => topic.Name) : outputs, cancellation);
+
+            // A group that goes on at the source after a topic has left it does not write to that topic.
+            var goesOn = outputs is null && !offsets.Keys.Any(partition => forced.Contains(partition.Topic))
+                && offsets.Any(offset => offset.Value.Offset != group.Offsets.GetValueOrDefault(offset.Key)?.SourceOffset);
+            var results = backlog.FindAll(missing => mayWrite(missing) && !(goesOn && switched.Contains(missing.Partition.Topic)));
+            tracked.Positions.Add(offsets, results.ToDictionary(missing => missing.Partition, missing => missing.Required));
+            tracked.WaitsForLostRecords = results.Exists(missing => missing.IsLost && tracked.Positions.Newest.ContainsKey(missing.Partition));
+            changed.Add((group, tracked));
+        }
+
+        await ReleaseAsync(context, changed.ConvertAll(group => group.Tracked), cancellation);
+        var held = changed.Where(group => group.Tracked.Positions.IsPending)
+            .ToDictionary(group => group.Here.Id, group => ReleasedOf(group.Here, group.Tracked));
+        changed.ForEach(group => group.Tracked.LastSeen = group.Here.Offsets);
+        return held;
+    }
+
+    /// <summary>Writes the newest offsets whose results have arrived, for the groups that are held back. Needs no source.</summary>
+    public async Task WriteReleasedAsync(MirrorContext context, OffsetTransfer transfer, CancellationToken cancellation)
+    {
+        var pending = _groups.Where(group => group.Value.Positions.IsPending).ToList();
+        await ReleaseAsync(context, pending.ConvertAll(group => group.Value), cancellation);
+        foreach (var kind in pending.GroupBy(group => group.Value.IsShare, group => group.Key))
+        {
+            foreach (var some in kind.Chunk(OffsetTransfer.GroupsAtOnce))
+            {
+                await transfer.RepeatAsync(some, kind.Key, WriteAsync, cancellation);
+            }
+        }
+
+        Task<List<string>> WriteAsync(List<GroupHere> here) => transfer.WriteAsync(
+            here,
+            here.ToDictionary(group => group.Id, group => group.Offsets
+                .Where(offset => offset.Value.SourceOffset >= 0 && transfer.LimitOf(offset.Key) is not null)
+                .ToDictionary(offset => offset.Key, offset => new CommittedOffset(offset.Value.SourceOffset, offset.Value.Metadata))),
+            here.ToDictionary(group => group.Id, group => _groups[group.Id].Released),
+            cancellation);
+    }
+
+    /// <summary>What a group waits for, as a sentence; null for nothing.</summary>
+    public (string Text, bool IsLost)? Describe(string group)
+    {
+        if (_groups.GetValueOrDefault(group) is not { Positions.IsPending: true } tracked)
+        {
+            return null;
+        }
+
+        var results = Backlog.Describe(tracked.Positions.Newest);
+        return tracked.WaitsForLostRecords
+            ? ($"It continues here before its last offsets at the source, because records that may be its results never arrived: {results}.", true)
+            : ($"Its newest offsets are pending until records that may be its results have arrived: {results}.", false);
+    }
+
+    /// <summary>Forgets all other groups.</summary>
+    public void Retain(IEnumerable<string> groups) => _groups.Keys.Except(groups).ToList().ForEach(group => _groups.Remove(group));
+
+    private static async Task ReleaseAsync(MirrorContext context, List<TrackedGroup> groups, CancellationToken cancellation)
+    {
+        var arrived = await Backlog.ReadArrivedAsync(context, groups.SelectMany(group => group.Positions.Awaited), cancellation);
+        groups.ForEach(group => group.Positions.Release(arrived));
+    }
+
+    /// <summary>
+    /// Leaves out the released offsets that would take one away from a consumer that is starting here: <see cref="OffsetRefresh"/> has just
+    /// written it, and the consumer has yet to read it.
+    /// </summary>
+    private static Offsets ReleasedOf(GroupHere group, TrackedGroup tracked) => tracked.Released
+        .Where(released => !group.Offsets.TryGetValue(released.Key, out var here) || here.Offset <= released.Value.Offset
+            || (!here.IsRead && tracked.LastSeen?.GetValueOrDefault(released.Key)?.Offset == here.Offset))
+        .ToDictionary();
+}

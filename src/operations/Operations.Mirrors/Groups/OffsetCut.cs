@@ -1,0 +1,82 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Groups;
+using Milena.Operations.Mirrors.Positions;
+
+namespace Milena.Operations.Mirrors.Groups;
+
+/// <summary>Corrects offsets without the source: those beyond the end of a switch, and those that later partitions lack.</summary>
+internal static class OffsetCut
+{
+    /// <summary>The mark of a topic that has got partitions from the source: how many it had at first.</summary>
+    public const string FirstPartitionCount = "partitions.first";
+
+    /// <summary>Sets the offsets of all groups of this cluster as far as that needs no source.</summary>
+    /// <param name="sealedTopics">The topics of a switch, with their final ends.</param>
+    /// <param name="positions">The groups that are held back; null to leave them as they are.</param>
+    public static async Task<OffsetTransfer> RunAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> sealedTopics, GroupPositions? positions, CancellationToken cancellation)
+    {
+        var transfer = OffsetTransfer.OfAllTopics(context, sealedTopics);
+        var listed = await context.Own.Admin.ListGroupsAsync(cancellation: cancellation);
+        foreach (var (some, areShare) in OffsetTransfer.Portions(listed))
+        {
+            await transfer.RepeatAsync(
+                some.Select(group => group.Id), areShare, here => ApplyAsync(context, transfer, here, cancellation), cancellation);
+        }
+
+        await (positions?.WriteReleasedAsync(context, transfer, cancellation) ?? Task.CompletedTask);
+        return transfer;
+    }
+
+    /// <returns>The groups that need another pass, because they changed here meanwhile.</returns>
+    public static async Task<List<string>> ApplyAsync(
+        MirrorContext context, OffsetTransfer transfer, IEnumerable<GroupHere> groups, CancellationToken cancellation)
+    {
+        var again = new List<string>();
+        foreach (var group in groups)
+        {
+            var offsets = group.Offsets.Where(offset => IsBeyondEnd(transfer, offset.Key, offset.Value)).ToDictionary(
+                offset => offset.Key, offset => PositionRule.AtSwitch(offset.Value.Offset, transfer.BoundsOf(offset.Key, start: 0)));
+            var unread = transfer.TopicsOf(group).SelectMany(topic => FindUnread(topic, group, topic.IsBeingForced()));
+            foreach (var (partition, start) in await PartitionOffsets.FindAsync(context.Own, [.. unread], OffsetSpec.Earliest, cancellation))
+            {
+                offsets[partition] = PositionRule.AtSwitch(null, transfer.BoundsOf(partition, start));
+            }
+
+            // A share group with members takes new start offsets only in the topics of a forced switch.
+            foreach (var part in offsets.GroupBy(offset => transfer.Ends.ContainsKey(offset.Key)))
+            {
+                again.AddRange(await transfer.CorrectAsync(group, part.ToDictionary(), cancellation));
+            }
+        }
+
+        return [.. again.Distinct()];
+    }
+
+    /// <summary>
+    /// The partitions of a topic that a group of the source has to read from their start. Without an offset, its consumers might begin at the end.
+    /// </summary>
+    /// <param name="isForced">Whether the topic is being switched by force. The group's first commit in any partition may then be lost.</param>
+    public static IEnumerable<TopicPartition> FindUnread(MirrorTopic topic, GroupHere group, bool isForced)
+    {
+        var offsets = group.Offsets.Where(offset => offset.Key.Topic == topic.Name).Select(offset => offset.Value).ToList();
+        // Share groups begin such partitions at their start by themselves.
+        if (group.IsShare || !offsets.Exists(offset => offset.IsCopied || offset.SourceOffset >= 0))
+        {
+            return [];
+        }
+
+        var first = isForced && offsets.TrueForAll(offset => !OffsetChoice.HasMovedHere(offset, long.MaxValue)) ? 0
+            : int.TryParse(topic.Marks.GetValueOrDefault(FirstPartitionCount), out var count) ? count
+            : topic.SwitchOffsets.Count > 0 ? topic.SwitchOffsets.Count
+            : topic.PartitionCount;
+        return Enumerable.Range(first, Math.Max(0, topic.PartitionCount - first)).Select(index => new TopicPartition(topic.Name, index))
+            .Where(partition => !group.Offsets.ContainsKey(partition));
+    }
+
+    /// <summary>After the switch, an offset beyond its end is wrong only if the mirror wrote it, and no records have flowed back.</summary>
+    private static bool IsBeyondEnd(OffsetTransfer transfer, TopicPartition partition, MirroredOffset offset) =>
+        offset.Offset > transfer.LimitOf(partition)
+        && (transfer.Ends.ContainsKey(partition) || (offset.IsCopied && !transfer.BoundsOf(partition, start: 0).HasFlowedBack));
+}

@@ -1,0 +1,53 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Groups;
+
+namespace Milena.Operations.Mirrors.Groups;
+
+/// <summary>Copies the offsets of SQL queries, which are groups whose outputs are known. Not thread-safe.</summary>
+internal sealed class QueryOffsets
+{
+    private readonly GroupPositions _positions = new();
+
+    /// <param name="group">The query's group in this cluster. The query is paused, so the source alone decides on its offsets.</param>
+    /// <param name="offsets">The query's offsets at the source.</param>
+    /// <param name="output">The topic that it writes to.</param>
+    /// <returns>Whether the offsets here are final and their records have arrived, and a sentence if they are held back.</returns>
+    public async Task<(bool IsSet, string? Pending)> CopyAsync(
+        MirrorContext context, string group, IReadOnlyDictionary<TopicPartition, long> offsets, string output, CancellationToken cancellation)
+    {
+        var transfer = OffsetTransfer.OfAllTopics(context, []);
+        var shared = offsets.Where(offset => transfer.LimitOf(offset.Key) is not null)
+            .ToDictionary(offset => offset.Key, offset => new CommittedOffset(offset.Value));
+        var source = new Dictionary<string, Dictionary<TopicPartition, CommittedOffset>> { [group] = shared };
+        var here = await ReadHereAsync();
+        if (here.Stored.HasMembers)
+        {
+            return (false, null);
+        }
+
+        var held = await _positions.HoldAsync(context, [here], source, [output], onlyLost: false, cancellation);
+        var again = await transfer.WriteAsync([here], source, held, cancellation);
+        again.AddRange(await OffsetCut.ApplyAsync(context, transfer, [await ReadHereAsync()], cancellation));
+        transfer.ThrowIfFailed();
+
+        var pending = _positions.Describe(group);
+        var following = context.Topics.Where(topic => topic.CommonEnds() is null).Select(topic => topic.Name).ToHashSet();
+        var inputs = offsets.Where(offset => following.Contains(offset.Key.Topic)).ToDictionary();
+        var ends = await PartitionOffsets.FindAsync(context.Own, inputs.Keys, OffsetSpec.Latest, cancellation);
+        var hasInputs = inputs.All(input => ends.TryGetValue(input.Key, out var end) && end >= input.Value);
+        return (again.Count == 0 && hasInputs && pending is not { IsLost: false }, pending?.Text);
+
+        async Task<GroupHere> ReadHereAsync()
+        {
+            var found = await transfer.ReadHereAsync([group], areShare: false, cancellation);
+            transfer.ThrowIfFailed();
+            return found[0] with { Offsets = found[0].Offsets.ToDictionary(offset => offset.Key, offset => offset.Value with { IsCopied = true }) };
+        }
+    }
+
+    /// <summary>Sets the offsets as far as that needs no source.</summary>
+    /// <param name="sealedTopics">The topics of a forced switch, with their final ends; empty outside of one.</param>
+    public async Task CutAsync(MirrorContext context, IReadOnlyList<MirrorTopic> sealedTopics, CancellationToken cancellation) =>
+        (await OffsetCut.RunAsync(context, sealedTopics, _positions, cancellation)).ThrowIfFailed();
+}

@@ -1,0 +1,134 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Groups;
+using Milena.Operations.Mirrors.Groups;
+using Milena.Operations.Mirrors.Positions;
+using Milena.Wire;
+
+namespace Milena.Operations.Mirrors;
+
+/// <summary>Some offsets of a partition. Both bounds are inclusive.</summary>
+public readonly record struct OffsetSpan(long First, long Last)
+{
+    /// <returns>Null if the span is empty, or a bound is not known.</returns>
+    public static OffsetSpan? Of(long? first, long? end) => first < end ? new(first.Value, end.Value - 1) : null;
+}
+
+/// <summary>What a forced switch would do to a reader's position in one partition.</summary>
+/// <param name="Kind">"group", "share group", "connector" or "query".</param>
+/// <param name="SourceOffset">Its offset at the source when that was last read; null if that is not known.</param>
+/// <param name="ContinuesAt">Null if the partition has no leader that reports.</param>
+/// <param name="Repeated">Records that it has processed at the source, and would get again.</param>
+/// <param name="Lost">Records that it has processed at the source, and that this cluster lacks.</param>
+public sealed record DrilledPosition(
+    string Kind, string Name, TopicPartition Partition, long? SourceOffset, long? ContinuesAt, OffsetSpan? Repeated, OffsetSpan? Lost);
+
+/// <summary>What a forced switch of all topics that follow would lose or repeat now.</summary>
+/// <param name="Notes">What the copiers report about topics that are not mirrored, and about groups, connectors and queries.</param>
+/// <param name="Unknown">What the drill cannot know, in sentences.</param>
+public sealed record MirrorDrill(
+    IReadOnlyList<MirrorGap> Partitions, IReadOnlyList<DrilledPosition> Positions, IReadOnlyList<(string Kind, MirrorNote Note)> Notes,
+    IReadOnlyList<string> Unknown)
+{
+    private const string QueryInfix = "query_";
+    private const string Connectors = "connectors";
+
+    /// <summary>The rounds that copy positions, with the setting that starts each.</summary>
+    private static readonly (string Kind, string Setting)[] PositionRounds =
+        [("groups", "groups"), (Connectors, "connect.url"), ("statements", "sql.service.id")];
+
+    /// <summary>Asks this cluster alone, and changes nothing.</summary>
+    /// <exception cref="ClientException">There is no such mirror, or the cluster does not answer.</exception>
+    public static async Task<MirrorDrill> RunAsync(MilenaClient own, string name, CancellationToken cancellation = default)
+    {
+        var mirror = (await own.Admin.DescribeMirrorsAsync(name, cancellation))[0];
+        var topics = mirror.Topics.Where(topic => topic.State < MirrorState.Switched).ToList();
+        var gaps = await own.Admin.FindMirrorGapsAsync(topics, cancellation);
+        var starts = await PartitionOffsets.FindAsync(own, [.. gaps.Select(gap => gap.Partition)], OffsetSpec.Earliest, cancellation);
+        var bounds = gaps.Where(gap => gap.EndOffset is not null && starts.ContainsKey(gap.Partition))
+            .ToDictionary(gap => gap.Partition, gap => new PartitionBounds(starts[gap.Partition], gap.EndOffset!.Value));
+        List<(string Kind, MirrorNote Note)> notes =
+        [
+            .. from round in mirror.Rounds
+               from note in round.Notes
+               where round.Kind == RoundKinds.Topics ? note.IsWarning : PositionRounds.Any(known => known.Kind == round.Kind)
+               select (round.Kind, note),
+        ];
+        var connectors = notes.Where(note => note.Kind == Connectors).Select(note => GroupOutputs.SinkPrefix + note.Note.Subject).ToHashSet();
+        var errors = new Dictionary<string, ClientException>();
+        var positions = new List<DrilledPosition>();
+        foreach (var (some, areShare) in OffsetTransfer.Portions(await own.Admin.ListGroupsAsync(cancellation: cancellation)))
+        {
+            var groups = await GroupHere.ReadAsync(own.Admin, some.Select(group => group.Id), areShare, errors, cancellation);
+            positions.AddRange(groups.SelectMany(group => PositionsOf(group, connectors.Contains(group.Id), topics, bounds)));
+        }
+
+        return new MirrorDrill(
+            gaps,
+            [
+                .. positions.OrderBy(position => position.Kind, StringComparer.Ordinal).ThenBy(position => position.Name, StringComparer.Ordinal)
+                    .ThenBy(position => position.Partition.Topic, StringComparer.Ordinal).ThenBy(position => position.Partition.Partition),
+            ],
+            notes,
+            [.. FindUnknown(mirror, topics), .. errors.Select(error => $"The group {error.Key} cannot be read. {error.Value.Message}")]);
+    }
+
+    /// <summary>Leaves out the positions of this cluster's own readers, unless the switch would move them.</summary>
+    private static IEnumerable<DrilledPosition> PositionsOf(
+        GroupHere group, bool isConnector, List<MirrorTopic> topics, Dictionary<TopicPartition, PartitionBounds> bounds)
+    {
+        var (kind, name) = Classify(group, isConnector);
+        var read = group.Offsets.Keys.ToLookup(partition => partition.Topic);
+        foreach (var topic in topics.Where(topic => read.Contains(topic.Name)))
+        {
+            foreach (var partition in read[topic.Name].Concat(OffsetCut.FindUnread(topic, group, isForced: true)))
+            {
+                var here = group.Offsets.GetValueOrDefault(partition);
+                long? next = bounds.TryGetValue(partition, out var known) ? PositionRule.AtSwitch(here?.Offset, known) : null;
+                long? source = here?.SourceOffset >= 0 ? here.SourceOffset : null;
+                var isMirrored = here is null || !OffsetChoice.HasMovedHere(here, long.MaxValue);
+                var processed = isMirrored ? source : null;
+                if (isMirrored || isConnector || next < here!.Offset)
+                {
+                    var repeated = OffsetSpan.Of(next, processed is { } offset ? Math.Min(offset, known.SharedEnd) : null);
+                    yield return new(kind, name, partition, source, next, repeated, OffsetSpan.Of(next is null ? null : known.SharedEnd, processed));
+                }
+            }
+        }
+    }
+
+    private static (string Kind, string Name) Classify(GroupHere group, bool isConnector)
+    {
+        var query = group.Id.IndexOf(QueryInfix, StringComparison.Ordinal);
+        return isConnector ? ("connector", group.Id[GroupOutputs.SinkPrefix.Length..])
+            : query >= 0 && group.Id.StartsWith(GroupOutputs.SqlPrefix, StringComparison.Ordinal) ? ("query", group.Id[(query + QueryInfix.Length)..])
+            : (group.IsShare ? "share group" : "group", group.Id);
+    }
+
+    private static IEnumerable<string> FindUnknown(MirrorDescription mirror, List<MirrorTopic> topics)
+    {
+        var stale = topics
+            .Where(topic => topic.IsPaused
+                || topic.Partitions.Count(partition => MirrorTopicStatus.RecordsBehindOf(partition) is not null) < topic.PartitionCount)
+            .Select(topic => topic.Name).ToList();
+        if (stale.Count > 0)
+        {
+            yield return $"The source's present end of {Diagnostics.Checks.Names(stale)} is not known, so more records may be missing.";
+        }
+
+        foreach (var (kind, setting) in PositionRounds)
+        {
+            var round = mirror.Rounds.FirstOrDefault(round => round.Kind == kind);
+            if (mirror.Settings.GetValueOrDefault(setting) is "" || !mirror.Settings.ContainsKey(setting))
+            {
+                yield return $"The source's {kind} are not mirrored: {setting} is not set.";
+            }
+            else if (mirror.IsPaused || round is not { Error: null, Age: not null })
+            {
+                var age = round?.Age is { } known ? $"{known.TotalSeconds:0} s ago" : "at an unknown time";
+                yield return $"The source's {kind} were last read {age}. What they have processed since is repeated too, and new ones are missing. "
+                    + (mirror.IsPaused ? "The mirror is paused." : round?.Error ?? "No round is reported.");
+            }
+        }
+    }
+}

@@ -1,0 +1,135 @@
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Operations.Mirrors.Positions;
+
+/// <summary>A partition in which the source has records that this cluster lacks.</summary>
+/// <param name="Required">With these ends, this cluster has all that was committed at the source before the reading.</param>
+/// <param name="IsTransactional">Whether transactions write to it. True if the source does not tell.</param>
+/// <param name="IsLost">Whether the records will never arrive.</param>
+internal sealed record MissingRecords(TopicPartition Partition, LogEnds Required, bool IsTransactional, bool IsLost);
+
+/// <summary>Reads which records of the source have arrived in this cluster, and which have not.</summary>
+internal static class Backlog
+{
+    /// <summary>Call it after reading a position: the result then covers all that the reader had written by that position.</summary>
+    /// <param name="topics">Null for all. Topics that the mirror does not take are left out.</param>
+    public static async Task<List<MissingRecords>> ReadAsync(
+        MirrorContext context, IReadOnlyCollection<string>? topics, CancellationToken cancellation)
+    {
+        var mirrored = context.Topics.ToDictionary(topic => topic.Name);
+        var source = context.Source.Admin;
+        topics ??= [.. (await source.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name)];
+        var taken = topics.Where(name => mirrored.TryGetValue(name, out var topic)
+            ? !topic.FlowsBack()
+            : context.Settings.TakesTopic(name) && !context.Stored.Deleted.Contains(name));
+        var described = await source.DescribeTopicsAsync(taken, cancellation: cancellation);
+        if (described.Errors.Values.Any(error => error.Code is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.TopicAuthorizationFailed)))
+        {
+            described.ThrowIfFailed();
+        }
+
+        var partitions = (
+            from topic in described.Values.Values
+            let id = mirrored.GetValueOrDefault(topic.Name)?.SourceTopicId ?? Guid.Empty
+            where id == Guid.Empty || id == topic.Id
+            from partition in topic.Partitions
+            select (Name: new TopicPartition(topic.Name, partition.Partition), HasLeader: partition.Leader is not null)).ToList();
+        var ends = await LatestAsync(source, partitions.Where(partition => partition.HasLeader).Select(led => led.Name), false, cancellation);
+        var arrived = await ReadArrivedAsync(context, partitions.Select(partition => partition.Name), cancellation);
+        var behind = ends.Where(end => end.Value > arrived.GetValueOrDefault(end.Key).Stable).Select(end => end.Key).ToList();
+        var producers = (await source.DescribeProducersAsync(behind, cancellation)).Values;
+        var ongoing = await FindOngoingAsync(source, producers.Values.SelectMany(states => states), cancellation);
+
+        // A group's offsets may show before the other markers of their transaction. These are written by now, unless a producer is still open.
+        var transactional = behind.Where(partition => producers.GetValueOrDefault(partition)?.Any(IsTransactional) != false).ToHashSet();
+        var marked = await LatestAsync(source, transactional, false, cancellation);
+        return
+        [
+            .. from partition in partitions.Select(partition => partition.Name).Except(ends.Keys).Concat(behind)
+               let required = RequiredOf(partition)
+               where !arrived.GetValueOrDefault(partition).Covers(required)
+               select new MissingRecords(
+                   partition,
+                   required,
+                   IsTransactional: required == LogEnds.Unknown || transactional.Contains(partition),
+                   IsLost: mirrored.GetValueOrDefault(partition.Topic)?.HasLeftSource() == true),
+        ];
+
+        LogEnds RequiredOf(TopicPartition partition)
+        {
+            if (!(transactional.Contains(partition) ? marked : ends).TryGetValue(partition, out var end))
+            {
+                return LogEnds.Unknown;
+            }
+
+            var mayBeCommitting = producers.GetValueOrDefault(partition)
+                ?.Any(producer => producer.TransactionStart is not null && !ongoing.Contains(producer.ProducerId)) != false;
+            return new LogEnds(end, Stable: mayBeCommitting ? end : 0);
+        }
+    }
+
+    /// <summary>How far partitions of this cluster have the source's records. Leaves out those for which that is not known.</summary>
+    public static async Task<Dictionary<TopicPartition, LogEnds>> ReadArrivedAsync(
+        MirrorContext context, IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
+    {
+        var wanted = partitions.ToLookup(partition => partition.Topic);
+        var following = context.Topics.Where(topic => wanted.Contains(topic.Name) && !topic.HasLeftSource()).ToList();
+        var described = await context.Own.Admin.DescribeTopicsAsync(following.Select(topic => topic.Name), cancellation: cancellation);
+        var led = described.Values.Values
+            .SelectMany(topic => topic.Partitions.Where(partition => partition.Leader is not null)
+                .Select(partition => new TopicPartition(topic.Name, partition.Partition)).Intersect(wanted[topic.Name]))
+            .ToList();
+        var stable = await LatestAsync(context.Own.Admin, led, readCommitted: true, cancellation);
+        var ends = await LatestAsync(context.Own.Admin, led, readCommitted: false, cancellation);
+
+        // A forced switch that has begun meanwhile appends markers, and lets writers in. Those offsets are not the source's.
+        var latest = context.FindLatestTopics();
+        var stillFollowing = latest.Where(topic => !topic.HasLeftSource()).Select(topic => topic.Name).ToHashSet();
+        return ends.Where(end => stillFollowing.Contains(end.Key.Topic) && stable.ContainsKey(end.Key))
+            .Select(end => (end.Key, new LogEnds(end.Value, stable[end.Key])))
+            .Concat(latest.Where(topic => wanted.Contains(topic.Name) && topic.HasLeftSource()).SelectMany(topic => FinalEnds(context, topic)))
+            .ToDictionary();
+    }
+
+    /// <summary>Names the records that a position waits for: "orders-0 up to offset 299".</summary>
+    public static string Describe(IReadOnlyDictionary<TopicPartition, LogEnds> results) => Diagnostics.Checks.Names(
+    [
+        .. results.OrderBy(result => result.Key.Topic, StringComparer.Ordinal).ThenBy(result => result.Key.Partition).Select(result =>
+            result.Value == LogEnds.Unknown ? $"{result.Key} (no leader at the source)" : $"{result.Key} up to offset {result.Value.End - 1}"),
+    ]);
+
+    private static IEnumerable<(TopicPartition, LogEnds)> FinalEnds(MirrorContext context, MirrorTopic topic)
+    {
+        var atForcedSwitch = topic.IsForced && !topic.HasFlowedBack() ? ForcedEnds.Find(topic) : null;
+        var ends = atForcedSwitch ?? (context.CommonEnds(topic) ?? []).Select(end => new LogEnds(end, end));
+        return ends.Select((end, index) => (new TopicPartition(topic.Name, index), end));
+    }
+
+    private static bool IsTransactional(ProducerState producer) => producer.CoordinatorEpoch is not null || producer.TransactionStart is not null;
+
+    /// <summary>The producers whose open transactions have not begun to commit. The source lists only those that the mirror may describe.</summary>
+    private static async Task<HashSet<long>> FindOngoingAsync(
+        AdminClient source, IEnumerable<ProducerState> producers, CancellationToken cancellation)
+    {
+        if (producers.All(producer => producer.TransactionStart is null))
+        {
+            return [];
+        }
+
+        try
+        {
+            return [.. (await source.ListTransactionsAsync(["Ongoing"], cancellation: cancellation)).Select(transaction => transaction.ProducerId)];
+        }
+        catch (ClientException)
+        {
+            // Positions then wait for the end of all open transactions, which is safe.
+            return [];
+        }
+    }
+
+    private static async Task<Dictionary<TopicPartition, long>> LatestAsync(
+        AdminClient admin, IEnumerable<TopicPartition> partitions, bool readCommitted, CancellationToken cancellation) =>
+        (await admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), readCommitted, cancellation))
+            .Values.Where(end => end.Value.Offset is not null).ToDictionary(end => end.Key, end => end.Value.Offset!.Value);
+}

@@ -1,0 +1,107 @@
+using System.Globalization;
+using Milena.Client;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Wire;
+
+namespace Milena.Operations.Mirrors.Positions;
+
+/// <summary>The ends of a topic's partitions before a forced switch aborted their open transactions. They are stored as marks of the topic.</summary>
+/// <remarks>An abort marker may take the offset of the source's commit marker, so equal end offsets do not show that results have arrived.</remarks>
+internal static class ForcedEnds
+{
+    /// <summary>Its value is the id of the switch. The marks with this prefix and a number hold the ends.</summary>
+    private const string Mark = "switch.ends";
+
+    private const int PartitionsPerMark = 500;
+    private const int TopicsPerRequest = 50;
+    private const int MaxParallelFetches = 8;
+
+    /// <summary>How far the clock of a leader may be behind the controller's.</summary>
+    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromSeconds(10);
+
+    /// <returns>By partition; null if the topic's last switch has stored none.</returns>
+    public static IReadOnlyList<LogEnds>? Find(MirrorTopic topic)
+    {
+        if (!topic.Marks.TryGetValue(Mark, out var id) || id != topic.Marks.GetValueOrDefault(MirrorMarks.Switch))
+        {
+            return null;
+        }
+
+        return
+        [
+            .. Enumerable.Range(0, int.MaxValue).Select(chunk => topic.Marks.GetValueOrDefault($"{Mark}.{chunk}")).TakeWhile(text => text is not null)
+                .SelectMany(text => text!.Split(','))
+                .Select(pair => Array.ConvertAll(pair.Split(':'), number => long.Parse(number, CultureInfo.InvariantCulture)))
+                .Select(pair => new LogEnds(pair[0], pair[1])),
+        ];
+    }
+
+    /// <param name="topics">Sealed, with their final ends.</param>
+    public static async Task StoreAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    {
+        var described = await context.Own.Admin.DescribeTopicsAsync(topics.Select(topic => topic.Name), cancellation: cancellation);
+        var ends = topics.ToDictionary(topic => topic.Name, topic => new LogEnds[topic.PartitionCount]);
+        await Parallel.ForEachAsync(
+            topics.SelectMany(topic => topic.Partitions, (topic, partition) => (Topic: topic, Partition: partition)),
+            new ParallelOptions { MaxDegreeOfParallelism = MaxParallelFetches, CancellationToken = cancellation },
+            async (next, token) => ends[next.Topic.Name][next.Partition.Partition] =
+                await ReadAsync(context.Own, described[next.Topic.Name], next.Partition, next.Topic.Since - MaxClockSkew, token));
+        foreach (var some in topics.Chunk(TopicsPerRequest))
+        {
+            await context.ChangeAsync(MirrorAction.Mark, new() { Topics = [.. some.Select(WithMarks)] }, cancellation);
+        }
+
+        AlterMirrorRequest.AlteredTopic WithMarks(MirrorTopic topic)
+        {
+            var named = MirrorContext.Named(topic);
+            named.Values =
+            [
+                new() { Name = Mark, Value = topic.Marks[MirrorMarks.Switch] },
+                .. ends[topic.Name].Select(end => string.Create(CultureInfo.InvariantCulture, $"{end.End}:{end.Stable}")).Chunk(PartitionsPerMark)
+                    .Select((pairs, chunk) => new AlterMirrorRequest.NamedValue { Name = $"{Mark}.{chunk}", Value = string.Join(',', pairs) }),
+            ];
+            return named;
+        }
+    }
+
+    /// <summary>Goes back over the abort markers at the end of a log that were written since the switch began.</summary>
+    private static async Task<LogEnds> ReadAsync(
+        MilenaClient own, TopicDescription topic, MirrorPartition partition, DateTimeOffset since, CancellationToken cancellation)
+    {
+        var ends = new LogEnds(partition.EndOffset, partition.EndOffset);
+        while (ends.End > 0 && await FindAbortAsync(own, topic, partition.Partition, ends.End - 1, since, cancellation) is { } firstOffset)
+        {
+            ends = new LogEnds(ends.End - 1, Math.Min(ends.Stable, firstOffset));
+        }
+
+        return ends;
+    }
+
+    /// <returns>The first offset of the transaction that a marker at this offset aborts; null if there is no such marker.</returns>
+    private static async Task<long?> FindAbortAsync(
+        MilenaClient own, TopicDescription topic, int partition, long offset, DateTimeOffset since, CancellationToken cancellation)
+    {
+        var name = new TopicPartition(topic.Name, partition);
+        var leader = topic.Partitions[partition].Leader ?? throw new ClientException(ErrorCode.LeaderNotAvailable, $"{name} has no leader.");
+        var wanted = new FetchRequest.FetchPartition { Partition = partition, FetchOffset = offset, PartitionMaxBytes = 1 };
+        var request = new FetchRequest
+        {
+            IsolationLevel = 1,
+            MaxBytes = 1,
+            Topics = [new() { Topic = topic.Name, TopicId = topic.Id, Partitions = [wanted] }],
+        };
+        using var response = await own.Cluster.AskAsync<FetchResponse>(leader, ConnectionUse.Calls, ApiKey.Fetch, request, cancellation);
+        var data = response.Message.Responses.SelectMany(fetched => fetched.Partitions).FirstOrDefault();
+        var error = data?.ErrorCode ?? response.Message.ErrorCode;
+        if (data is null || error is not (ErrorCode.None or ErrorCode.OffsetOutOfRange))
+        {
+            throw new ClientException(error, $"{name} cannot be read at offset {offset}: {error}.");
+        }
+
+        return RecordBatchHeader.TryRead(data.Records.Memory.Span, out var header) == ErrorCode.None
+            && header.IsControl && header.BaseOffset == offset && header.MaxTimestamp >= since.ToUnixTimeMilliseconds()
+                ? data.AbortedTransactions?.Find(aborted => aborted.ProducerId == header.ProducerId && aborted.FirstOffset < offset)?.FirstOffset
+                : null;
+    }
+}

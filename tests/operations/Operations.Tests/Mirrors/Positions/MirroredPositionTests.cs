@@ -1,0 +1,293 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Mirrors;
+using Milena.Operations.Mirrors.Groups;
+using Milena.Operations.Modules.Mirrors;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Operations.Tests.Mirrors.Positions;
+
+/// <summary>Each test has one name for its mirror, its group and its input, which begins with 10 records. A paused topic stands for lag.</summary>
+[Collection(TwoClusters.Name)]
+public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
+{
+    private readonly CancellationToken _timeout = Wait.Token();
+    private MilenaTestBroker _source = clusters.Source;
+    private string _name = "";
+
+    private MilenaClient Source => _source.Client;
+
+    private MilenaClient Own => clusters.Own.Client;
+
+    private string Output => $"{_name}-out";
+
+    private TopicPartition Input => new(_name, 0);
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => Own.Admin.StopMirrorAsync(_name, deleteTopics: true);
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    public async Task Closing_the_way_back_keeps_the_offsets_that_have_flowed_back(bool isShare, bool withNewSteward)
+    {
+        await StartAsync($"p-closed-{isShare}-{withNewSteward}");
+        await CommitAsync(Source, 10, isShare);
+        await clusters.SwitchAsync(_name, _name);
+        await Own.Admin.ReturnMirrorTopicsAsync(_name, [_name], finish: false);
+        await clusters.Own.RunRoundAsync(_name);
+        await SendAsync(Own, _name, 5);
+        await CommitAsync(Own, 15, isShare);
+        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => OffsetAsync(Source, isShare), offset => offset == 15);
+        await RoundAsync();
+
+        await ForceAsync(_name);
+        if (withNewSteward)
+        {
+            await Own.Admin.ChangeMirrorAsync(_name, new Dictionary<string, string?> { ["groups.wait.ms"] = "20000" });
+        }
+
+        await RoundAsync();
+        Assert.Equal(15, await OffsetAsync(Own, isShare));
+    }
+
+    [Fact]
+    public async Task No_offset_is_copied_over_the_records_of_a_writer_that_starts_at_the_source_while_records_flow_back()
+    {
+        await StartAsync("p-stray");
+        await clusters.SwitchAsync(_name, _name);
+        await SendAsync(Own, _name, 2);
+        await Own.Admin.ReturnMirrorTopicsAsync(_name, [_name], finish: false);
+        await _source.WhenCopiedAsync(_name, end: 12);
+        await clusters.Own.RunRoundAsync(_name, RoundKinds.Back);
+
+        await SendAsync(Source, _name, 4);
+        await clusters.Own.WhenReportedAsync(_name, RoundKinds.Back, status => status.Verdict == MirrorVerdict.Failing);
+        await SendAsync(Own, _name, 4);
+        await CommitAsync(Source, 16);
+        await CommitAsync(Own, 15, group: $"{_name}-here");
+        await RoundAsync();
+        Assert.Equal((12, 12), (await OffsetAsync(Own), await OffsetAsync(Source, group: $"{_name}-here")));
+        await ForceAsync(_name);
+    }
+
+    [Fact]
+    public async Task A_share_group_with_a_member_gets_the_first_records_after_a_forced_switch()
+    {
+        await StartAsync("p-share");
+        await LagAsync(_name);
+        await SendAsync(Source, _name, 20);
+        await CommitAsync(Source, 30, isShare: true);
+        await using var consumer = Own.CreateShareConsumer<string, string>([_name], _name);
+        var first = consumer.NextBatchAsync(_timeout).AsTask();
+        await WhenStableAsync();
+        Assert.Equal(new("share group", _name, Input, 30, 10, null, new(10, 29)), Assert.Single((await DrillAsync()).Positions));
+
+        await ForceAsync(_name);
+        await SendAsync(Own, _name, 31);
+        Assert.Equal(10, (await first)[0].Offset);
+    }
+
+    [Fact]
+    public async Task A_consumer_that_waits_beyond_the_end_continues_at_the_end_of_a_forced_switch()
+    {
+        await StartAsync("p-waits");
+        await LagAsync(_name);
+        await CommitAsync(Source, 13);
+        await using var consumer = Own.CreateConsumer<string, string>(
+            [_name], _name, new() { GroupProtocol = GroupProtocol.Consumer, OffsetReset = OffsetReset.Earliest });
+        var first = consumer.NextAsync(_timeout).AsTask();
+        await WhenStableAsync();
+        await Wait.WhenAsync(clusters.Own.NextChangeAsync, () => OffsetAsync(Own), offset => offset == 13);
+
+        await ForceAsync(_name);
+        await SendAsync(Own, _name, 5);
+        Assert.Equal(10, (await first).Offset);
+    }
+
+    [Fact]
+    public async Task Partitions_that_appear_later_are_read_from_their_start()
+    {
+        await StartAsync("p-grows");
+        await CommitAsync(Source, 10);
+        await Source.Admin.CreatePartitionsAsync(_name, 2);
+        await clusters.Own.WhenReportedAsync(_name, RoundKinds.Topics, status => status.Topics[0].Description.PartitionCount == 2);
+        await clusters.SwitchAsync(_name, _name);
+        Assert.Equal(new(0), (await Own.Admin.ListGroupOffsetsAsync(_name))[new(_name, 1)]);
+
+        await Own.Admin.CreatePartitionsAsync(_name, 3);
+        await using var consumer = Own.CreateConsumer<string, string>(_name);
+        Assert.Equal(0, Assert.Single(await consumer.CommittedAsync([new(_name, 2)], _timeout)).Value.Offset);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_exactly_once_application_continues_after_its_last_results_that_arrived(bool isSourceLost)
+    {
+        await using var lost = isSourceLost ? await MilenaTestBroker.StartAsync() : null;
+        _source = lost ?? _source;
+        await StartAsync($"p-once-{isSourceLost}", ("groups.readers", ".*-reader"));
+        await using var producer = CreateProducer();
+        await ProcessAsync(producer, upTo: 4);
+        await clusters.Own.WhenCopiedAsync(Output, end: 2);
+        await RoundAsync();
+
+        await LagAsync(Output);
+        await ProcessAsync(producer, upTo: 9);
+        await CommitAsync(Source, 9, group: $"{_name}-reader");
+        await RoundAsync();
+        Assert.Contains(
+            (await clusters.Own.StatusAsync(_name)).Rounds.SelectMany(round => round.Notes),
+            note => note.Subject == $"group {_name}" && note.Text.Contains($"{Output}-0 up to offset 3", StringComparison.Ordinal));
+        Assert.Equal(
+            [new("group", _name, Input, 9, 4, new(4, 8), null), new DrilledPosition("group", $"{_name}-reader", Input, 9, 9, null, null)],
+            (await DrillAsync()).Positions);
+
+        // A tool that asks as consumers do gets the source's offset. That must not outlast the switch.
+        await using var tool = Own.CreateConsumer<string, string>(_name);
+        Assert.Equal(9, Assert.Single(await tool.CommittedAsync([Input], _timeout)).Value.Offset);
+        await (lost?.KillAsync() ?? Task.CompletedTask);
+        await ForceAsync(_name, Output);
+        if (lost is null)
+        {
+            await RoundAsync();
+            Assert.Equal(4, Assert.Single(await tool.CommittedAsync([Input], _timeout)).Value.Offset);
+        }
+
+        Assert.Equal((4, 9), (await OffsetAsync(Own), await OffsetAsync(Own, group: $"{_name}-reader")));
+    }
+
+    [Fact]
+    public async Task Results_that_the_switch_aborts_do_not_count_as_arrived_and_are_reported()
+    {
+        await StartAsync("p-aborts");
+        await using var producer = CreateProducer();
+        await ProcessAsync(producer, upTo: 4);
+        await using var open = await producer.BeginTransactionAsync();
+        await producer.SendAsync(Output, null, "result"u8.ToArray());
+        await clusters.Own.WhenCopiedAsync(Output, end: 3);
+        await RoundAsync();
+        Assert.Equal(4, await OffsetAsync(Own));
+        Assert.Equal(2, (await DrillAsync()).Partitions.Single(gap => gap.Partition.Topic == Output).AbortedFrom);
+
+        await LagAsync(Output);
+        await open.AddOffsetsAsync(new ConsumerGroupMetadata(_name, -1, "", null), At(9));
+        await open.CommitAsync();
+        var switched = await ForceAsync(_name, Output);
+        await RoundAsync();
+        Assert.Equal(4, await OffsetAsync(Own));
+        Assert.Contains("aborted in partition 0, from offset 2.", switched.Single(topic => topic.Name == Output).Note, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("plain", "", 8)]
+    [InlineData("writer", "", 0)]
+    [InlineData("streams", "AgAAAYvP5WgA", 0)]
+    public async Task Results_without_transactions_hold_back_only_groups_that_are_known_to_write(string kind, string metadata, long expected)
+    {
+        await StartAsync($"p-{kind}", ("groups.writers", ".*writer"));
+        await LagAsync(Output);
+        await SendAsync(Source, Output, 3);
+        (await Source.Admin.AlterGroupOffsetsAsync(_name, At(8, metadata))).ThrowIfFailed();
+        await RoundAsync();
+        Assert.Equal(expected, await OffsetAsync(Own));
+
+        await Own.Admin.ResumeMirrorAsync(_name, [Output]);
+        await clusters.SwitchAsync(_name, Output);
+        Assert.Equal(new(8, metadata), (await Own.Admin.ListGroupOffsetsAsync(_name))[Input]);
+    }
+
+    [Fact]
+    public async Task A_query_gets_the_offsets_whose_results_arrived_also_after_the_last_round()
+    {
+        await StartAsync("p-query");
+        const string Group = "_confluent-ksql-default_query_CSAS_OUT_1";
+        var offsets = new QueryOffsets();
+        Assert.Equal((true, null), await CopyAsync(2));
+        await LagAsync(Output);
+        await SendAsync(Source, Output, 3);
+        Assert.False((await CopyAsync(5)).IsSet);
+        Assert.Equal(new("query", "CSAS_OUT_1", Input, 5, 2, new(2, 4), null), Assert.Single((await DrillAsync()).Positions));
+
+        await Own.Admin.ResumeMirrorAsync(_name, [Output]);
+        await clusters.Own.WhenCopiedAsync(Output, end: 3);
+        await offsets.CutAsync(Context(), [], _timeout);
+        Assert.Equal(5, await OffsetAsync(Own, group: Group));
+
+        await ForceAsync(Output);
+        await SendAsync(Source, Output, 4);
+        Assert.True((await CopyAsync(9)).IsSet);
+        Assert.Equal(5, await OffsetAsync(Own, group: Group));
+
+        MirrorContext Context() => clusters.Own.RunningNodes().Single().Context.Get<MirrorsService>().FindContext(_name)!;
+
+        Task<(bool IsSet, string? Pending)> CopyAsync(long offset) =>
+            offsets.CopyAsync(Context(), Group, new Dictionary<TopicPartition, long> { [Input] = offset }, Output, _timeout);
+    }
+
+    private static async Task SendAsync(MilenaClient cluster, string topic, int count)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            await cluster.SendAsync(topic, "key", "value");
+        }
+    }
+
+    private async Task StartAsync(string name, params (string Name, string Value)[] settings)
+    {
+        _name = name;
+        await Source.Admin.CreateTopicAsync(name, partitions: 1);
+        await Source.Admin.CreateTopicAsync(Output, partitions: 1);
+        await SendAsync(Source, name, 10);
+        await Own.Admin.StartMirrorAsync(name, TwoClusters.SettingsOf(_source, $"{name},{Output}", [("groups", $"{name}.*"), .. settings]));
+        await clusters.Own.WhenReportedAsync(name, RoundKinds.Topics, status => status.Topics.Count == 2);
+        await clusters.Own.WhenCopiedAsync(name, end: 10);
+        await clusters.Own.WhenCopiedAsync(Output, end: 0);
+    }
+
+    private Producer CreateProducer() => Source.CreateProducer(new() { TransactionalId = _name, TransactionTimeout = TimeSpan.FromMinutes(10) });
+
+    /// <summary>Writes one result, and commits the group's offset with it.</summary>
+    private async Task ProcessAsync(Producer producer, long upTo)
+    {
+        await using var transaction = await producer.BeginTransactionAsync();
+        var result = await producer.SendAsync(Output, null, "result"u8.ToArray());
+        await transaction.AddOffsetsAsync(new ConsumerGroupMetadata(_name, -1, "", null), At(upTo));
+        await transaction.CommitAsync();
+        await _source.WhenLeaderHasAsync(Output, leader => leader.LastStableOffset > result.Offset + 1);
+        (await Source.Admin.ListGroupOffsetsAsync([_name], requireStable: true)).ThrowIfFailed();
+    }
+
+    private Dictionary<TopicPartition, CommittedOffset> At(long offset, string metadata = "") => new() { [Input] = new(offset, metadata) };
+
+    private async Task CommitAsync(MilenaClient cluster, long offset, bool isShare = false, string? group = null) => (await (isShare
+        ? cluster.Admin.AlterShareOffsetsAsync(_name, new Dictionary<TopicPartition, long> { [Input] = offset })
+        : cluster.Admin.AlterGroupOffsetsAsync(group ?? _name, At(offset)))).ThrowIfFailed();
+
+    /// <returns>-1 for none.</returns>
+    private async Task<long> OffsetAsync(MilenaClient cluster, bool isShare = false, string? group = null)
+    {
+        var offsets = isShare
+            ? (await cluster.Admin.ListShareOffsetsAsync([_name]))[_name]
+            : await cluster.Admin.ListGroupOffsetsAsync(group ?? _name);
+        return offsets.GetValueOrDefault(Input, new(-1)).Offset;
+    }
+
+    private Task<bool> WhenStableAsync() => Wait.WhenAsync(
+        clusters.Own.NextChangeAsync,
+        async () => (await Own.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (_name, "Stable")),
+        isStable => isStable);
+
+    private Task LagAsync(string topic) => Own.Admin.PauseMirrorAsync(_name, [topic]);
+
+    private Task RoundAsync() => clusters.Own.RunRoundAsync(_name, MirrorEvents.Groups);
+
+    private Task<MirrorDrill> DrillAsync() => MirrorDrill.RunAsync(Own, _name);
+
+    private Task<IReadOnlyList<MirrorTopic>> ForceAsync(params string[] topics) =>
+        Own.Admin.SwitchMirrorAsync(_name, topics, now: true, Wait.Timeout);
+}

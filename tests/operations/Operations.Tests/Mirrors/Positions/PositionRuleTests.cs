@@ -1,0 +1,75 @@
+using Milena.Model;
+using Milena.Operations.Mirrors.Positions;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Mirrors.Positions;
+
+public sealed class PositionRuleTests
+{
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestProfile.IsNightly ? 2000 : 20)];
+
+    [Theory]
+    [InlineData(50, 50L, null, 0, long.MaxValue, false, 50)]
+    [InlineData(50, 20L, 10L, 0, long.MaxValue, false, 20)]
+    [InlineData(50, null, 10L, 0, long.MaxValue, false, 10)]
+    [InlineData(50, null, null, 7, long.MaxValue, false, 7)]
+    [InlineData(50, 5L, 5L, 7, long.MaxValue, false, 7)]
+    [InlineData(3, 20L, 20L, 0, long.MaxValue, false, 3)]
+    [InlineData(110, 110L, 110L, 0, 10, false, 10)]
+    [InlineData(120, 120L, 110L, 0, 10, true, 110)]
+    [InlineData(4, 4L, 110L, 0, 10, true, 4)]
+    public void A_position_is_the_newest_with_results_within_the_shared_records(
+        long source, long? released, long? stored, long start, long sharedEnd, bool hasFlowedBack, long expected) =>
+        Assert.Equal(expected, PositionRule.Choose(source, released, stored, new PartitionBounds(start, sharedEnd, hasFlowedBack)));
+
+    /// <summary>An application writes one result for each record, to any of three partitions, which lag by themselves. Stewards restart.</summary>
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void No_record_without_its_result_is_skipped_and_none_is_repeated_that_a_round_had_seen_with_it(int seed)
+    {
+        var random = new Random(seed);
+        var outputs = Enumerable.Range(0, 3).Select(index => new TopicPartition("results", index)).ToList();
+        var written = outputs.ToDictionary(output => output, _ => 0L);
+        var arrived = outputs.ToDictionary(output => output, _ => 0L);
+        var results = new List<(TopicPartition Partition, long Offset)>();
+        var seen = new List<long>();
+        var pending = NewSteward();
+        var lagPercent = random.Next(100);
+        long? stored = null;
+        for (var step = 0; step < 500; step++)
+        {
+            for (var count = random.Next(4); count > 0; count--)
+            {
+                var output = outputs[random.Next(outputs.Count)];
+                results.Add((output, written[output]++));
+            }
+
+            foreach (var output in outputs.Where(_ => random.Next(100) >= lagPercent))
+            {
+                arrived[output] = random.NextInt64(arrived[output], written[output] + 1);
+            }
+
+            if (random.Next(200) == 0)
+            {
+                pending = NewSteward();
+                seen.Clear();
+            }
+
+            var isLeaderless = random.Next(20) == 0;
+            seen.AddRange(isLeaderless ? [] : [results.Count]);
+            pending.Add([results.Count], outputs.ToDictionary(output => output, output => isLeaderless ? LogEnds.Unknown : new(written[output], 0)));
+            pending.Release(outputs.ToDictionary(output => output, output => new LogEnds(arrived[output], arrived[output])));
+            var before = stored ?? 0;
+            stored = PositionRule.Choose(results.Count, pending.Released?[0], stored, new PartitionBounds(0, long.MaxValue));
+
+            var complete = results.TakeWhile(result => result.Offset < arrived[result.Partition]).Count();
+            Assert.InRange(stored.Value, before, complete);
+            if (seen.Count < PendingPositions<long[]>.MaxPending / 2 || (complete == results.Count && !isLeaderless))
+            {
+                Assert.True(stored >= seen.LastOrDefault(position => position <= complete), $"Step {step} repeats records from {stored} on.");
+            }
+        }
+
+        static PendingPositions<long[]> NewSteward() => new((first, second) => first[0] == second[0]);
+    }
+}
