@@ -61,6 +61,7 @@ public sealed class MirrorGuideTests
         using var second = new ReaderOfGuide(services: ["registry", "connect"]);
         Step(second, "start first");
         Until(second, "first", @"(?s)verdict\W+in step.*payments");
+        Assert.Matches(@"orders\s+0\s+151\s", Step(second, "drill first"));
         kafka.Stop();
         Wait.Until(() => Run(second, "milena doctor || true").Contains("The mirror first", StringComparison.Ordinal), () => "an alert");
         Assert.Matches(@"orders\s+0\s+151\s", Step(second, "--now"));

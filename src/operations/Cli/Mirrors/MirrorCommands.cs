@@ -10,7 +10,7 @@ internal static class MirrorCommands
 {
     public static Command Create() => new("mirror")
     {
-        Start(), MirrorReports.List(), MirrorReports.Status(), Switch(), Back(), Pause(), Resume(), Change(), Stop(),
+        Start(), MirrorReports.List(), MirrorReports.Status(), MirrorReports.Drill(), Switch(), Back(), Pause(), Resume(), Change(), Stop(),
     };
 
     public static IEnumerable<string> Names(System.CommandLine.Completions.CompletionContext context) => ClusterNames.Ask(

@@ -11,6 +11,18 @@ internal static class MirrorReports
 {
     private const string None = "There are no mirrors. 'milena mirror start' makes one.";
 
+    private static readonly Column<MirrorGap>[] GapColumns =
+    [
+        new("topic", gap => gap.Partition.Topic),
+        new("partition", gap => gap.Partition.Partition),
+        new("ends at", gap => gap.EndOffset),
+        new("known to be missing", gap => gap.Missing),
+        new("missing from", gap => gap.MissingOffsets?.First),
+        new("missing to", gap => gap.MissingOffsets?.Last),
+        new("aborted from", gap => gap.AbortedFrom),
+        new("may miss records since", gap => gap.Since),
+    ];
+
     public static ClusterCommand List() => new("list", "list the mirrors", async session => session.Output.Rows(
         await session.Admin.MirrorStatusAsync().ConfigureAwait(false),
         None,
@@ -53,14 +65,40 @@ internal static class MirrorReports
         }, "A '-' stands for a number that is not known. Ends with 1 if a verdict is 'unknown' or 'failing'.") { name, partitions, settings };
     }
 
-    public static void Write(Session session, IReadOnlyList<MirrorGap> gaps) => session.Output.Rows(
-        gaps,
-        "",
-        new("topic", gap => gap.Partition.Topic),
-        new("partition", gap => gap.Partition.Partition),
-        new("ends at", gap => gap.EndOffset),
-        new("known to be missing", gap => gap.Missing),
-        new("may miss records since", gap => gap.Since));
+    public static ClusterCommand Drill()
+    {
+        var name = new Argument<string>("NAME").Completing(MirrorCommands.Names);
+        return new ClusterCommand("drill", "show what a switch with --now would lose or repeat; changes nothing", async session =>
+        {
+            var drill = await MirrorDrill.RunAsync(session.Client, session.Get(name), session.Stopped).ConfigureAwait(false);
+            session.Output.Details(
+                ("mirror", session.Get(name)),
+                ("records known to be missing", drill.Partitions.Sum(gap => gap.Missing)),
+                ("records read again", drill.Positions.Sum(position => position.Repeated?.Last + 1 - position.Repeated?.First)),
+                ("partitions", new Table<MirrorGap>(drill.Partitions, GapColumns)),
+                ("positions", PositionsOf(drill)),
+                ("notes", NotesOf(drill.Notes)),
+                ("unknown", new Table<string>(drill.Unknown, new Column<string>("not known", text => text))));
+        }, """
+            It covers all topics that are not switched. Ranges of offsets include both ends.
+            Groups, sink connectors and queries have a row for each partition. Source connectors and queries with state have a note.
+            """) { name };
+    }
+
+    public static void Write(Session session, IReadOnlyList<MirrorGap> gaps) => session.Output.Rows(gaps, "", GapColumns);
+
+    private static Table<DrilledPosition> PositionsOf(MirrorDrill drill) => new(
+        drill.Positions,
+        new("kind", position => position.Kind),
+        new("name", position => position.Name),
+        new("topic", position => position.Partition.Topic),
+        new("partition", position => position.Partition.Partition),
+        new("at source", position => position.SourceOffset),
+        new("continues at", position => position.ContinuesAt),
+        new("repeats from", position => position.Repeated?.First),
+        new("repeats to", position => position.Repeated?.Last),
+        new("lost from", position => position.Lost?.First),
+        new("lost to", position => position.Lost?.Last));
 
     private static Table<MirrorTopicStatus> TopicsOf(MirrorStatus mirror) => new(
         mirror.Topics,
@@ -90,11 +128,14 @@ internal static class MirrorReports
         new("seconds ago", round => round.Age?.TotalSeconds),
         new("error", round => round.Error));
 
-    private static Table<(string Kind, MirrorNote Note)> NotesOf(MirrorStatus mirror) => new(
+    private static Table<(string Kind, MirrorNote Note)> NotesOf(MirrorStatus mirror) => NotesOf(
         from round in mirror.Rounds
         from note in round.Notes
         where !mirror.Topics.Any(topic => topic.Name == note.Subject && topic.Problem == note.Text)
-        select (round.Kind, note),
+        select (round.Kind, note));
+
+    private static Table<(string Kind, MirrorNote Note)> NotesOf(IEnumerable<(string Kind, MirrorNote Note)> notes) => new(
+        notes,
         new("kind", one => one.Kind),
         new("about", one => one.Note.Subject),
         new("needs action", one => one.Note.IsWarning),

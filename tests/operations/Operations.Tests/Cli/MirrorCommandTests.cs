@@ -49,6 +49,11 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         await Assert.ThrowsAsync<ClientException>(() => Client.Admin.DescribeConfigsAsync(stored));
 
         (await RunAsync("mirror", "pause", "old", "orders,payments")).Succeeded();
+        Assert.Equal(ExitCodes.Failure, (await RunAsync("mirror", "drill", "unknown")).ExitCode);
+        Assert.Contains("end of orders, payments is not known", (await RunAsync("mirror", "drill", "old")).Succeeded(), StringComparison.Ordinal);
+        using var drill = JsonDocument.Parse((await RunAsync("mirror", "drill", "old", "--output", "json")).Succeeded());
+        Assert.Equal(
+            ["orders", "payments"], drill.RootElement.GetProperty("partitions").EnumerateArray().Select(row => row.GetProperty("topic").GetString()));
         var refused = await RunAsync("mirror", "switch", "old", "orders");
         Assert.Equal((ExitCodes.Failure, true), (refused.ExitCode, refused.Errors.Contains("'orders' is paused", StringComparison.Ordinal)));
         (await RunAsync("mirror", "resume", "old", "orders", "payments")).Succeeded();
