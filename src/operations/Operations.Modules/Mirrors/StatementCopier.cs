@@ -20,6 +20,9 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
 
     public string Kind => "statements";
 
+    /// <summary>After a forced switch, a query repeats the rows of up to one round.</summary>
+    public TimeSpan Interval => TimeSpan.FromSeconds(2);
+
     public bool IsWanted(MirrorSettings settings) => settings.SqlServiceId is not null;
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)

@@ -84,7 +84,9 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await using var consumer = Own.CreateShareConsumer<string, string>([_name], _name);
         var first = consumer.NextBatchAsync(_timeout).AsTask();
         await WhenStableAsync();
-        Assert.Equal(new("share group", _name, Input, 30, 10, null, new(10, 29)), Assert.Single((await DrillAsync()).Positions));
+        var drill = await DrillAsync();
+        Assert.Equal(new("share group", _name, Input, 30, 10, null, new(10, 29)), Assert.Single(drill.Positions));
+        Assert.Equal(new OffsetSpan(10, 29), drill.Partitions.Single(gap => gap.Partition == Input).MissingOffsets);
 
         await ForceAsync(_name);
         await SendAsync(Own, _name, 31);
