@@ -171,7 +171,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
             return;
         }
 
-        var unread = await TryAsync(limit => ForcedEnds.StoreAsync(context, ended, limit), ForcedLimits.Copiers, stopping) is { } reason
+        var unread = await TryAsync(limit => ForcedEnds.StoreAsync(context, ended, limit), LeastForSealing, stopping) is { } reason
             ? $" Which transactions were aborted is not known: {reason}"
             : "";
         var gaps = (await context.Own.Admin.FindMirrorGapsAsync(await ProgressAsync(context, topics, stopping), stopping))
