@@ -13,7 +13,7 @@ internal static class MirroredEpochs
     public static EpochEnd EndOf(MetadataImage image, Replica replica, int epoch)
     {
         var current = replica.Leadership.Epoch;
-        if (epoch >= 0 && epoch != current && ReadOnlyTopics.MayGrowFromSource(image, replica.Id.TopicId))
+        if (epoch >= 0 && ReadOnlyTopics.MayGrowFromSource(image, replica.Id.TopicId))
         {
             // The log is a prefix of the source's, so a consumer that is ahead of it waits.
             return new EpochEnd(epoch, long.MaxValue);

@@ -25,7 +25,9 @@ public sealed class MirroredQueryIdentityTests(BrokerFixture broker) : IClassFix
         await using (var sql = await SqlInTest.StartAsync(broker, service))
         {
             await sql.RunAsync("SHOW STREAMS;");
-            var mirror = new StatementMirror(broker.Client, broker.Client, sql.Schemas, new SqlOptions { ServiceId = service }, sourceService);
+            var mirror = new StatementMirror(
+                broker.Client, broker.Client, sql.Schemas, new SqlOptions { ServiceId = service }, sourceService,
+                (_, _, _, _) => throw new InvalidOperationException("No topic is mirrored, so no query gets offsets."));
             await mirror.CopyAsync(new Dictionary<string, MirroredSqlTopic>(), default);
             await sql.WhenAsync(() => sql.RunAsync("SHOW QUERIES;"), shown => shown[0]!["queries"]!.AsArray().Count == 1);
             var refusal = await sql.RefuseAsync(Statements(name)[1].Replace("CREATE", "CREATE OR REPLACE", StringComparison.Ordinal), 40001);
