@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Model;
 
 namespace Milena.Settings;
 
@@ -17,6 +18,9 @@ public static class TopicSettingRules
         ["remote.log.delete.on.disable"] = "false",
     };
 
+    /// <summary>The settings that brokers report only by name, and keep when a client replaces all settings of a topic.</summary>
+    public static IReadOnlyList<string> Unlisted { get; } = [Note, TopicForks.Setting];
+
     /// <returns>Null when the setting may be made, else what is wrong with it.</returns>
     public static string? Check(string name, string? value)
     {
@@ -33,6 +37,12 @@ public static class TopicSettingRules
         if (name == Note && value!.Length > LongestNote)
         {
             return $"A note may have {LongestNote} characters, and this one has {value.Length}.";
+        }
+
+        if (name == TopicForks.Setting && !TopicForks.TryParse(value!, out _))
+        {
+            return $"{name} lists forced switches as SECONDS:OFFSET,OFFSET;SECONDS:OFFSET,OFFSET. Each has its time since 1970, later than the one "
+                + $"before, and an offset for each partition. The list may have {TopicForks.MaxLength} characters.";
         }
 
         return Refused.TryGetValue(name, out var only) && !value!.Trim().Equals(only, StringComparison.OrdinalIgnoreCase)

@@ -16,6 +16,9 @@ internal static partial class MirrorLog
     [LoggerMessage(Level = LogLevel.Warning, Message = "Mirror {Mirror} does not switch {Topics}: {Reason}")]
     public static partial void NotSwitched(ILogger log, string mirror, string topics, string reason);
 
+    [LoggerMessage(Level = LogLevel.Warning, Message = "Mirror {Mirror} cannot give the source the forks of {Topic}: {Reason}")]
+    public static partial void ForksNotReturned(ILogger log, string mirror, string topic, string reason);
+
     [LoggerMessage(Level = LogLevel.Warning, Message = "Mirror {Mirror} was interrupted in its work, and goes on in {Pause}: {Reason}")]
     public static partial void Interrupted(ILogger log, string mirror, TimeSpan pause, string reason);
 }

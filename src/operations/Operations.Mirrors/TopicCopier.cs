@@ -1,6 +1,7 @@
 using System.Globalization;
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Mirrors.Services;
 using Milena.Protocol;
 using Milena.Wire;
 
@@ -61,10 +62,14 @@ internal sealed class TopicCopier : IMirrorCopier
         var settings = await context.Source.Admin.DescribeConfigsAsync(described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation);
         notes.AddRange(settings.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
             .Select(error => NotMirrored(error.Key.Name, error.Value.Message)));
+        var forks = await context.Source.Admin.DescribeForksAsync(settings.Succeeded.Select(resource => resource.Name), cancellation);
+        notes.AddRange(forks.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
+            .Select(error => NotMirrored(error.Key, error.Value.Message)));
         var wanted =
             from one in settings.Values
             let topic = described[one.Key.Name]
-            where topic.Partitions.Count > 0
+            where topic.Partitions.Count > 0 && forks.Values.ContainsKey(topic.Name)
+            let values = TopicSettings.Wanted(one.Value).Concat(ForkCopy.SettingsOf(forks[topic.Name]))
             select new AlterMirrorRequest.AlteredTopic
             {
                 Name = topic.Name,
@@ -72,7 +77,7 @@ internal sealed class TopicCopier : IMirrorCopier
                 Epoch = LeaderEpochOf(topic),
                 Partitions = topic.Partitions.Count,
                 Replicas = topic.Partitions.Min(partition => partition.Replicas.Count),
-                Values = [.. TopicSettings.Wanted(one.Value).Select(set => new AlterMirrorRequest.NamedValue { Name = set.Key, Value = set.Value })],
+                Values = [.. values.Select(set => new AlterMirrorRequest.NamedValue { Name = set.Key, Value = set.Value })],
             };
         foreach (var some in wanted.Chunk(TopicsPerRequest))
         {
@@ -100,6 +105,7 @@ internal sealed class TopicCopier : IMirrorCopier
             topics.Select(topic => ConfigResource.Topic(topic.Name)), cancellation: cancellation);
         var described = await context.Source.Admin.DescribeTopicsAsync(topics.Select(topic => topic.Name), cancellation: cancellation);
         var own = await context.Own.Admin.DescribeConfigsAsync(settings.Succeeded, cancellation: cancellation);
+        notes.AddRange(await ForkCopy.FollowAsync(context, [.. topics.Where(topic => !IsGone(topic, described))], cancellation));
         foreach (var topic in topics)
         {
             var resource = ConfigResource.Topic(topic.Name);

@@ -16,6 +16,7 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         new(Operation.DescribeConfigs, ResourceType.Cluster),
         new(Operation.DescribeConfigs, ResourceType.Topic),
         new(Operation.DescribeConfigs, ResourceType.Group),
+        new(Operation.Describe, ResourceType.Topic),
     ])
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeConfigsRequest request)
@@ -32,8 +33,11 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         RequestContext context, DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request)
     {
         var result = new DescribeConfigsResponse.DescribeConfigsResult { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName };
-        if (context.Check(Operation.DescribeConfigs, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName))
-            is var refusal and not ErrorCode.None)
+
+        // A sink needs the forks to tell records apart, and may have no other right than to read them.
+        var isForks = resource is { ResourceType: (sbyte)ConfigResourceType.Topic, ConfigurationKeys: [TopicForks.Setting] };
+        var operation = isForks ? Operation.Describe : Operation.DescribeConfigs;
+        if (context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName)) is var refusal and not ErrorCode.None)
         {
             (result.ErrorCode, result.ErrorMessage) = (refusal, RequestAuthorization.Explain(refusal));
             return result;
@@ -62,7 +66,8 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         };
         result.Configs.AddRange(configs
             .Where(config => resource.ConfigurationKeys is null or []
-                ? !config.Definition.IsBeyondKafka || (config.Source != ConfigSource.Default && config.Definition.Name != TopicSettingRules.Note)
+                ? !config.Definition.IsBeyondKafka
+                    || (config.Source != ConfigSource.Default && !TopicSettingRules.Unlisted.Contains(config.Definition.Name))
                 : resource.ConfigurationKeys.Contains(config.Definition.Name))
             .OrderBy(config => config.Definition.Name, StringComparer.Ordinal)
             .Select(config => Describe(config, target.Type, request)));

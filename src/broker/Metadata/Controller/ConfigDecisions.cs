@@ -58,8 +58,8 @@ public static class AlterConfigsDecision
         foreach (var resource in request.Resources)
         {
             var target = Target(resource.ResourceType, resource.ResourceName);
-            // A client that writes back the settings it has read does not know the note.
-            var named = resource.Configs.Select(config => config.Name).Append(TopicSettingRules.Note).ToHashSet();
+            // A client that writes back the settings it has read does not know the unlisted ones.
+            var named = resource.Configs.Select(config => config.Name).Concat(TopicSettingRules.Unlisted).ToHashSet();
             var changes = resource.Configs.Select(config => new Change(config.Name, Operation.Set, config.Value))
                 .Concat(image.ConfigOf(target).Keys.Where(name => !named.Contains(name)).Select(name => new Change(name, Operation.Delete, null)))
                 .ToList();
@@ -78,7 +78,7 @@ public static class AlterConfigsDecision
         return new Decision([.. records, .. WhatFollows(image, records, context)], response);
     }
 
-    /// <summary>The changes of partitions that follow from settings that decide which replicas may lead.</summary>
+    /// <summary>The changes of partitions that follow from settings, such as those that decide which replicas may lead.</summary>
     private static List<IMessage> WhatFollows(MetadataImage image, List<IMessage> records, ControllerContext context)
     {
         var changes = new List<IMessage>();
@@ -90,6 +90,14 @@ public static class AlterConfigsDecision
         if (records.Exists(record => record is ConfigRecord { Name: "unclean.leader.election.enable" }))
         {
             changes.AddRange(context.Changes(image.With([.. records, .. changes]), _ => true).ElectMissingLeaders());
+        }
+
+        // Sinks read the forks again when the leader epoch of their records changes.
+        var forked = records.OfType<ConfigRecord>().Where(record => record.Name == TopicForks.Setting);
+        foreach (var topic in forked.Select(record => image.With(changes).FindTopic(record.ResourceName)).OfType<TopicImage>().ToList())
+        {
+            changes.AddRange(topic.Partitions.Select(
+                (partition, index) => new PartitionChangeRecord { TopicId = topic.Id, PartitionId = index, Leader = partition.Leader }));
         }
 
         return changes;

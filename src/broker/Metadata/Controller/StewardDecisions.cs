@@ -143,6 +143,11 @@ internal static class StewardDecisions
             }
 
             var moved = Moved(stored, to, context);
+            if (isSwitch && stored.IsForced)
+            {
+                records.Add(MirrorRecords.Fork(image, stored.Name, moved.Since, wanted.SwitchOffsets));
+            }
+
             var now = moved.Since.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
             records.AddRange(MirrorRecords.Write(image, moved with
             {

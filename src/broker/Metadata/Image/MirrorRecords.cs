@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Milena.Model;
 using Milena.Protocol;
 using Milena.Wire;
 using AllConfigs = System.Collections.Immutable.ImmutableDictionary<
@@ -71,6 +72,14 @@ internal static class MirrorRecords
     ];
 
     public static IEnumerable<IMessage> RemoveEpochs(MetadataImage image, Guid topicId) => Difference(image, OfEpochs(topicId), []);
+
+    /// <summary>The record that adds a forced switch to the topic's own settings, where it outlives the mirror.</summary>
+    public static IMessage Fork(MetadataImage image, string topic, DateTimeOffset time, IEnumerable<long> startOffsets)
+    {
+        var resource = new ConfigResource(ConfigResourceType.Topic, topic);
+        var forks = TopicForks.Parse(image.ConfigOf(resource).GetValueOrDefault(TopicForks.Setting));
+        return RecordOf(resource, TopicForks.Setting, forks.Add(time, startOffsets).ToString());
+    }
 
     /// <summary>The records that store a mirror.</summary>
     public static IEnumerable<IMessage> Write(MetadataImage image, MirrorImage mirror) => Difference(image, OfMirror(mirror.Name),

@@ -127,6 +127,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         if (!_isCleared)
         {
             await ForEachAsync(round, ClearAsync, cancellation);
+            await Services.ForkCopy.ReturnAsync(round.Context, topic.Name, cancellation);
             await round.Context.MarkFlowAsync(topic, cancellation);
             _isCleared = true;
         }

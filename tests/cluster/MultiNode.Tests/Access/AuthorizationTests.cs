@@ -50,7 +50,7 @@ public sealed partial class AuthorizationTests : IDisposable
         DescribeTransactions: Describe TransactionalId, Describe Topic
         ListTransactions: Describe TransactionalId
         OffsetForLeaderEpoch: ClusterAction Cluster, Describe Topic
-        DescribeConfigs: DescribeConfigs Cluster, DescribeConfigs Topic, DescribeConfigs Group
+        DescribeConfigs: DescribeConfigs Cluster, DescribeConfigs Topic, DescribeConfigs Group, Describe Topic
         AlterConfigs: AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group
         AlterReplicaLogDirs: Alter Cluster
         DescribeLogDirs: Describe Cluster
@@ -404,6 +404,19 @@ public sealed partial class AuthorizationTests : IDisposable
         var response = await AskAsync<DescribeConfigsResponse>(
             ApiKey.DescribeConfigs, 4, new DescribeConfigsRequest { Resources = [new() { ResourceType = (sbyte)type, ResourceName = name }] });
         Assert.Equal((expected, 0), (response.Results.Single().ErrorCode, response.Results.Single().Configs.Count));
+    }
+
+    [Theory]
+    [InlineData(ErrorCode.None, "milena.forks")]
+    [InlineData(ErrorCode.TopicAuthorizationFailed, "milena.forks", "retention.ms")]
+    public async Task A_client_that_may_describe_a_topic_gets_its_forks_and_no_other_setting(ErrorCode expected, params string[] names)
+    {
+        _rules.Allows = (operation, _) => operation == Operation.Describe;
+        var request = new DescribeConfigsRequest
+        {
+            Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Topic, ResourceName = Secret, ConfigurationKeys = [.. names] }],
+        };
+        Assert.Equal(expected, (await AskAsync<DescribeConfigsResponse>(ApiKey.DescribeConfigs, 4, request)).Results.Single().ErrorCode);
     }
 
     [Fact]

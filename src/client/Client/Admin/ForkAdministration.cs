@@ -1,0 +1,65 @@
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Client;
+
+/// <summary>Reads <see cref="TopicForks"/>. Clusters without mirrors have none, and are not asked.</summary>
+internal static class ForkAdministration
+{
+    extension(AdminClient admin)
+    {
+        /// <summary>Asks any broker, which may not know of a switch of the last moments yet.</summary>
+        public Task<Results<string, TopicForks>> DescribeForksAsync(IEnumerable<string> topics, CancellationToken cancellation) =>
+            DescribeAsync(admin, topics, topic => topic, admin.Calls.Routes.Any, cancellation);
+
+        /// <summary>Asks the leaders, which know the forks of all records that they have served.</summary>
+        public Task<Results<TopicPartition, TopicForks>> DescribeForksAtLeadersAsync(
+            IEnumerable<TopicPartition> partitions, CancellationToken cancellation) => DescribeAsync(
+            admin,
+            partitions,
+            partition => partition.Topic,
+            async (open, token) => (await admin.Calls.Routes.Leader<TopicPartition>(partition => partition)(open, token).ConfigureAwait(false))
+                .Select(share => share with { Use = ConnectionUse.Calls }),
+            cancellation);
+    }
+
+    private static Task<Results<TKey, TopicForks>> DescribeAsync<TKey>(
+        AdminClient admin, IEnumerable<TKey> keys, Func<TKey, string> topicOf, AdminRoute<TKey> route, CancellationToken cancellation)
+        where TKey : notnull => admin.Calls.ForEachAsync<TKey, TopicForks>(
+        "read the forks of",
+        keys,
+        route,
+        async request =>
+        {
+            var topics = request.Keys.ToLookup(topicOf);
+            if (request.VersionOf(ApiKey.DescribeMirrors) < 0)
+            {
+                request.Keys.ToList().ForEach(key => request.Settle(key, ErrorCode.None, null, TopicForks.None));
+                return;
+            }
+
+            var response = await request.AskAsync<DescribeConfigsResponse>(ApiKey.DescribeConfigs, new DescribeConfigsRequest
+            {
+                Resources =
+                [
+                    .. topics.Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
+                    {
+                        ResourceType = (sbyte)ConfigResourceType.Topic,
+                        ResourceName = topic.Key,
+                        ConfigurationKeys = [TopicForks.Setting],
+                    }),
+                ],
+            }).ConfigureAwait(false);
+            foreach (var result in response.Results)
+            {
+                // Only versions without forks deny this request to a client that may read the topic.
+                var error = result.ErrorCode == ErrorCode.TopicAuthorizationFailed ? ErrorCode.None : result.ErrorCode;
+                var forks = TopicForks.Parse(result.Configs.Find(config => config.Name == TopicForks.Setting)?.Value);
+                foreach (var key in topics[result.ResourceName])
+                {
+                    request.Settle(key, error, result.ErrorMessage, forks);
+                }
+            }
+        },
+        cancellation);
+}

@@ -1,0 +1,106 @@
+using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+
+namespace Milena.Model;
+
+/// <summary>A forced switch of a topic: from its start offsets on, the lost cluster may have had other records at the same offsets.</summary>
+/// <param name="Id">The time of the switch in seconds since 1970, so that clusters which do not know of each other choose different ids.</param>
+/// <param name="StartOffsets">By partition.</param>
+internal sealed record TopicFork(long Id, ImmutableArray<long> StartOffsets)
+{
+    /// <returns>0 for a partition that is not listed, such as one that was added after the switch.</returns>
+    public long StartOf(int partition) => StartOffsets.ElementAtOrDefault(partition);
+}
+
+/// <summary>The forks of a topic. They are stored as one of its settings: <c>ID:OFFSET,OFFSET;ID:OFFSET,OFFSET</c>, the oldest first.</summary>
+internal sealed class TopicForks
+{
+    public const string Setting = "milena.forks";
+
+    public const long MinId = 1_000_000_000;
+    public const long MaxId = 9_000_000_000;
+
+    /// <summary>A setting's value has at most 32,767 bytes.</summary>
+    public const int MaxLength = 32_000;
+
+    private const int MaxForks = 100;
+
+    /// <summary>An id with its colon and semicolon.</summary>
+    private const int IdLength = 12;
+
+    private TopicForks(ImmutableArray<TopicFork> all) => All = all;
+
+    public static TopicForks None { get; } = new([]);
+
+    /// <summary>In the order of their ids.</summary>
+    public ImmutableArray<TopicFork> All { get; }
+
+    /// <exception cref="FormatException">The text is no value of <see cref="Setting"/>.</exception>
+    public static TopicForks Parse(string? text) =>
+        TryParse(text ?? "", out var forks) ? forks : throw new FormatException($"'{text}' is no value of {Setting}.");
+
+    public static bool TryParse(string text, [NotNullWhen(true)] out TopicForks? forks)
+    {
+        forks = null;
+        var all = new List<TopicFork>();
+        foreach (var entry in text.Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+        {
+            if (entry.Split(':') is not [var id, var offsets])
+            {
+                return false;
+            }
+
+            var fork = new TopicFork(NumberOf(id), offsets.Length == 0 ? [] : [.. offsets.Split(',').Select(NumberOf)]);
+            if (fork.Id is < MinId or > MaxId || fork.Id <= all.LastOrDefault()?.Id || fork.StartOffsets.Contains(-1))
+            {
+                return false;
+            }
+
+            all.Add(fork);
+        }
+
+        forks = text.Length <= MaxLength ? new TopicForks([.. all]) : null;
+        return forks is not null;
+    }
+
+    /// <summary>Adds a fork after all others, whatever the clocks of the clusters say.</summary>
+    public TopicForks Add(DateTimeOffset time, IEnumerable<long> startOffsets)
+    {
+        var id = Math.Clamp(Math.Max(time.ToUnixTimeSeconds(), All.IsEmpty ? 0 : All[^1].Id + 1), MinId, MaxId);
+        return Fit([.. All.Where(fork => fork.Id < id), new TopicFork(id, [.. startOffsets])]);
+    }
+
+    /// <summary>These forks, and those of another cluster's copy of the topic.</summary>
+    public TopicForks Union(TopicForks other) => Fit([.. All.UnionBy(other.All, fork => fork.Id).OrderBy(fork => fork.Id)]);
+
+    public override string ToString() =>
+        string.Join(';', All.Select(fork => $"{TextOf(fork.Id)}:{string.Join(',', fork.StartOffsets.Select(TextOf))}"));
+
+    /// <summary>Leaves out the offsets that do not fit, first those of older forks. A sink then repeats records, and never skips one.</summary>
+    private static TopicForks Fit(List<TopicFork> forks)
+    {
+        var kept = forks.TakeLast(MaxForks).ToArray();
+        var room = MaxLength - (kept.Length * IdLength);
+        for (var index = kept.Length - 1; index >= 0; index--)
+        {
+            var offsets = new List<long>();
+            foreach (var offset in kept[index].StartOffsets)
+            {
+                room -= TextOf(offset).Length + 1;
+                if (room >= 0)
+                {
+                    offsets.Add(offset);
+                }
+            }
+
+            kept[index] = kept[index] with { StartOffsets = [.. offsets] };
+        }
+
+        return new TopicForks([.. kept]);
+    }
+
+    private static long NumberOf(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : -1;
+
+    private static string TextOf(long number) => number.ToString(CultureInfo.InvariantCulture);
+}
