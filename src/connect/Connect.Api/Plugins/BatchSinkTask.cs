@@ -110,7 +110,7 @@ public abstract class BatchSinkTask(string subject) : SinkTask
     /// <summary>Leaves out and counts a record because a setting of the sink asks for that, whatever <c>errors.tolerance</c> is.</summary>
     protected void Drop(SinkRecord record, string cause)
     {
-        Context.ReportDropped($"{record.Origin.Topic}-{record.Origin.Partition}@{record.Origin.Offset}", cause);
+        Context.ReportDropped($"{record.Origin.Topic}-{record.Origin.Partition}@{record.LogOffset}", cause);
         MarkDone(record);
     }
 

@@ -47,6 +47,7 @@ public interface ISinkTaskContext : IPluginContext
     bool SkipsBadRecords => true;
 
     /// <summary>Makes a partition continue at this offset. For sinks that store their offsets themselves.</summary>
+    /// <remarks>The offset counts as those of <see cref="SinkRecord.Origin"/> do. That of a lost record leads to the start of the fork.</remarks>
     void Seek(SinkPartition partition, long offset);
 
     /// <summary>Asks the worker to call <see cref="SinkTask.BeforeCommitAsync"/> soon.</summary>

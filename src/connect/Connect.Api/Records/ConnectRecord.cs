@@ -52,9 +52,15 @@ public sealed record SinkRecord : ConnectRecord
     /// Where the record was read, even if transforms changed its topic. A sink stores this for exactly-once delivery, and commits it.
     /// </summary>
     public RecordOrigin Origin { get; }
+
+    /// <summary>The history of the origin's partition.</summary>
+    public PartitionHistory History { get; init; } = PartitionHistory.Unforked;
+
+    /// <summary>The offset at which a consumer finds the record, for messages. After a fork, that of <see cref="Origin"/> is larger.</summary>
+    public long LogOffset => History.ToLogOffset(Origin.Offset);
 }
 
-/// <summary>A record's place in the log.</summary>
+/// <summary>A record's place. No other record has it, also after a fail-over: see <see cref="PartitionHistory"/>.</summary>
 public readonly record struct RecordOrigin(string Topic, int Partition, long Offset);
 
 /// <summary>A partition that a sink task has been given.</summary>

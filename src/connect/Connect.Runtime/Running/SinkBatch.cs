@@ -23,10 +23,10 @@ internal sealed class SinkBatch
     }
 
     /// <summary>For each partition, the offset of its first record that is not done, or the offset after its last record.</summary>
-    public Dictionary<SinkPartition, long> NextAfter(Func<SinkRecord, bool> isDone)
+    public Dictionary<SinkPartition, long> NextAfter(Func<SinkRecord, bool> isDone, SinkHistories histories)
     {
         var next = new Dictionary<SinkPartition, long>(_next);
-        foreach (var (topic, number, offset) in Records.Where(record => !isDone(record)).Select(record => record.Origin))
+        foreach (var (topic, number, offset) in Records.Where(record => !isDone(record)).Select(record => histories.InLog(record.Origin)))
         {
             var partition = new SinkPartition(topic, number);
             next[partition] = Math.Min(next[partition], offset);

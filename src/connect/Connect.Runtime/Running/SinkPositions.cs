@@ -52,6 +52,16 @@ internal sealed class SinkPositions
         }
     }
 
+    /// <summary>Takes back what lies beyond an offset from which the partition is read again.</summary>
+    public void Truncate(SinkPartition partition, long offset)
+    {
+        if (_positions.TryGetValue(partition, out var position))
+        {
+            _positions[partition] = new Position(
+                position.Committed > offset ? offset : position.Committed, position.Next > offset ? offset : position.Next);
+        }
+    }
+
     /// <summary>For each partition with records that were put, the offset after the last one.</summary>
     public Dictionary<SinkPartition, long> Next(IEnumerable<SinkPartition> partitions) =>
         partitions.Where(partition => _positions.GetValueOrDefault(partition)?.Next is not null)

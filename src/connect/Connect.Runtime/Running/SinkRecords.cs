@@ -5,7 +5,8 @@ using Milena.Connect.Api;
 namespace Milena.Connect.Runtime;
 
 /// <summary>Converts and transforms consumed records for a sink, and skips those that cannot be read.</summary>
-internal sealed class SinkRecords(ErrorPolicy errors, RecordConverters converters, TransformChain transforms, DeadLetters? deadLetters) : IDisposable
+internal sealed class SinkRecords(
+    ErrorPolicy errors, RecordConverters converters, TransformChain transforms, DeadLetters? deadLetters, SinkHistories histories) : IDisposable
 {
     /// <summary>Adds records in their order, and waits until the skipped ones are in the dead letter queue.</summary>
     /// <remarks>A sink that stores its offsets itself passes a skipped record when it writes the next one, long before the worker commits.</remarks>
@@ -72,8 +73,13 @@ internal sealed class SinkRecords(ErrorPolicy errors, RecordConverters converter
             headers.Add(new Header(name, read.Schema, read.Value));
         }
 
-        var origin = new RecordOrigin(record.Topic, record.Partition, record.Offset);
-        return (SinkRecord?)transforms.Apply(
-            new SinkRecord(origin, key.Schema, key.Value, value.Schema, value.Value, record.Timestamp) { Headers = headers }, place);
+        var history = histories[new SinkPartition(record.Topic, record.Partition)];
+        var origin = new RecordOrigin(record.Topic, record.Partition, history.ToSinkOffset(record.Offset));
+        var converted = new SinkRecord(origin, key.Schema, key.Value, value.Schema, value.Value, record.Timestamp)
+        {
+            Headers = headers,
+            History = history,
+        };
+        return (SinkRecord?)transforms.Apply(converted, place);
     }
 }

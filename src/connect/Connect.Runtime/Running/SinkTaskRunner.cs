@@ -22,6 +22,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     private readonly SinkTask _task;
     private readonly ConfigValues _config;
     private readonly SinkRecords _records;
+    private readonly SinkHistories _histories;
     private readonly Consumer<byte[], byte[]> _consumer;
     private readonly SinkConsumer _moves;
     private readonly DeadLetters? _deadLetters;
@@ -57,7 +58,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         var transforms = new TransformChain(setup.Parts.Plugins, Settings);
         // Create the objects that hold connections last, so that a wrong setting leaks none.
         _deadLetters = DeadLetters.Create(setup, RunnerSettings.Sink.Parse(Settings), writer, writing);
-        _records = new SinkRecords(Errors, converters, transforms, _deadLetters);
+        _histories = new SinkHistories(reader.Admin);
+        _records = new SinkRecords(Errors, converters, transforms, _deadLetters, _histories);
         _consumer = reader.CreateConsumer<byte[], byte[]>(SinkGroup.Of(setup.Connector, Settings), reading with { OnSkipped = Drops.AddSkipped });
         var callbacks = new RebalanceCallbacks
         {
@@ -98,7 +100,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     {
         var failure = new RecordFailure(ErrorStage.Put, JavaNames.SinkTask, cause);
         Errors.ThrowIfNotTolerated(failure);
-        Errors.Log(failure, () => SinkRecords.Describe(record.Origin, record.Timestamp), record.Origin);
+        var origin = _histories.InLog(record.Origin);
+        Errors.Log(failure, () => SinkRecords.Describe(origin, record.Timestamp), origin);
         if (_deadLetters is not null)
         {
             var original = _deadLetters.OriginalOf(record);
@@ -148,7 +151,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
                     throw new ConnectException($"The task could not write what it had kept: {lost.Message}", lost);
                 }
 
-                await _records.AddAsync(_batch, records, _positions, stopping);
+                await _records.AddAsync(_batch, await CheckHistoriesAsync(records, stopping), _positions, stopping);
                 if (!Gate.IsClosed && !stopping.IsCancellationRequested)
                 {
                     await PutAsync();
@@ -217,6 +220,37 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             lock (_waking)
             {
                 _waiting = null;
+            }
+        }
+    }
+
+    /// <returns>The records that may be delivered. The others are read again.</returns>
+    private async Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> CheckHistoriesAsync(
+        IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, CancellationToken stopping)
+    {
+        var rewinds = await _histories.UpdateAsync(records, stopping);
+        foreach (var (partition, offset) in rewinds)
+        {
+            _moves.Seek(Of(partition), offset);
+            _positions.Truncate(partition, offset);
+        }
+
+        return rewinds.Count == 0 ? records : [.. records.Where(record => !rewinds.ContainsKey(Of(record.TopicPartition)))];
+    }
+
+    private async Task OpenHistoriesAsync(List<SinkPartition> partitions)
+    {
+        while (true)
+        {
+            try
+            {
+                await _histories.OpenAsync(partitions, Abandoned);
+                return;
+            }
+            catch (ClientException e) when (e.IsRetriable)
+            {
+                ReadsAgain(Logger, $"{Setup.Connector}-{Setup.Index}", e.Message);
+                await Task.Delay(CallEvery, Abandoned);
             }
         }
     }
@@ -291,7 +325,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         // A call that was abandoned may still be running.
         if (_task is BatchSinkTask sink && !Abandoned.IsCancellationRequested)
         {
-            foreach (var (partition, next) in _batch.NextAfter(sink.IsDone))
+            foreach (var (partition, next) in _batch.NextAfter(sink.IsDone, _histories))
             {
                 _positions.Put(partition, next);
             }
@@ -318,8 +352,9 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         var held = _consumer.Assignment;
         foreach (var (partition, _) in _seeks)
         {
-            if (_seeks.TryRemove(partition, out var offset) && held.Contains(Of(partition)))
+            if (_seeks.TryRemove(partition, out var sought) && held.Contains(Of(partition)))
             {
+                var offset = _histories.TargetOfSeek(partition, sought);
                 GoTo(partition, offset);
                 _positions.Put(partition, offset);
             }
@@ -344,9 +379,9 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         IReadOnlyDictionary<SinkPartition, long> wanted;
         try
         {
-            var flushing = CallAsync(() => _task.BeforeCommitAsync(next, Abandoned));
+            var flushing = CallAsync(() => _task.BeforeCommitAsync(_histories.ToSinkOffsets(next), Abandoned));
             await WatchAsync(flushing);
-            wanted = await flushing;
+            wanted = _histories.ToLogOffsets(await flushing);
             await (_deadLetters?.FlushAsync(Abandoned) ?? Task.CompletedTask);
             SetTrouble(Troubles.Commits, null);
         }
@@ -399,6 +434,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         try
         {
             List<SinkPartition> opened = [.. partitions.Select(Of)];
+            await OpenHistoriesAsync(opened);
             _positions.Open(opened);
             await WatchAsync(CallAsync(() => _task.OpenAsync(opened, Abandoned)));
             _moves.Adopt(partitions);

@@ -258,7 +258,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         }
         catch (ClickHouseException e) when (e.IsFromView && !e.IsTemporary)
         {
-            var (topic, partition, offset) = rows[0].Record.Origin;
+            var (topic, partition, offset) = rows[0].Record.Origin with { Offset = rows[0].Record.LogOffset };
             var error = new RetriableException(
                 $"A materialized view has failed on {rows.Count} records from {topic}-{partition}@{offset} on. The table {rows[0].Table} may have "
                 + $"them, so bad records cannot be isolated. They are sent again when the view is changed: {e.Message}",

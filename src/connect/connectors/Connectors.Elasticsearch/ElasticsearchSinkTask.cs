@@ -234,7 +234,7 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         return ValueTask.CompletedTask;
     }
 
-    private static string Describe(SinkRecord record) => $"{record.Origin.Topic}-{record.Origin.Partition}@{record.Origin.Offset}";
+    private static string Describe(SinkRecord record) => $"{record.Origin.Topic}-{record.Origin.Partition}@{record.LogOffset}";
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The document of the record at {Place} is refused: {Reason}")]
     private static partial void IsRefused(ILogger log, string place, string reason);

@@ -56,6 +56,13 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
     /// <returns>Null for an object without values, and for a format without a schema.</returns>
     public Schema? SealSchema() => (_parts.Find(part => part.Of.IsValue)?.Content as TableContent)?.SealSchema();
 
+    /// <summary>Whether the store has an object of this name, with its companions.</summary>
+    public async Task<bool> ExistsAsync(ObjectStore store, CancellationToken cancellation)
+    {
+        var stored = await store.Bucket.ListAsync(name, () => { }, cancellation);
+        return _parts.TrueForAll(part => stored.Any(listed => listed.Name == name + part.Of.Ending));
+    }
+
     /// <summary>Uploads the object and its companions. Those that are already stored are skipped.</summary>
     /// <remarks>The values come last, or the keys of tombstones, so that a reader who finds them also finds their companions.</remarks>
     /// <param name="mayBeLeft">Whether an earlier try may have left parts in the store.</param>

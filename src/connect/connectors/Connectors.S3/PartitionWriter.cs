@@ -27,6 +27,9 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
     private int _count;
     private bool _isCompleting;
 
+    /// <summary>Stored objects with the names of the open ones have the same records, and then lost ones, so they must stay.</summary>
+    private bool _endsAtFork;
+
     /// <summary>An earlier task, or an earlier try, may have sent parts of the next objects.</summary>
     private bool _mayBeLeft = true;
 
@@ -50,6 +53,12 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
             }
 
             // The offset went back, so the topic was deleted and created again.
+            await CompleteAsync(cancellation);
+        }
+
+        if (_open.Count > 0 && _feed is null && parts.IsRepeatable && IsAfterFork(record))
+        {
+            _endsAtFork = true;
             await CompleteAsync(cancellation);
         }
 
@@ -84,6 +93,9 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
 
         _open.Clear();
     }
+
+    /// <summary>Whether a fork lies between the first record of the open objects and this one.</summary>
+    private bool IsAfterFork(SinkRecord record) => record.Origin.Offset - record.LogOffset != _first - record.History.ToLogOffset(_first);
 
     /// <returns>Null for a record that is not written.</returns>
     private async ValueTask<Place?> FindPlaceAsync(SinkRecord record, DateTimeOffset now, CancellationToken cancellation)
@@ -185,10 +197,17 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
 
         Dispose();
         (_isCompleting, _mayBeLeft, _count, _lastFolder) = (false, false, 0, null);
+        _endsAtFork = false;
         parts.Context.RequestCommit();
     }
 
-    private Task StoreAsync(OpenObject one, CancellationToken cancellation) => one.StoreAsync(parts.Store, parts.Tags, _mayBeLeft, cancellation);
+    private async Task StoreAsync(OpenObject open, CancellationToken cancellation)
+    {
+        if (!_endsAtFork || !await open.ExistsAsync(parts.Store, cancellation))
+        {
+            await open.StoreAsync(parts.Store, parts.Tags, _mayBeLeft, cancellation);
+        }
+    }
 
     /// <param name="Folder">The full path of the folder.</param>
     private readonly record struct Place(string Folder, DateTimeOffset Time);

@@ -10,6 +10,7 @@ internal sealed class SinkParts(ISinkTaskContext context, ConfigValues config, S
     private const long MemoryLimit = 64 * 1024 * 1024;
 
     private readonly IReadOnlyList<ObjectPart> _parts = ObjectPart.From(config, kind);
+    private readonly bool _isByTime = PartitionConfig.IsByTime(config);
 
     public ISinkTaskContext Context => context;
 
@@ -31,12 +32,16 @@ internal sealed class SinkParts(ISinkTaskContext context, ConfigValues config, S
 
     public ObjectStore Store { get; } = new(config, kind, context.Logger);
 
+    /// <summary>Whether the same records always make the same objects, because the time of writing has no part in it.</summary>
+    public bool IsRepeatable => Rules.Schedule == TimeSpan.MaxValue && !(Clock.IsWallclock && (_isByTime || Rules.Interval != TimeSpan.MaxValue));
+
     /// <summary>Null unless the sink keeps Iceberg tables.</summary>
     public IcebergTables? Tables => field ??= IcebergTables.From(context, config, Store.Bucket);
 
     /// <summary>The name of an object that starts with this record. An object of a table must never be replaced, so no other gets its name.</summary>
-    public string NameOf(SinkRecord record, string folder) =>
-        Tables is null ? Names.NameOf(record, folder) : $"{Names.NameOf(record, ForAddress(folder))}.{Guid.NewGuid():N}";
+    public string NameOf(SinkRecord record, string folder) => Tables is null
+        ? Names.NameOf(record, folder, NumberOf(record))
+        : $"{Names.NameOf(record, ForAddress(folder), record.Origin.Offset)}.{Guid.NewGuid():N}";
 
     public IReadOnlyList<ObjectPart> PartsOf(SinkRecord record) =>
         record.Value is null ? [.. _parts.Where(part => !part.IsValue)]
@@ -48,6 +53,13 @@ internal sealed class SinkParts(ISinkTaskContext context, ConfigValues config, S
         Store.Dispose();
         Area.Dispose();
     }
+
+    /// <summary>
+    /// An object that the clock ends may be shorter than the one of its name from before a fork, which may have the only copy of lost records. So
+    /// such objects are all numbered as after the last fork.
+    /// </summary>
+    private long NumberOf(SinkRecord record) =>
+        !IsRepeatable && record.History.Forks is [.., var last] ? record.LogOffset + last.Shift : record.Origin.Offset;
 
     /// <summary>A table lists its objects by addresses. Readers end these at # and ?, and one object that they miss fails every query.</summary>
     private static string ForAddress(string folder) => folder.Replace("#", "%23", StringComparison.Ordinal)

@@ -99,7 +99,7 @@ public sealed class PartitionerTests
     public void A_name_longer_than_stores_take_is_refused() =>
         Assert.Contains("1024 bytes", Assert.Throws<DataException>(() => NameOf(new string('é', 600))).Message, StringComparison.Ordinal);
 
-    private static string NameOf(string value) => new ObjectNames(Configure()).NameOf(Records.Plain(0), $"topics/orders/{value}");
+    private static string NameOf(string value) => new ObjectNames(Configure()).NameOf(Records.Plain(0), $"topics/orders/{value}", 0);
 
     private static string FolderOf(SinkRecord record, params (string Name, string Value)[] settings) =>
         FolderPartitioner.From(Configure(settings)).FolderOf(record, Evening);

@@ -96,6 +96,13 @@ internal sealed class BulkSender(SearchServer server)
                 // An earlier operation on this document is retried, so repeat this one after it to keep their order.
                 again.Add(operation);
             }
+            else if (error?.FindVersionOfUnknownFork(operation.Record) is { } version)
+            {
+                throw new ConnectException(
+                    $"The document '{operation.Id}' in '{operation.Target}' has the version {version}, and would ignore all records. That version is "
+                    + $"from after a forced switch of a mirror, which the topic {operation.Record.Origin.Topic} does not know. Copy the topic's "
+                    + "setting milena.forks from the cluster that was switched, or write to a new index.");
+            }
             else if (error is null || (error.IsConflict && operation.IsOnce))
             {
                 continue;

@@ -1,10 +1,13 @@
+using System.Globalization;
 using System.Text.Json;
+using System.Text.RegularExpressions;
+using Milena.Connect.Api;
 
 namespace Milena.Connectors.Elasticsearch;
 
 /// <summary>Why a server refuses an operation.</summary>
 /// <param name="Type">The engines' own name for it, such as <c>mapper_parsing_exception</c>.</param>
-internal sealed record ItemError(string Type, string Reason)
+internal sealed partial record ItemError(string Type, string Reason)
 {
     /// <summary>
     /// Words by which an <c>illegal_argument_exception</c> is known to be about its document. The engines also use that type for a missing pipeline,
@@ -47,7 +50,19 @@ internal sealed record ItemError(string Type, string Reason)
         };
     }
 
+    /// <returns>The document's version, if the record's offset conflicts with it because the partition lacks a fork; else null.</returns>
+    public long? FindVersionOfUnknownFork(SinkRecord record) =>
+        IsConflict && Versions().Match(Reason) is { Success: true, Groups: var versions }
+        && NumberOf(versions["given"]) == record.Origin.Offset && record.History.LacksForkOf(NumberOf(versions["current"]))
+            ? NumberOf(versions["current"])
+            : null;
+
     public override string ToString() => $"{Type}: {Reason}";
+
+    private static long NumberOf(Group digits) => long.Parse(digits.ValueSpan, CultureInfo.InvariantCulture);
+
+    [GeneratedRegex(@"current version \[(?<current>[0-9]{1,18})\][^\[]*\[(?<given>[0-9]{1,18})\]$")]
+    private static partial Regex Versions();
 
     private static string TextOf(JsonElement error, string name) =>
         error.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String ? text.GetString()! : "";

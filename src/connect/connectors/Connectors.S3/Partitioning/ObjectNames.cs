@@ -35,11 +35,12 @@ internal sealed class ObjectNames(ConfigValues config)
     /// The name of an object that starts with this record, without its extension. It uses the record's original topic, which differs from the
     /// folder's if a transform has changed it.
     /// </summary>
+    /// <param name="offset">The number in the name.</param>
     /// <exception cref="DataException">No store would accept the name.</exception>
-    public string NameOf(SinkRecord record, string folder)
+    public string NameOf(SinkRecord record, string folder, long offset)
     {
         var name = $"{folder}{_between}{record.Origin.Topic}{_inName}{record.Origin.Partition.ToString(CultureInfo.InvariantCulture)}"
-            + $"{_inName}{record.Origin.Offset.ToString(_offsetFormat, CultureInfo.InvariantCulture)}";
+            + $"{_inName}{offset.ToString(_offsetFormat, CultureInfo.InvariantCulture)}";
         if (Encoding.UTF8.GetByteCount(name) > MostBytes - 64)
         {
             throw new DataException($"The object's name would be longer than the {MostBytes} bytes that stores take: {name[..100]}...");

@@ -16,6 +16,9 @@ public sealed class KeepingSink : SinkConnector
     /// <summary>Called before offsets are committed, by connector.</summary>
     public static ConcurrentDictionary<string, Action> FlushHooks { get; } = [];
 
+    /// <summary>The offset that a task seeks in each partition that it is given, by connector.</summary>
+    public static ConcurrentDictionary<string, long> StoredOffsets { get; } = [];
+
     /// <summary>What happened besides: partitions that came and went.</summary>
     public static ConcurrentQueue<string> Events { get; } = [];
 
@@ -41,6 +44,11 @@ public sealed class KeepingSink : SinkConnector
         public override ValueTask OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)
         {
             Events.Enqueue($"{_context.ConnectorName} open {partitions.Count}");
+            if (StoredOffsets.TryGetValue(_context.ConnectorName, out var offset))
+            {
+                partitions.ToList().ForEach(partition => _context.Seek(partition, offset));
+            }
+
             return ValueTask.CompletedTask;
         }
 

@@ -1,0 +1,102 @@
+using System.Collections.Concurrent;
+using Milena.Client;
+using Milena.Connect.Api;
+using Milena.Model;
+
+namespace Milena.Connect.Runtime;
+
+/// <summary>Knows the <see cref="PartitionHistory"/> of each partition of a sink task. Only the indexer is thread-safe.</summary>
+/// <remarks>A new fork comes with a new leader epoch, so the forks are read again whenever the epoch of the records changes.</remarks>
+internal sealed class SinkHistories(AdminClient admin)
+{
+    /// <summary>A fork's id counts seconds, and no partition gets this many records in a second. Shifted offsets have 18 digits.</summary>
+    private const long ShiftPerId = 100_000_000;
+
+    private readonly ConcurrentDictionary<SinkPartition, PartitionHistory> _histories = [];
+
+    /// <summary>The leader epoch of the last record for which the history is known to be complete.</summary>
+    private readonly Dictionary<SinkPartition, int> _epochs = [];
+
+    public PartitionHistory this[SinkPartition partition] => _histories.GetValueOrDefault(partition, PartitionHistory.Unforked);
+
+    public static PartitionHistory HistoryOf(TopicForks forks, int partition) => forks.All.IsEmpty
+        ? PartitionHistory.Unforked
+        : new PartitionHistory(forks.All.Select(fork => new PartitionFork(fork.StartOf(partition), fork.Id * ShiftPerId)));
+
+    /// <summary>Reads the histories of new partitions, which the plug-in's first seeks need. The partitions need no leader for that.</summary>
+    /// <exception cref="ClientException">No broker has responded.</exception>
+    public async Task OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)
+    {
+        var found = await admin.DescribeForksAsync(partitions.Select(partition => partition.Topic).Distinct(), cancellation);
+        if (found.Errors.Values.Any(error => error.Code != ErrorCode.UnknownTopicOrPartition))
+        {
+            found.ThrowIfFailed();
+        }
+
+        foreach (var partition in partitions)
+        {
+            _histories[partition] = HistoryOf(found.Values.GetValueOrDefault(partition.Topic, TopicForks.None), partition.Partition);
+            _epochs.Remove(partition);
+        }
+    }
+
+    /// <summary>Completes the histories for records that were read.</summary>
+    /// <returns>The partitions whose records must not be delivered, each with the offset from which to read it again.</returns>
+    public async Task<Dictionary<SinkPartition, long>> UpdateAsync(
+        IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, CancellationToken cancellation)
+    {
+        var rewinds = new Dictionary<SinkPartition, long>();
+        var changed = records.Where(record => !_epochs.TryGetValue(PartitionOf(record), out var epoch) || epoch != record.LeaderEpoch)
+            .Select(record => record.TopicPartition).ToHashSet();
+        if (changed.Count == 0)
+        {
+            return rewinds;
+        }
+
+        var found = await admin.DescribeForksAtLeadersAsync(changed, cancellation);
+        foreach (var read in records.Where(record => changed.Contains(record.TopicPartition)).GroupBy(PartitionOf))
+        {
+            var (partition, first) = (read.Key, read.First());
+            if (!found.Values.TryGetValue(first.TopicPartition, out var forks))
+            {
+                rewinds[partition] = found.Errors[first.TopicPartition] is { IsRetriable: false } error ? throw error : first.Offset;
+                continue;
+            }
+
+            // A broker of an earlier version reports no forks. Without the known ones, the sink would skip records.
+            var history = forks.All.IsEmpty ? this[partition] : HistoryOf(forks, partition.Partition);
+
+            // A task that ran during the switch may have waited beyond the start of the fork, at an offset of the lost cluster.
+            if (history.Forks.Except(this[partition].Forks).Min(fork => (long?)fork.StartOffset) is { } start && start < first.Offset)
+            {
+                rewinds[partition] = start;
+            }
+
+            _histories[partition] = history;
+            _epochs[partition] = read.Last().LeaderEpoch;
+        }
+
+        return rewinds;
+    }
+
+    /// <summary>Where a record is in the log, for messages.</summary>
+    public RecordOrigin InLog(RecordOrigin origin) =>
+        origin with { Offset = this[new SinkPartition(origin.Topic, origin.Partition)].ToLogOffset(origin.Offset) };
+
+    /// <summary>Maps offsets that each follow a record, so that a sink finds its own last offset plus one.</summary>
+    public Dictionary<SinkPartition, long> ToSinkOffsets(IReadOnlyDictionary<SinkPartition, long> next) =>
+        next.ToDictionary(entry => entry.Key, entry => this[entry.Key].ToSinkOffset(entry.Value - 1) + 1);
+
+    public Dictionary<SinkPartition, long> ToLogOffsets(IReadOnlyDictionary<SinkPartition, long> offsets) =>
+        offsets.ToDictionary(entry => entry.Key, entry => this[entry.Key].ToLogOffset(entry.Value));
+
+    /// <exception cref="ConnectException">The sink would skip all records.</exception>
+    public long TargetOfSeek(SinkPartition partition, long offset) => this[partition].LacksForkOf(offset)
+        ? throw new ConnectException(
+            $"The sink has stored the offset {offset} for {partition.Topic}-{partition.Partition}. It is from after a forced switch of a mirror, "
+            + $"which this topic does not know. Copy the topic's setting {TopicForks.Setting} from the cluster that was switched, "
+            + "or correct the stored offset.")
+        : this[partition].ToLogOffset(offset);
+
+    private static SinkPartition PartitionOf(ConsumedRecord<byte[], byte[]> record) => new(record.Topic, record.Partition);
+}

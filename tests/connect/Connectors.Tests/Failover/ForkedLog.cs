@@ -1,0 +1,73 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Tests.Failover;
+
+/// <summary>The partition <c>orders-0</c> through several fail-overs. It runs tasks of a sink as a worker does.</summary>
+/// <remarks>Each record has an id of its own. All have the same timestamp, and keys repeat, so that only offsets tell them apart.</remarks>
+internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Name, string Value)> settings) : ISinkTaskContext
+{
+    public const int Keys = 7;
+
+    private static readonly Schema Order = Schema.OfStruct("Order", new Field("id", Schema.Int64));
+
+    private readonly List<int> _ids = [];
+    private PartitionHistory _history = PartitionHistory.Unforked;
+    private long? _sought;
+
+    /// <summary>How many records all clusters have had. Their ids count from 0.</summary>
+    public int Written { get; private set; }
+
+    public string ConnectorName => "shop";
+
+    public ILogger Logger => NullLogger.Instance;
+
+    public void Append(int count)
+    {
+        _ids.AddRange(Enumerable.Range(Written, count));
+        Written += count;
+    }
+
+    /// <summary>Loses the records from an offset on.</summary>
+    public void Fork(int start)
+    {
+        _ids.RemoveRange(start, _ids.Count - start);
+        _history = new PartitionHistory([.. _history.Forks, new PartitionFork(start, (1_800_000_000L + _history.Forks.Count) * 100_000_000)]);
+    }
+
+    /// <summary>Moves to a cluster that has the same records, and does not know the forks.</summary>
+    public void ForgetForks() => _history = PartitionHistory.Unforked;
+
+    /// <summary>Runs a new task from the committed offset, or from the one that it seeks, to the end.</summary>
+    public async Task RunTaskAsync(int committed)
+    {
+        var config = connector.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value));
+        await using var task = connector.CreateTask();
+        _sought = null;
+        await task.StartAsync(this, config, default);
+        await task.OpenAsync([new SinkPartition("orders", 0)], default);
+        for (var offset = (int)(_sought ?? committed); offset < _ids.Count; offset++)
+        {
+            var origin = new RecordOrigin("orders", 0, _history.ToSinkOffset(offset));
+            var value = new Struct(Order) { ["id"] = (long)_ids[offset] };
+            var record = new SinkRecord(origin, Schema.String, $"{_ids[offset] % Keys}", Order, value, DateTimeOffset.UnixEpoch);
+            await task.PutAsync([record with { History = _history }], default);
+        }
+
+        await task.FlushAsync(default);
+    }
+
+    public void Seek(SinkPartition partition, long offset) => _sought = _history.ToLogOffset(offset);
+
+    public void Tell(string subject, string? sentence)
+    {
+    }
+
+    public void RequestCommit()
+    {
+    }
+
+    public ValueTask RejectAsync(SinkRecord record, Exception cause, CancellationToken cancellation) =>
+        throw new ConnectException("All records are good.", cause);
+}

@@ -1,0 +1,211 @@
+using System.Collections.Concurrent;
+using System.Text;
+using System.Text.Json.Nodes;
+using Microsoft.Data.Sqlite;
+using Milena.Connect.Api;
+using Milena.Connectors.ClickHouse;
+using Milena.Connectors.Elasticsearch;
+using Milena.Connectors.Http;
+using Milena.Connectors.Jdbc;
+using Milena.Connectors.Tests.Elasticsearch;
+using Milena.Connectors.Tests.Http;
+using Milena.Connectors.Tests.S3;
+using Milena.Support;
+
+namespace Milena.Connectors.Tests.Failover;
+
+/// <summary>Sinks that keep offsets outside the cluster, and were ahead of the mirror at each forced switch.</summary>
+[Collection(TestStores.Name)]
+[Trait("Set", "Full")]
+public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSearch) : IClassFixture<OpenSearchServer>, IAsyncLifetime
+{
+    private const int FlushSize = 5;
+
+    private static readonly Dictionary<string, Func<SinkFailoverTests, Task<Target>>> Targets = new()
+    {
+        ["JDBC, stored offsets"] = test => test.DatabaseAsync(("milena.exactly.once", "true")),
+        ["JDBC, offsets as keys"] = test => test.DatabaseAsync(("pk.mode", "kafka"), ("insert.mode", "upsert")),
+        ["objects by count"] = test => test.ObjectsAsync(isByClock: false),
+        ["objects by clock"] = test => test.ObjectsAsync(isByClock: true),
+        ["Iceberg"] = test => test.IcebergAsync(),
+        ["Elasticsearch, ids"] = test => test.SearchAsync(hasKeys: false),
+        ["Elasticsearch, versions"] = test => test.SearchAsync(hasKeys: true),
+        ["ClickHouse, tokens"] = test => test.ClickHouseAsync(),
+        ["HTTP, idempotency keys"] = test => test.HttpAsync(request => request.Headers["Idempotency-Key"]),
+        ["HTTP, offsets in addresses"] = test => test.HttpAsync(request => request.Path),
+    };
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("milena-failover-").FullName;
+    private readonly List<IAsyncDisposable> _servers = [];
+
+    private enum Promise
+    {
+        ExactlyOnce,
+        AtLeastOnce,
+        NewestOfEachKey,
+    }
+
+    public static IEnumerable<object[]> Cases =>
+        Targets.Keys.SelectMany(sink => TestProfile.Seeds(1, 12).Select(seed => new object[] { sink, seed }));
+
+    [SkippableTheory]
+    [MemberData(nameof(Cases))]
+    public async Task No_record_is_skipped_replaced_or_doubled(string sink, int seed)
+    {
+        var (random, target) = (new Random(seed), await Targets[sink](this));
+        var log = new ForkedLog(target.Connector, target.Settings);
+        var start = 0;
+        log.Append(4 * FlushSize);
+        await log.RunTaskAsync(committed: 0);
+
+        for (var failover = 0; failover < 2; failover++)
+        {
+            // The mirror ends inside an object, or on even seeds at any offset. The offset that it has copied is older.
+            var committed = start + (FlushSize * random.Next(2));
+            start = committed + (seed % 2 == 0 ? random.Next(2 * FlushSize) : FlushSize + random.Next(1, FlushSize));
+            log.Fork(start);
+            if (random.Next(2) == 0)
+            {
+                await log.RunTaskAsync(committed);
+            }
+
+            log.Append(FlushSize);
+            await log.RunTaskAsync(committed);
+            log.Append(3 * FlushSize);
+            await log.RunTaskAsync(committed);
+            if (target.Promise == Promise.AtLeastOnce)
+            {
+                // These objects do not end at the fork, so the last one is complete only for a task that starts there.
+                await log.RunTaskAsync(start);
+            }
+        }
+
+        var (all, found) = (Enumerable.Range(0, log.Written), (await target.ReadIdsAsync()).Order());
+        Assert.Equal(
+            target.Promise == Promise.NewestOfEachKey ? all.TakeLast(ForkedLog.Keys) : all,
+            target.Promise == Promise.AtLeastOnce ? found.Distinct() : found);
+    }
+
+    [SkippableFact]
+    public async Task A_document_with_the_version_of_an_unknown_fork_fails_the_task()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "Only a real server names the versions.");
+        var target = await SearchAsync(hasKeys: true);
+        var log = new ForkedLog(target.Connector, target.Settings);
+        log.Fork(0);
+        log.Append(ForkedLog.Keys);
+        await log.RunTaskAsync(committed: 0);
+        log.ForgetForks();
+        log.Append(1);
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => log.RunTaskAsync(committed: ForkedLog.Keys));
+
+        Assert.Contains("has the version 180000000000000000", error.Message, StringComparison.Ordinal);
+    }
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await Task.WhenAll(_servers.Select(server => server.DisposeAsync().AsTask()));
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    private static int IdIn(string json) => (int)JsonNode.Parse(json)!["id"]!;
+
+    private static (string, string)[] SettingsOf(TestStore store, params (string, string)[] more) =>
+        [.. store.Settings.Select(setting => (setting.Key, setting.Value!)), ("flush.size", $"{FlushSize}"), .. more];
+
+    private Task<Target> DatabaseAsync(params (string, string)[] settings)
+    {
+        var file = Path.Combine(_folder, "shop.db");
+        File.WriteAllBytes(file, []);
+        return Task.FromResult(
+            new Target(new JdbcSinkConnector(), [("connection.url", $"jdbc:sqlite:{file}"), ("auto.create", "true"), .. settings], ReadAsync));
+
+        async Task<IEnumerable<int>> ReadAsync()
+        {
+            await using var connection = new SqliteConnection($"Data Source={file};Pooling=false");
+            await connection.OpenAsync();
+            await using var command = new SqliteCommand("SELECT json_group_array(id) FROM orders", connection);
+            return JsonNode.Parse((string)(await command.ExecuteScalarAsync())!)!.AsArray().GetValues<int>();
+        }
+    }
+
+    private Task<TestStore> CreateStoreAsync() => stores.CreateAsync(TestProfile.IsNightly ? TestStores.Amazon : TestStores.Google);
+
+    private async Task<Target> ObjectsAsync(bool isByClock)
+    {
+        var store = await CreateStoreAsync();
+        var settings = SettingsOf(store, ("format.class", "JsonFormat"), ("rotate.interval.ms", isByClock ? "86400000" : "-1"));
+        return new Target(store.Sink, settings, ReadAsync, isByClock ? Promise.AtLeastOnce : Promise.ExactlyOnce);
+
+        async Task<IEnumerable<int>> ReadAsync()
+        {
+            using var bucket = store.Open("");
+            var listing = await bucket.ListAsync("", () => { }, default);
+            var objects = await Task.WhenAll(listing.Select(listed => bucket.FindAsync(listed.Name, default)));
+            return objects.SelectMany(found => Encoding.UTF8.GetString(found!.Bytes).Split('\n')[..^1]).Select(IdIn);
+        }
+    }
+
+    private async Task<Target> IcebergAsync()
+    {
+        var store = await CreateStoreAsync();
+        return new Target(store.Sink, SettingsOf(store, ("format.class", "ParquetFormat"), ("milena.iceberg.enabled", "true")), async () =>
+        {
+            using var bucket = store.Open("");
+            return (await new IcebergReader(bucket).IdsAsync()).Select(id => (int)id);
+        });
+    }
+
+    private async Task<Target> SearchAsync(bool hasKeys)
+    {
+        var engine = await (TestProfile.IsNightly ? openSearch.CreateEngine() : new MockSearchEngine()).StartAsync();
+        _servers.Add(engine);
+        return new Target(
+            new ElasticsearchSinkConnector(),
+            [
+                ("connection.url", $"{engine.Address}"), ("key.ignore", $"{!hasKeys}"), ("read.timeout.ms", "600000"),
+                ("connection.timeout.ms", "600000"),
+            ],
+            () => Task.FromResult(engine.IdsOf("orders").Select(id => IdIn(engine.SourceOf("orders", id)!))),
+            hasKeys ? Promise.NewestOfEachKey : Promise.ExactlyOnce);
+    }
+
+    /// <remarks>Debian's server has no tokens, so a mock stands for newer ones.</remarks>
+    private async Task<Target> ClickHouseAsync()
+    {
+        var ids = new ConcurrentDictionary<string, int>();
+        var service = await TestService.StartAsync(request =>
+        {
+            if (request.Body.StartsWith("SELECT", StringComparison.Ordinal))
+            {
+                return new TestAnswer("""{"data":[["insert_deduplication_token","String"],["id","Int64"]]}""");
+            }
+
+            ids.TryAdd(request.Query("insert_deduplication_token")!, IdIn(request.Body.Split('\n')[1]));
+            return new TestAnswer("");
+        });
+        _servers.Add(service);
+        return new Target(
+            new ClickHouseSinkConnector(),
+            [("hostname", "127.0.0.1"), ("port", $"{service.Address.Port}"), ("ssl", "false"), ("timeoutSeconds", "600")],
+            () => Task.FromResult<IEnumerable<int>>(ids.Values));
+    }
+
+    /// <param name="keyOf">What the service recognizes a repeated request by.</param>
+    private async Task<Target> HttpAsync(Func<TestRequest, string> keyOf)
+    {
+        var service = await TestService.StartAsync(_ => new TestAnswer(""));
+        _servers.Add(service);
+        return new Target(
+            new HttpSinkConnector(),
+            [("http.url", $"{service.Address}${{partition}}/${{offset}}"), ("http.timeout", "600")],
+            () => Task.FromResult(service.Requests.DistinctBy(keyOf).Select(request => IdIn(request.Body))));
+    }
+
+    /// <param name="ReadIdsAsync">The ids that the server has, each as often as it has it.</param>
+    private sealed record Target(
+        SinkConnector Connector, (string, string)[] Settings, Func<Task<IEnumerable<int>>> ReadIdsAsync, Promise Promise = Promise.ExactlyOnce);
+}
