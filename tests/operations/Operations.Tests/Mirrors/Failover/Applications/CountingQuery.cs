@@ -1,0 +1,33 @@
+using Milena.Operations.Tests.Mirrors.Failover.Sites;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
+
+/// <summary>A query with state, which counts the records of each partition exactly once. Each row names its newest record.</summary>
+internal sealed class CountingQuery(string name, Deployment deployment) : Application(name, deployment)
+{
+    private readonly Query _query = new(name, deployment);
+
+    public override Task CreateAsync() => _query.CreateAsync(
+        "TABLE", "SELECT part AS k, AS_VALUE(part) AS part, MAX(id) AS id, COUNT(*) AS n FROM orders GROUP BY part", isExactlyOnce: true);
+
+    public override Task RunAsync() => DrainAsync();
+
+    public override async Task DrainAsync()
+    {
+        var last = (await Deployment.Active.ReadLastAsync(Input)).ConvertAll(record => record.Id);
+        await Wait.UntilAsync(
+            ReadRowsAsync, rows => !last.Except(rows.Select(row => row.Id)).Any(),
+            rows => $"{Name} has not counted {string.Join(", ", last)}: {string.Join(", ", rows.Select(row => row.Value.ToJsonString()))}");
+    }
+
+    public override Task StopAtSourceAsync() => _query.PauseAsync(Deployment.Source);
+
+    public override Task StartAtTargetAsync(bool isForced) => _query.ResumeAsync();
+
+    public override async Task CheckAsync() =>
+        History.StateMatchesTheRecords(Input, (await ReadRowsAsync()).ToDictionary(row => (int)row.Value["part"]!, row => (int)row.Value["n"]!));
+
+    private async Task<List<StoredRecord>> ReadRowsAsync() =>
+        [.. (await Deployment.Active.ReadCommittedAsync(Output)).GroupBy(row => row.Key).Select(rows => rows.Last())];
+}

@@ -1,0 +1,21 @@
+using Milena.Operations.Tests.Mirrors.Failover.Sites;
+
+namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
+
+/// <summary>A client in a group. It may move to the target before its topic does.</summary>
+internal abstract class GroupApplication(string name, Deployment deployment) : RecordProcessor(name, deployment)
+{
+    private bool _hasMoved;
+
+    protected Site Site => _hasMoved ? Deployment.Target! : Deployment.Active;
+
+    public void Move() => _hasMoved = true;
+
+    public override Task StartAtTargetAsync(bool isForced)
+    {
+        _hasMoved = false;
+        return base.StartAtTargetAsync(isForced);
+    }
+
+    protected static int IdOf(byte[]? value) => (int)StoredRecord.ParseValue(value)["id"]!;
+}

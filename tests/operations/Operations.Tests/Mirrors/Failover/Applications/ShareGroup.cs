@@ -1,0 +1,90 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Tests.Mirrors.Failover.Sites;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
+
+/// <summary>One worker of a share group, which accepts every record. Its results are outside the clusters.</summary>
+internal sealed class ShareGroup(string name, Deployment deployment) : GroupApplication(name, deployment)
+{
+    private readonly Recorded<int> _results = [];
+
+    /// <summary>Kafka stores a start offset that trails the last acknowledgement, so what it has delivered may come again.</summary>
+    private readonly HashSet<int> _deliveredByKafka = [];
+    private (CancellationTokenSource Leaving, Task Work)? _member;
+
+    public override Task CreateAsync() => Site.Admin.AlterConfigsAsync(
+        ConfigResource.Group(Id),
+        [ConfigChange.Set("share.auto.offset.reset", "earliest"), ConfigChange.Set("share.isolation.level", "read_committed")]);
+
+    public override async Task RunAsync()
+    {
+        var found = await Site.Admin.ListShareOffsetsAsync([Id]);
+        var starts = found.Values.GetValueOrDefault(Id) ?? new Dictionary<TopicPartition, CommittedOffset>();
+        if (Site == Deployment.Active)
+        {
+            History.PositionsLieWithinTheLog(Name, starts, await Site.EndsAsync(Input));
+        }
+
+        var unread = (await Site.ReadLastAsync(Input)).Where(last => last.Offset >= starts.GetValueOrDefault(last.Partition).Offset)
+            .Select(last => last.Id).Except(_results).ToList();
+        if (unread.Count > 0)
+        {
+            var work = StartMember();
+            await await Task.WhenAny(work, _results.WhenAsync(ids => !unread.Except(ids).Any()));
+            await LeaveAsync();
+        }
+    }
+
+    /// <summary>Starts a worker at the target, which stays until the switch has ended.</summary>
+    public Task JoinAsync()
+    {
+        Move();
+        StartMember();
+        return Wait.UntilAsync(async () => (await Site.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (Id, "Stable")));
+    }
+
+    public override async Task StartAtTargetAsync(bool isForced)
+    {
+        await LeaveAsync();
+        await base.StartAtTargetAsync(isForced);
+    }
+
+    public override async ValueTask DisposeAsync() => await LeaveAsync();
+
+    protected override Task<List<int>> ReadResultsAsync() => Task.FromResult(_results.ToList());
+
+    protected override bool MayRepeat(int id) => _deliveredByKafka.Contains(id) || base.MayRepeat(id);
+
+    private Task StartMember()
+    {
+        var leaving = new CancellationTokenSource();
+        _member = (leaving, WorkAsync(Site, leaving.Token));
+        return _member.Value.Work;
+    }
+
+    private async Task LeaveAsync()
+    {
+        if (_member is var (leaving, work))
+        {
+            _member = null;
+            await leaving.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => work.InTime($"{Name} leaves"));
+            leaving.Dispose();
+        }
+    }
+
+    private async Task WorkAsync(Site site, CancellationToken leaving)
+    {
+        await using var client = site.Connect();
+        await using var consumer = client.CreateShareConsumer<string, byte[]>([Input], Id, new() { MaxWait = TimeSpan.FromMilliseconds(100) });
+        while (true)
+        {
+            var ids = (await consumer.NextBatchAsync(leaving)).Select(record => IdOf(record.Value)).ToList();
+            await consumer.CommitAsync(CancellationToken.None);
+            _deliveredByKafka.UnionWith(site is MilenaSite ? [] : ids);
+            ids.ForEach(_results.Add);
+        }
+    }
+}

@@ -1,0 +1,35 @@
+using Milena.Client;
+using Milena.Operations.Tests.Mirrors.Failover.Sites;
+
+namespace Milena.Operations.Tests.Mirrors.Failover;
+
+/// <summary>The clusters of one run, and which of them takes writes.</summary>
+internal sealed class Deployment
+{
+    public const string Mirror = "first";
+
+    private readonly string _run;
+
+    /// <param name="run">The prefix of its topics and groups.</param>
+    public Deployment(Site source, string run)
+    {
+        _run = run;
+        Source = Active = source;
+        History = new History(NameOf(Names.Stock));
+    }
+
+    public History History { get; }
+
+    public Site Source { get; set; }
+
+    /// <summary>Null until the first mirror starts.</summary>
+    public MilenaSite? Target { get; set; }
+
+    public Site Active { get; set; }
+
+    /// <summary>The name in the clusters for a name in the plan.</summary>
+    public string NameOf(string name) => $"{_run}-{name}";
+
+    public async Task<List<TopicListing>> ListTopicsAsync(Site site) =>
+        [.. (await site.Admin.ListTopicsAsync()).Where(topic => topic.Name.StartsWith(_run, StringComparison.Ordinal))];
+}

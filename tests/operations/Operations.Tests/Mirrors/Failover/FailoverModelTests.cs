@@ -1,0 +1,93 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Milena.Compatibility.Tests.Differential;
+using Milena.Operations.Tests.Mirrors.Failover.Sites;
+using Milena.Support;
+using Xunit.Abstractions;
+
+namespace Milena.Operations.Tests.Mirrors.Failover;
+
+/// <summary>Applications of every kind move between real clusters, and are checked against <see cref="Invariants"/>.</summary>
+/// <remarks>A seed repeats the steps, not the timing of the clusters. <c>SEED</c> chooses one seed or a range; <c>PLAN</c> gives the steps.</remarks>
+[Trait("Set", "Full")]
+public sealed class FailoverModelTests(ITestOutputHelper output)
+{
+    private const int NightlySeeds = 200;
+
+    /// <summary>A run mostly waits, above all for a source that is lost.</summary>
+    private const int RunsAtOnce = 6;
+
+    /// <summary>The smallest plans of faults that were found.</summary>
+    private static readonly string[] KnownPlans =
+    [
+        "group: Write plain orders 4; Run group; Switch; Back; Write plain orders 6; Run group; Sync; Force",
+        "group: Write idempotent1 orders 4; Sync; LoseSource; Force; Write idempotent2 orders 8; Write idempotent1 orders 4",
+        "count: Write plain orders 6; Switch; Stop; Mirror; Sync; LoseSource; Force",
+        "sink: Lag orders 0; Write plain orders 6; Sync; LoseSource; Force",
+        "share: Lag orders 0; Write plain orders 6; Run share; Sync; LoseSource; Join; Force",
+        "filter: Lag filter-out 0; Write plain orders 6; Sync; LoseSource; Force",
+        "copier: Lag copier-out 0; Write plain orders 6; Run copier; Sync; LoseSource; Force",
+        "stock-group: Switch; Back; Write transactional1 stock 2; Write transactional2 stock 2; Abort transactional1; Sync; Compact; "
+            + "Restart target; Finish",
+        "repartition-group: Write plain by-key-repartition 4; Sync; Lag by-key-repartition 0; Write plain by-key-repartition 4; Purge",
+        "schemas: Run schemas; Sync; Run schemas; LoseSource; Force; Stop",
+    ];
+
+    [SkippableFact]
+    public Task The_plans_of_known_faults_keep_the_invariants()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "Starts two clusters for each plan.");
+        return RunAsync(KnownPlans.Select((plan, index) => ($"Known plan {index + 1}", Plan.Parse(plan))), kafkaPort: null);
+    }
+
+    [SkippableFact]
+    public Task Random_plans_keep_the_invariants_with_Milena_as_the_source()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "Starts two clusters for each seed.");
+        return RunAsync(Plans(isSourceKafka: false), kafkaPort: null);
+    }
+
+    [SkippableFact]
+    public async Task Random_plans_keep_the_invariants_with_Kafka_as_the_source()
+    {
+        Skip.IfNot(TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
+        string[] oneReplica = ["transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"];
+        using var kafka = new KafkaProcess([.. MilenaSite.BrokerSettings, .. oneReplica, KafkaProcess.LongSession]);
+        await RunAsync(Plans(isSourceKafka: true), kafka.Port);
+    }
+
+    private static IEnumerable<(string Name, Plan Plan)> Plans(bool isSourceKafka)
+    {
+        if (Environment.GetEnvironmentVariable("PLAN") is { Length: > 0 } plans)
+        {
+            return plans.Split('\n').Select(plan => ("PLAN", Plan.Parse(plan)));
+        }
+
+        var seeds = TestProfile.Seeds(usual: 1, NightlySeeds);
+        if (Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } range)
+        {
+            var bounds = Array.ConvertAll(range.Split('-'), bound => int.Parse(bound, CultureInfo.InvariantCulture));
+            seeds = Enumerable.Range(bounds[0], bounds[^1] - bounds[0] + 1);
+        }
+
+        return seeds.Select(seed => ($"Seed {seed}", PlanGenerator.Draw(seed, isSourceKafka)));
+    }
+
+    private async Task RunAsync(IEnumerable<(string Name, Plan Plan)> runs, int? kafkaPort)
+    {
+        var failures = new ConcurrentQueue<string>();
+        await Parallel.ForEachAsync(
+            runs,
+            new ParallelOptions { MaxDegreeOfParallelism = RunsAtOnce },
+            async (run, _) =>
+            {
+                var found = await Scenario.RunAsync(run.Plan, kafkaPort);
+                output.WriteLine($"{run.Name} has {(found.Count == 0 ? "passed" : "failed")}.");
+                if (found.Count > 0)
+                {
+                    failures.Enqueue(string.Join('\n', [$"{run.Name} fails: PLAN='{run.Plan}'", .. found]));
+                }
+            });
+        Assert.True(failures.IsEmpty, string.Join("\n\n", failures));
+    }
+}

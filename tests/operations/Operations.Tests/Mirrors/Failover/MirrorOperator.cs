@@ -1,0 +1,138 @@
+using Milena.Client;
+using Milena.Connect.Modules;
+using Milena.Model;
+using Milena.Operations.Mirrors;
+using Milena.Operations.Tests.Mirrors.Failover.Sites;
+using Milena.Sql.Modules;
+using Milena.Support;
+using Milena.Wire;
+
+namespace Milena.Operations.Tests.Mirrors.Failover;
+
+/// <summary>Gives the commands of one mirror, and waits for its copies. It knows no application.</summary>
+internal sealed class MirrorOperator(Deployment deployment) : IDisposable
+{
+    private const string Name = Deployment.Mirror;
+
+    public SourceLink Link { get; } = new(deployment.Source.Port);
+
+    public bool IsSourceLost { get; private set; }
+
+    public bool IsReturning { get; private set; }
+
+    private AdminClient Admin => deployment.Target!.Admin;
+
+    /// <param name="groupsWait">How long consumers at the target wait for a source that does not answer.</param>
+    public Task StartAsync(TimeSpan groupsWait)
+    {
+        var source = deployment.Source;
+        var settings = new Dictionary<string, string>
+        {
+            ["bootstrap.servers"] = Link.Address,
+            ["topics"] = deployment.NameOf(".*"),
+            ["groups"] = source.Groups,
+            ["switch.quiet.ms"] = "1",
+            ["groups.wait.ms"] = $"{groupsWait.TotalMilliseconds}",
+        };
+        foreach (var service in source.Services)
+        {
+            if (service == SqlModule.Port)
+            {
+                settings["sql.service.id"] = source.SqlServiceId;
+            }
+            else
+            {
+                settings[service == ConnectModule.Port ? "connect.url" : "schemas.url"] = $"{source.UrlOf(service)}";
+            }
+        }
+
+        return Admin.StartMirrorAsync(Name, settings);
+    }
+
+    public async Task LagAsync(string topic, int offsets)
+    {
+        var ends = await deployment.Source.EndsAsync(topic);
+        var described = await deployment.Source.Admin.DescribeTopicAsync(topic);
+        Link.Limit(described.Id, ends.ToDictionary(end => end.Key.Partition, end => end.Value + offsets));
+    }
+
+    public async Task LoseSourceAsync()
+    {
+        IsSourceLost = true;
+        Link.Dispose();
+        await deployment.Source.KillAsync();
+    }
+
+    /// <summary>Waits for the records that can flow, and then for two rounds: positions may wait a round for their records.</summary>
+    public async Task SyncAsync()
+    {
+        if (IsSourceLost)
+        {
+            return;
+        }
+
+        var (source, target) = (deployment.Source, deployment.Target!);
+        await target.RunRoundAsync(Name);
+        foreach (var topic in (await deployment.ListTopicsAsync(source)).Where(topic => !Link.Limits(topic.Id)))
+        {
+            if (deployment.Active == source)
+            {
+                await WhenCopiedAsync(topic.Name, await source.EndsAsync(topic.Name), target);
+            }
+            else if (IsReturning)
+            {
+                await WhenCopiedAsync(topic.Name, await target.EndsAsync(topic.Name, isStable: true), source);
+            }
+        }
+
+        await target.RunRoundAsync(Name);
+        await target.RunRoundAsync(Name);
+    }
+
+    public async Task SwitchAsync(bool now)
+    {
+        await Admin.SwitchMirrorAsync(Name, await TopicNamesAsync(), now, Wait.Timeout, Wait.Token());
+        deployment.Active = deployment.Target!;
+        IsReturning = false;
+        Link.Heal();
+    }
+
+    public async Task BackAsync()
+    {
+        await Admin.ReturnMirrorTopicsAsync(Name, await TopicNamesAsync(), finish: false);
+        IsReturning = true;
+    }
+
+    public async Task FinishAsync()
+    {
+        await Admin.HandBackMirrorTopicsAsync(Name, await TopicNamesAsync(), Wait.Timeout);
+        deployment.Active = deployment.Source;
+        IsReturning = false;
+    }
+
+    public Task StopAsync() => Admin.StopMirrorAsync(Name);
+
+    public async Task<IReadOnlyList<MirrorTopic>> DescribeTopicsAsync() => (await Admin.DescribeMirrorsAsync(Name))[0].Topics;
+
+    public void Dispose() => Link.Dispose();
+
+    private async Task<List<string>> TopicNamesAsync() => [.. (await DescribeTopicsAsync()).Select(topic => topic.Name)];
+
+    private Task WhenCopiedAsync(string topic, Dictionary<TopicPartition, long> ends, Site copy) => Wait.UntilAsync(
+        async () =>
+        {
+            var reached = await copy.EndsAsync(topic);
+            if (ends.All(end => reached.GetValueOrDefault(end.Key, -1) >= end.Value))
+            {
+                return true;
+            }
+
+            // A partition that has stopped for good names this command.
+            var errors = (await DescribeTopicsAsync()).Where(described => described.State == MirrorState.Following)
+                .SelectMany(described => described.Partitions).Select(partition => partition.Error);
+            return errors.FirstOrDefault(error => error?.Contains("milena mirror resume", StringComparison.Ordinal) == true) is { } stopped
+                ? throw new InvalidOperationException($"A partition has stopped: {stopped}")
+                : false;
+        },
+        () => $"the copy has {string.Join(", ", ends)}");
+}

@@ -1,0 +1,216 @@
+namespace Milena.Operations.Tests.Mirrors.Failover;
+
+/// <summary>Draws a plan that the guide allows. No I/O.</summary>
+/// <remarks>Each seed has only a few applications, so that their steps meet often.</remarks>
+internal sealed class PlanGenerator
+{
+    private const int MaxTransitions = 7;
+
+    private readonly Random _random;
+    private readonly List<Step> _steps = [];
+    private readonly string[] _applications;
+    private readonly string[] _inputs;
+    private bool _isSourceKafka;
+    private bool _canGoBack;
+    private Phase _phase = Phase.Following;
+
+    private PlanGenerator(int seed, bool isSourceKafka)
+    {
+        _random = new Random(seed);
+        _isSourceKafka = isSourceKafka;
+
+        // A cluster has one topic of schemas, and all seeds share the Kafka.
+        string[] available = [.. Names.Services.Where(name => name != Names.Schemas || !isSourceKafka)];
+        var services = OneIn(2) ? [] : Some(available, _random.Next(1, 3));
+        _applications = [.. Some(Names.Clients, _random.Next(1, services.Length == 0 ? 4 : 2)), .. services];
+        _inputs = [.. _applications.Select(Names.InputOf).Distinct()];
+    }
+
+    private enum Phase
+    {
+        Following,
+        Switched,
+        Returning,
+        Stopped,
+    }
+
+    public static Plan Draw(int seed, bool isSourceKafka) => new PlanGenerator(seed, isSourceKafka).Draw();
+
+    private Plan Draw()
+    {
+        for (var left = _random.Next(1, MaxTransitions + 1); left > 0; left--)
+        {
+            AddWork(_random.Next(2, 8));
+            AddTransition();
+        }
+
+        AddWork(_random.Next(1, 5));
+        return new Plan(_applications, _steps);
+    }
+
+    private void AddTransition()
+    {
+        switch (_phase)
+        {
+            case Phase.Following when OneIn(2):
+                Add("Switch");
+                (_phase, _canGoBack) = (Phase.Switched, true);
+                break;
+            case Phase.Following:
+                AddForcedSwitch();
+                (_phase, _canGoBack) = (Phase.Switched, false);
+                break;
+            case Phase.Switched when _canGoBack && !OneIn(5):
+                Add("Back");
+                _phase = Phase.Returning;
+                break;
+            case Phase.Returning when !_applications.Intersect(Names.Services).Any() && !OneIn(3):
+                Add("Finish");
+                _phase = Phase.Following;
+                break;
+            case Phase.Returning:
+                Add("Sync", "Force");
+                (_phase, _canGoBack) = (Phase.Switched, false);
+                break;
+            case Phase.Switched:
+                Add("Stop");
+                _phase = Phase.Stopped;
+                break;
+            default:
+                Add("Mirror");
+                (_phase, _isSourceKafka) = (Phase.Following, false);
+                break;
+        }
+    }
+
+    /// <summary>Mostly with applications that are ahead of the mirror.</summary>
+    private void AddForcedSwitch()
+    {
+        if (!OneIn(4))
+        {
+            AddLag();
+            Add([.. _inputs.Select(topic => Write(AnyProducer(), topic)), .. _applications.Select(application => $"Run {application}")]);
+            AddWork(_random.Next(3));
+        }
+
+        if (!OneIn(3))
+        {
+            Add("Sync");
+        }
+
+        if (!OneIn(4))
+        {
+            Add("LoseSource");
+            AddOneIn(2, _applications.Contains(Names.Share), "Join");
+            AddOneIn(4, _applications.Contains(Names.Group), $"Move {Names.Group}");
+            AddOneIn(6, true, "Kill target");
+        }
+
+        Add("Force");
+    }
+
+    private void AddWork(int steps)
+    {
+        for (var end = _steps.Count + steps; _steps.Count < end;)
+        {
+            switch (_random.Next(20))
+            {
+                case < 6:
+                    Add(Write(AnyProducer(), Any(_inputs)));
+                    break;
+                case < 10:
+                    Add($"Run {Any(_applications)}");
+                    break;
+                case 10:
+                    Add($"{Any(["Commit", "Abort"])} {Any(Names.TransactionalProducers)}");
+                    break;
+                case 11:
+                    Add($"Renew {Any([.. Names.IdempotentProducers, .. Names.TransactionalProducers])}");
+                    break;
+                case 12 when _phase != Phase.Stopped:
+                    Add("Sync");
+                    break;
+                case 13 when _phase == Phase.Following:
+                    AddLag();
+                    AddOneIn(3, true, "Heal");
+                    break;
+                case 14 when _phase == Phase.Following && _applications.Intersect([Names.Group, Names.Share]).ToArray() is [_, ..] movable:
+                    Add($"Move {Any(movable)}");
+                    break;
+                // The tasks of a query with state are fixed when it starts.
+                case 15 when !_applications.Contains(Names.Count):
+                    Add($"AddPartition {Any(_inputs)}");
+                    break;
+                case 16:
+                    AddRestart();
+                    break;
+                case 17:
+                    AddOverlappingTransactions();
+                    break;
+                case 18 when _inputs.Contains(Names.Stock):
+                    Add("Compact");
+                    break;
+                case 19 when _inputs.Contains(Names.Repartition):
+                    AddPurge();
+                    break;
+            }
+        }
+    }
+
+    private void AddLag()
+    {
+        string[] topics = [.. _inputs, .. _applications.Select(Names.OutputOf).OfType<string>()];
+        Add([.. Some(topics, _random.Next(1, 3)).Select(topic => $"Lag {topic} {Any([0, 0, 1, 3])}")]);
+    }
+
+    /// <summary>A Kafka serves all seeds. A source that crashes while records flow back may close the way.</summary>
+    private void AddRestart()
+    {
+        var isSource = _phase == Phase.Following && !_isSourceKafka && OneIn(3);
+        Add($"{Any(["Kill", "Restart"])} {(isSource ? "source" : "target")}");
+    }
+
+    /// <summary>The second transaction stays open, and hides the end of the first from readers of committed records.</summary>
+    private void AddOverlappingTransactions()
+    {
+        var topic = _inputs.Contains(Names.Stock) ? Names.Stock : Any(_inputs);
+        var (first, second) = (Names.TransactionalProducers[0], Names.TransactionalProducers[1]);
+        Add(Write(first, topic), Write(second, topic), $"{Any(["Commit", "Abort", "Abort"])} {first}");
+        AddOneIn(1, _phase != Phase.Stopped, "Sync");
+        AddOneIn(1, topic == Names.Stock, "Compact");
+        if (OneIn(2))
+        {
+            AddRestart();
+        }
+    }
+
+    /// <summary>Records that the source lacks close the way back when they are deleted.</summary>
+    private void AddPurge()
+    {
+        AddOneIn(2, _phase == Phase.Following, $"Lag {Names.Repartition} 0");
+        Add(Write(Names.Plain, Names.Repartition));
+        AddOneIn(1, _phase == Phase.Returning, "Sync");
+        Add("Purge");
+        _canGoBack &= _phase != Phase.Switched;
+    }
+
+    private string Write(string producer, string topic) => $"Write {producer} {topic} {Any([1, 2, 5, 12, 40])}";
+
+    private string AnyProducer() => Any([Names.Plain, .. Names.IdempotentProducers, .. Names.IdempotentProducers, .. Names.TransactionalProducers]);
+
+    private void Add(params string[] steps) => _steps.AddRange(steps.Select(Step.Parse));
+
+    private void AddOneIn(int cases, bool isAllowed, string step)
+    {
+        if (isAllowed && OneIn(cases))
+        {
+            Add(step);
+        }
+    }
+
+    private bool OneIn(int cases) => _random.Next(cases) == 0;
+
+    private T Any<T>(T[] choices) => choices[_random.Next(choices.Length)];
+
+    private string[] Some(string[] choices, int count) => [.. choices.OrderBy(_ => _random.Next()).Take(count)];
+}

@@ -1,0 +1,90 @@
+using Milena.Client;
+using Milena.Operations.Tests.Mirrors.Failover.Sites;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.Mirrors.Failover.Producers;
+
+/// <summary>Milena's transactional producer. A transaction stays open over steps, topics, and forced switches.</summary>
+/// <remarks>Another cluster may reject the instance. The transaction then counts as aborted, and a new instance takes over.</remarks>
+internal sealed class TransactionalProducer(string name, Deployment deployment) : ModelProducer
+{
+    private readonly List<SentRecord> _open = [];
+    private (MilenaClient Client, Producer Producer, Site Site)? _instance;
+    private Transaction? _transaction;
+
+    private bool HasMoved => _instance?.Site != deployment.Active;
+
+    public override async Task WriteAsync(IReadOnlyList<SentRecord> records)
+    {
+        _instance ??= Connect();
+        foreach (var record in records)
+        {
+            record.IsTransactional = true;
+            _open.Add(record);
+        }
+
+        try
+        {
+            _transaction ??= await _instance.Value.Producer.BeginTransactionAsync();
+            await PlainProducer.SendAsync(_instance.Value.Producer, records);
+        }
+        catch (ClientException) when (HasMoved)
+        {
+            await DisposeAsync();
+            await WriteAsync([.. records.Select(record => deployment.History.Add(record.Partition))]);
+        }
+    }
+
+    public async Task EndAsync(bool commit)
+    {
+        if (_transaction is null)
+        {
+            return;
+        }
+
+        try
+        {
+            await (commit ? _transaction.CommitAsync() : _transaction.AbortAsync()).InTime($"{name} ends its transaction");
+        }
+        catch (ClientException) when (HasMoved)
+        {
+            await DisposeAsync();
+            return;
+        }
+
+        deployment.History.CommittedTransactionsAreWhole(commit ? _open : []);
+        Close(commit ? Outcome.Committed : Outcome.Aborted);
+    }
+
+    public override async ValueTask DisposeAsync()
+    {
+        if (_instance is var (client, producer, _))
+        {
+            await (_transaction?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await producer.DisposeAsync();
+            await client.DisposeAsync();
+        }
+
+        _instance = null;
+        Close(Outcome.Aborted);
+    }
+
+    private void Close(Outcome outcome)
+    {
+        _open.ForEach(record => record.Outcome = outcome);
+        _open.Clear();
+        _transaction = null;
+    }
+
+    private (MilenaClient, Producer, Site) Connect()
+    {
+        var client = ActiveSiteCarrier.Connect(deployment);
+        var options = new ProducerOptions
+        {
+            TransactionalId = deployment.NameOf(name),
+            TransactionTimeout = TimeSpan.FromMinutes(15),
+            DeliveryTimeout = Wait.Timeout,
+        };
+        return (client, client.CreateProducer(options), deployment.Active);
+    }
+}
