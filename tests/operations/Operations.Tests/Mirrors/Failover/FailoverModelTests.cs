@@ -31,6 +31,8 @@ public sealed class FailoverModelTests(ITestOutputHelper output)
             + "Restart target; Finish",
         "repartition-group: Write plain by-key-repartition 4; Sync; Lag by-key-repartition 0; Write plain by-key-repartition 4; Purge",
         "schemas: Run schemas; Sync; Run schemas; LoseSource; Force; Stop",
+        "group: Write transactional1 orders 2; Switch; Write transactional1 orders 2",
+        "sink: AddPartition orders; AddPartition orders; AddPartition orders; Switch",
     ];
 
     [SkippableFact]

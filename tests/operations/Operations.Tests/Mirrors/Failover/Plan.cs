@@ -14,7 +14,7 @@ internal enum StepKind
     /// <summary>PRODUCER.</summary>
     Abort,
 
-    /// <summary>PRODUCER: a new instance takes its place. No other step restarts a producer.</summary>
+    /// <summary>PRODUCER: a new instance takes its place. No switch restarts a producer.</summary>
     Renew,
 
     /// <summary>APPLICATION: processes all that it can read.</summary>

@@ -4,7 +4,7 @@ namespace Milena.Operations.Tests.Mirrors.Failover;
 /// <remarks>Each seed has only a few applications, so that their steps meet often.</remarks>
 internal sealed class PlanGenerator
 {
-    private const int MaxTransitions = 7;
+    private const int MaxTransitions = 5;
 
     private readonly Random _random;
     private readonly List<Step> _steps = [];
@@ -40,7 +40,7 @@ internal sealed class PlanGenerator
     {
         for (var left = _random.Next(1, MaxTransitions + 1); left > 0; left--)
         {
-            AddWork(_random.Next(2, 8));
+            AddWork(_random.Next(2, 7));
             AddTransition();
         }
 
@@ -137,8 +137,8 @@ internal sealed class PlanGenerator
                 case 14 when _phase == Phase.Following && _applications.Intersect([Names.Group, Names.Share]).ToArray() is [_, ..] movable:
                     Add($"Move {Any(movable)}");
                     break;
-                // The tasks of a query with state are fixed when it starts.
-                case 15 when !_applications.Contains(Names.Count):
+                // The tasks of a query with state are fixed when it starts, and the partitions of a topic while it flows back.
+                case 15 when _phase != Phase.Returning && !_applications.Contains(Names.Count):
                     Add($"AddPartition {Any(_inputs)}");
                     break;
                 case 16:

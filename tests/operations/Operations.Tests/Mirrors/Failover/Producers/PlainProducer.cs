@@ -16,8 +16,17 @@ internal sealed class PlainProducer(Deployment deployment) : ModelProducer
         record.Offset = (await producer.SendAsync(topic, record.Key, record.Value, text, text, null, partition, record.Timestamp)).Offset;
     })).InTime("the producer gets its acknowledgements");
 
+    /// <summary>A producer learns of added partitions only when its metadata expires, and rejects records for them until then.</summary>
+    public static async Task<bool> KnowsPartitionsAsync(Producer producer, IReadOnlyList<SentRecord> records) =>
+        await producer.CountPartitionsAsync(records[0].Partition.Topic) > records.Max(record => record.Partition.Partition);
+
     public override async Task WriteAsync(IReadOnlyList<SentRecord> records)
     {
+        if (_producer is not null && !await KnowsPartitionsAsync(_producer, records))
+        {
+            await DisposeAsync();
+        }
+
         _client ??= ActiveSiteCarrier.Connect(deployment);
         _producer ??= _client.CreateProducer(new ProducerOptions { Idempotent = false, MaxInFlight = 1, DeliveryTimeout = Wait.Timeout });
         await SendAsync(_producer, records);

@@ -16,6 +16,11 @@ internal sealed class TransactionalProducer(string name, Deployment deployment) 
 
     public override async Task WriteAsync(IReadOnlyList<SentRecord> records)
     {
+        if (_instance is { } running && !await PlainProducer.KnowsPartitionsAsync(running.Producer, records))
+        {
+            await DisposeAsync();
+        }
+
         _instance ??= Connect();
         foreach (var record in records)
         {

@@ -15,7 +15,7 @@ internal sealed class MilenaSite(IEnumerable<ServicePort> services) : Site(FreeP
     [
         "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
         "share.coordinator.state.topic.num.partitions=1", "group.share.min.heartbeat.interval.ms=200", "group.share.heartbeat.interval.ms=200",
-        "log.cleaner.backoff.ms=200", "log.cleaner.dedupe.buffer.size=1048576",
+        "log.cleaner.backoff.ms=200", "log.cleaner.dedupe.buffer.size=2097152",
     ];
 
     private readonly InProcessCluster _cluster = new(1) { Modules = NodeModules.All };
