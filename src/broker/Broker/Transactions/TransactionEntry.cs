@@ -12,7 +12,7 @@ namespace Milena.Broker.Transactions;
 /// Otherwise no marker would ever come, and read_committed consumers would wait forever. For clients of transaction protocol version 2 the broker
 /// adds the partition; for other clients it verifies that they added it.
 /// </remarks>
-public sealed class TransactionEntry(BrokerContext broker, TransactionRouting routing, BrokerRequests requests)
+public sealed class TransactionEntry(BrokerContext broker, TransactionRouting routing, BrokerRequests requests, TopicAutoCreation autoCreation)
 {
     private const short RequestVersion = 5;
 
@@ -101,6 +101,13 @@ public sealed class TransactionEntry(BrokerContext broker, TransactionRouting ro
                 },
             ],
         };
+
+        // A producer that comes from another cluster looks for no coordinator here. Without one to reject its id, it would retry until its timeout.
+        if (routing.PartitionOf(transactionalId) is null)
+        {
+            await autoCreation.CreateAsync([TopicNames.TransactionState]);
+        }
+
         if (routing.PartitionOf(transactionalId) is not { } home
             || broker.Image.FindTopic(home.Topic)?.Find(home.Partition) is not { Leader: >= 0 and var leader })
         {

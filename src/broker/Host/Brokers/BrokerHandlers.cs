@@ -33,7 +33,7 @@ internal static class BrokerHandlers
         var groups = new GroupRouting(context, coordinators);
         var transactions = new TransactionRouting(context, coordinators);
         var producerIds = new ProducerIds(context);
-        var entry = new TransactionEntry(context, transactions, requests);
+        var entry = new TransactionEntry(context, transactions, requests, autoCreation);
         var shareStates = new ShareStates(
             context.BrokerId, context.Metadata, coordinators, requests,
             async () => (await autoCreation.CreateAsync([TopicNames.ShareGroupState]))[TopicNames.ShareGroupState]);
