@@ -25,6 +25,9 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
     /// <summary>The start time of this worker, so that its statuses are newer than earlier ones.</summary>
     private readonly int _generation = (int)(time.GetUtcNow().ToUnixTimeSeconds() & int.MaxValue);
 
+    /// <summary>The state that this worker has last given a job, written or not; null for none.</summary>
+    public string? StateOf(JobId job) => _statuses.GetValueOrDefault(job)?.State;
+
     public void Set(JobId job, string state, string? trace = null, string? version = null)
     {
         // Truncate the trace: the topic would refuse a record that is too large, and that would block later statuses.

@@ -164,7 +164,10 @@ internal sealed partial class WorkerActor : ReceiveActor
     private void ShowStopped(string connector)
     {
         var job = new JobId(connector, null);
-        if (IsMine(job) && !_jobs.ContainsKey(job) && _store.Statuses.Find(connector, null)?.State != PluginStatus.Stopped)
+
+        // After a short run, the store may still have the state of the previous stop, while that of the run is on its way.
+        var isShown = _store.Statuses.Find(connector, null)?.State == PluginStatus.Stopped && _board.StateOf(job) is null or PluginStatus.Stopped;
+        if (IsMine(job) && !_jobs.ContainsKey(job) && !isShown)
         {
             var version = _store.Connectors.GetValueOrDefault(connector)?.Settings.GetValueOrDefault(ConnectorSettings.Class) is { } name
                 ? _parts.Plugins.FindConnector(name)?.Version
