@@ -81,7 +81,7 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
             }
             else if (IsReturning)
             {
-                await WhenCopiedAsync(topic.Name, await target.EndsAsync(topic.Name, isStable: true), source);
+                await WhenCopiedAsync(topic.Name, await FlowEndsAsync(topic.Name), source);
             }
         }
 
@@ -118,6 +118,12 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
 
     private async Task<List<string>> TopicNamesAsync() => [.. (await DescribeTopicsAsync()).Select(topic => topic.Name)];
 
+    /// <summary>Records flow back up to the first open transaction. Offsets that compaction has emptied wait for the next batch.</summary>
+    private async Task<Dictionary<TopicPartition, long>> FlowEndsAsync(string topic) => topic == deployment.NameOf(Names.Stock)
+        ? (await deployment.Target!.ReadStableAsync(topic)).GroupBy(record => record.Partition)
+            .ToDictionary(records => records.Key, records => records.Last().Offset + 1)
+        : await deployment.Target!.EndsAsync(topic, isStable: true);
+
     private Task WhenCopiedAsync(string topic, Dictionary<TopicPartition, long> ends, Site copy) => Wait.UntilAsync(
         async () =>
         {
@@ -134,5 +140,6 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
                 ? throw new InvalidOperationException($"A partition has stopped: {stopped}")
                 : false;
         },
-        () => $"the copy has {string.Join(", ", ends)}");
+        () => string.Join(", ", ends),
+        expected: "the copy reaches these ends");
 }
