@@ -37,7 +37,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     {
         _own ??= openWorker() ?? (context.Settings.Find(OwnUrl) is { } url ? SourceService.Open(context.Settings, url) : null)
             ?? throw new InvalidOperationException($"The node that leads the quorum has no Connect worker. Name one of this cluster with {OwnUrl}.");
-        var (source, own) = (SourceOf(context), new JsonService(_own, _own.BaseAddress!, "This cluster's worker", "application/json"));
+        var (source, own) = (SourceOf(context), OwnWorker(_own));
         var (originals, copies) = (await ListedConnector.ListAsync(source, cancellation), await ListedConnector.ListAsync(own, cancellation));
         var notes = new List<MirrorNote>();
         foreach (var original in originals.Values.OrderBy(one => one.Name, StringComparer.Ordinal))
@@ -86,11 +86,30 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
     }
 
+    public async Task FinishAloneAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    {
+        if (_own is null || _offsets.Count == 0)
+        {
+            return;
+        }
+
+        var own = OwnWorker(_own);
+        foreach (var copy in (await ListedConnector.ListAsync(own, cancellation)).Values)
+        {
+            if (MarkOf(copy, context) is not null && _offsets.TryGetValue(copy.Name, out var offsets))
+            {
+                await offsets.AdvanceSinkAsync(context, own, cancellation);
+            }
+        }
+    }
+
     public void Dispose()
     {
         _source?.Dispose();
         _own?.Dispose();
     }
+
+    private static JsonService OwnWorker(HttpClient client) => new(client, client.BaseAddress!, "This cluster's worker", "application/json");
 
     private JsonService SourceOf(MirrorContext context)
     {

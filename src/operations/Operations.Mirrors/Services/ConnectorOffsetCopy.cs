@@ -25,11 +25,15 @@ internal sealed class ConnectorOffsetCopy
     /// <summary>The offsets of a stopped connector, and since when they are unchanged.</summary>
     private (Dictionary<string, string> Offsets, long Since)? _resting;
 
+    /// <summary>A sink and its offsets at the source, as they were last read.</summary>
+    private (ListedConnector Original, Dictionary<string, string> Offsets)? _sink;
+
     /// <returns>What the connector waits for before it may run here; null for nothing.</returns>
     public async Task<string?> CopyAsync(
         MirrorContext context, ListedConnector original, JsonService source, JsonService own, CancellationToken cancellation)
     {
         var offsets = await original.ReadOffsetsAsync(source, cancellation);
+        _sink = original.IsSink ? (original, offsets) : null;
         _resting = !original.IsStopped ? null
             : _resting is { } last && AreSame(last.Offsets, offsets) ? last : (offsets, context.Time.GetTimestamp());
         var (wanted, obstacle) = original.IsSink
@@ -42,6 +46,16 @@ internal sealed class ConnectorOffsetCopy
 
         return !original.IsStopped ? $"To hand it over, stop it at the source. {obstacle}".TrimEnd()
             : obstacle ?? (context.Time.GetElapsedTime(_resting!.Value.Since) < QuietFactor * context.Settings.SwitchQuiet ? LastOffsets : null);
+    }
+
+    /// <summary>Moves a sink past the records that have arrived since the last round, as far as the original had written them.</summary>
+    /// <remarks>The end of that round may lie inside an object of the sink, whose records it would store again under a new name.</remarks>
+    public async Task AdvanceSinkAsync(MirrorContext context, JsonService own, CancellationToken cancellation)
+    {
+        if (_sink is var (original, offsets) && (await OfSinkAsync(context, original, offsets, cancellation)).Offsets is { } wanted)
+        {
+            await WriteAsync(original, own, wanted, cancellation);
+        }
     }
 
     private static bool AreSame(Dictionary<string, string> one, Dictionary<string, string> other) => one.ToHashSet().SetEquals(other);

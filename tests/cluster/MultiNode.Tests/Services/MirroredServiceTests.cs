@@ -118,6 +118,36 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    public async Task A_forced_switch_moves_a_sink_past_the_records_that_arrived_after_the_last_round()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
+        var (to, old, own) = (Path.Combine(_folder, "to"), _source[1].AddressOf(ConnectModule.Port)!, _own[1].AddressOf(ConnectModule.Port)!);
+        await using (var source = MilenaClient.Connect(_source.BootstrapServers))
+        {
+            await source.SendAsync("lines", "0", "1");
+            await StartAsync("lines");
+            await _client.Admin.PauseMirrorAsync(Mirror, ["lines"]);
+            await _own.WhenMetadataIsAppliedAsync();
+            await source.SendAsync("lines", "0", "2");
+        }
+
+        await SendAsync(HttpMethod.Put, old, "connectors/out/config", Connector("FileStreamSink", to, "topics"));
+        await UntilLinesAsync(to, "1", "2");
+        await SendAsync(HttpMethod.Put, old, "connectors/out/pause");
+        await UntilOffsetsAsync(old, "out", "\"kafka_offset\":2");
+        await _client.Admin.ChangeMirrorAsync(Mirror, new Dictionary<string, string?> { ["connect.url"] = $"{old}" });
+        await UntilNotesAsync("connectors", "out: It is stopped here. To hand it over, stop it at the source. Its last offsets");
+        await _client.Admin.ResumeMirrorAsync(Mirror, ["lines"]);
+        await Wait.UntilAsync(
+            async () => (await _client.Admin.ListOffsetsAsync("lines", OffsetSpec.Latest))[0].Offset == 2, () => "both have arrived");
+        await _source.StopAsync(1);
+
+        await _client.Admin.SwitchMirrorAsync(Mirror, ["lines"], now: true, Wait.Timeout);
+
+        await UntilOffsetsAsync(own, "out", "\"kafka_offset\":2");
+    }
+
+    [SkippableFact]
     public async Task A_query_with_registered_schemas_moves_once_no_id_is_in_conflict()
     {
         Skip.IfNot(TestProfile.IsNightly, "The tests of the registry and of the SQL server show the same without nodes.");
