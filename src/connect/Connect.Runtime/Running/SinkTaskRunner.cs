@@ -23,6 +23,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     private readonly ConfigValues _config;
     private readonly SinkRecords _records;
     private readonly SinkHistories _histories;
+    private readonly SinkGaps _gaps;
     private readonly Consumer<byte[], byte[]> _consumer;
     private readonly SinkConsumer _moves;
     private readonly DeadLetters? _deadLetters;
@@ -60,7 +61,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         _deadLetters = DeadLetters.Create(setup, RunnerSettings.Sink.Parse(Settings), writer, writing);
         _histories = new SinkHistories(reader.Admin);
         _records = new SinkRecords(Errors, converters, transforms, _deadLetters, _histories);
-        _consumer = reader.CreateConsumer<byte[], byte[]>(SinkGroup.Of(setup.Connector, Settings), reading with { OnSkipped = Drops.AddSkipped });
+        _gaps = new SinkGaps(Drops, _positions);
+        _consumer = reader.CreateConsumer<byte[], byte[]>(SinkGroup.Of(setup.Connector, Settings), reading with { OnSkipped = _gaps.Add });
         var callbacks = new RebalanceCallbacks
         {
             Assigned = OpenAsync,
@@ -151,6 +153,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
                     throw new ConnectException($"The task could not write what it had kept: {lost.Message}", lost);
                 }
 
+                await _gaps.CountAsync(_consumer, stopping);
                 await _records.AddAsync(_batch, await CheckHistoriesAsync(records, stopping), _positions, stopping);
                 if (!Gate.IsClosed && !stopping.IsCancellationRequested)
                 {

@@ -79,6 +79,20 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
             (last.GetProperty("cause").GetString(), last.GetProperty("offset").GetInt32()));
     }
 
+    [Fact]
+    public async Task A_sink_that_seeks_counts_only_the_deleted_records_that_its_group_had_not_passed()
+    {
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(async number => await connect.Client.SendAsync("filtered", "1", $"{number}")));
+        var partition = new TopicPartition("filtered", 0);
+        (await connect.Client.Admin.AlterGroupOffsetsAsync("connect-seeking", new Dictionary<TopicPartition, long> { [partition] = 80 }))
+            .ThrowIfFailed();
+        await connect.Client.Admin.DeleteRecordsAsync(partition, 90);
+        KeepingSink.StoredOffsets["seeking"] = 5;
+        await connect.CreateAsync("seeking", ("connector.class", typeof(KeepingSink).FullName!), ("topics", "filtered"));
+
+        Assert.Equal(80, (await WhenDroppedAsync("seeking", 10, recent: 10)).GetProperty("last").GetProperty("offset").GetInt32());
+    }
+
     private static JsonElement? DroppedOf(JsonElement status) =>
         status.GetProperty("tasks") is var tasks && tasks.GetArrayLength() > 0 && tasks[0].TryGetProperty("droppedRecords", out var dropped)
             ? dropped

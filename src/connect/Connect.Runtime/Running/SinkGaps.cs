@@ -1,0 +1,42 @@
+using System.Collections.Concurrent;
+using Milena.Client;
+using Milena.Connect.Api;
+using Milena.Model;
+
+namespace Milena.Connect.Runtime;
+
+/// <summary>Counts the records that were deleted before a sink read them, each gap once.</summary>
+internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
+{
+    private readonly ConcurrentQueue<(TopicPartition Partition, long Offset, long NextOffset)> _gaps = [];
+
+    /// <summary>Notes offsets that the consumer has passed over. Thread-safe.</summary>
+    public void Add(TopicPartition partition, long offset, long nextOffset) => _gaps.Enqueue((partition, offset, nextOffset));
+
+    /// <summary>Call it before the records behind a gap are put.</summary>
+    public async Task CountAsync(Consumer<byte[], byte[]> consumer, CancellationToken cancellation)
+    {
+        while (_gaps.TryDequeue(out var gap))
+        {
+            // A sink that stores its offsets seeks behind its last record. The group's offset is also past those that a transform has filtered.
+            var first = Math.Max(gap.Offset, await FindCommittedAsync(consumer, gap.Partition, cancellation));
+            drops.AddSkipped(gap.Partition, first, gap.NextOffset);
+
+            // Otherwise each start would meet the gap again, until the partition has a new record.
+            positions.Put(new SinkPartition(gap.Partition.Topic, gap.Partition.Partition), gap.NextOffset);
+        }
+    }
+
+    private static async Task<long> FindCommittedAsync(Consumer<byte[], byte[]> consumer, TopicPartition partition, CancellationToken cancellation)
+    {
+        try
+        {
+            return (await consumer.CommittedAsync([partition], cancellation)).TryGetValue(partition, out var committed) ? committed.Offset : 0;
+        }
+        catch (ClientException e) when (e.IsRetriable)
+        {
+            // The whole gap counts then, so that no loss is hidden.
+            return 0;
+        }
+    }
+}
