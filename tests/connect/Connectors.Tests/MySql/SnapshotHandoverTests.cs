@@ -70,6 +70,22 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
     }
 
     [SkippableFact]
+    public async Task A_table_that_is_created_and_migrated_before_a_repeated_snapshot_is_read_after_its_changes()
+    {
+        await using var db = new CapturedServer(servers.Create("mariadb"), "FULL", ("max.batch.size", "1"));
+        db.Run("CREATE TABLE t (id INT PRIMARY KEY, n INT)", "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)");
+        await db.StartAsync();
+        await db.ExpectAsync("r 1|1");
+        await db.DisposeAsync();
+        db.Run("CREATE TABLE u (id INT PRIMARY KEY, n DOUBLE)", "INSERT INTO u VALUES (9, 5.75)", "ALTER TABLE u MODIFY n INT");
+
+        await db.StartAsync();
+
+        await db.ReadUntilAsync("c 9|5.75");
+        await db.ExpectAsync("r 9|6");
+    }
+
+    [SkippableFact]
     public async Task A_snapshot_waits_for_an_XA_transaction_that_is_prepared()
     {
         await using var db = new CapturedServer(servers.Create("mariadb"), "FULL", ("max.batch.size", "1"));

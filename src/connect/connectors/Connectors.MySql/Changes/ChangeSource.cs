@@ -67,6 +67,7 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
 
         var types = new ColumnTypes(settings, _warnings);
         var history = new TableHistory(server, session, state, settings, await CharacterSets.LoadAsync(session, cancellation), types);
+        List<Statement> rewrites = [];
         var isBeginning = _position is null or { IsInSnapshot: true };
         if (settings.Snapshot is not ("no_data" or "schema_only") && (isBeginning || (settings.Snapshot == "always" && !_hasSnapshot)))
         {
@@ -74,7 +75,6 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
             var snapshot = new Snapshot(server, reading, state, settings, _envelope, context, types);
             var next = await snapshot.BeginAsync(HasChanges, cancellation);
             var at = next.Point;
-            List<Statement> rewrites = [];
             if (HasChanges)
             {
                 await history.LoadAsync(cancellation);
@@ -123,7 +123,7 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         }
 
         _position = await CompleteAsync(session, state, _position!, cancellation);
-        await using var added = new AddedTables(server, session, state, settings, _envelope, context, progress, types, _position);
+        await using var added = new AddedTables(server, session, state, settings, _envelope, context, progress, types, _position) { Rewrites = rewrites };
         await added.StartAsync(cancellation);
         yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
         _stream = new ChangeStream(settings, state, history, new StoredPrograms(session), added, _warnings, _envelope, _position);

@@ -28,6 +28,9 @@ internal sealed class AddedTables : IAsyncDisposable
 
     public Watermarks Watermarks { get; }
 
+    /// <summary>The statements ahead in the log that have converted rows. The log alone does not give the rows of their tables.</summary>
+    public IReadOnlyList<Statement> Rewrites { get; init; } = [];
+
     public IncrementalSnapshot Snapshot { get; private set; }
 
     /// <summary>Forgets the tables that have left the lists. Call it before an offset moves past changes that they miss.</summary>
@@ -61,7 +64,8 @@ internal sealed class AddedTables : IAsyncDisposable
             {
                 _progress.Forget(await _chunks.DescribeAsync(_catalog, name, cancellation));
             }
-            else if (definition.Creates && !(definition.MayFindTable && known.Contains(name)))
+            else if (definition.Creates && !(definition.MayFindTable && known.Contains(name))
+                && !Rewrites.Any(statement => statement.Touches(name)))
             {
                 // All its rows will be in the log. The wait makes sure that the next listing has the table.
                 await _catalog.WaitForAsync(name, cancellation);
