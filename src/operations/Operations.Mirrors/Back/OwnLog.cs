@@ -4,11 +4,14 @@ namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>Reads our partition forwards, in batches that a producer may send: markers, and records with consecutive offsets.</summary>
 /// <param name="start">The log start offset.</param>
-internal sealed class OwnLog(PartitionLink link, long start)
+internal sealed class OwnLog(PartitionLink link, long start, long stableEnd)
 {
     private readonly Queue<StoredBatch> _fetched = [];
     private readonly List<StoredBatch> _ahead = [];
     private long _read = start;
+
+    /// <summary>The last stable offset when the round began.</summary>
+    public long StableEnd => stableEnd;
 
     /// <summary>
     /// The first batch that ends after an offset. It begins later if compaction or retention has removed that offset. Offsets must not go back.

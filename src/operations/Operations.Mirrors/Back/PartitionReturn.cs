@@ -83,7 +83,7 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
     }
 
     public Task<(long Missing, int LargestBytes)> SurveyAsync(BackRound round, int lane, CancellationToken cancellation) =>
-        new OwnLog(round.Own.LinkTo(name, lane), round.Own.StartOf(name)).SurveyAsync(Next, round.Own.EndOf(name), cancellation);
+        OpenOwn(round, lane).SurveyAsync(Next, round.Own.EndOf(name), cancellation);
 
     private async Task<SourceTail> BeginAsync(BackRound round, int lane, CancellationToken cancellation)
     {
@@ -102,10 +102,12 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
         return tail;
     }
 
+    private OwnLog OpenOwn(BackRound round, int lane) => new(round.Own.LinkTo(name, lane), round.Own.StartOf(name), round.Own.EndOf(name));
+
     private (TailCheck Check, PartitionLink Source, OwnLog Own, SourceTransactions Transactions) Open(BackRound round, int lane)
     {
         var source = round.Source.LinkTo(name, lane);
-        var own = new OwnLog(round.Own.LinkTo(name, lane), round.Own.StartOf(name));
+        var own = OpenOwn(round, lane);
         var transactions = new SourceTransactions(round.Source.Admin, source, round.HasEpochs);
         return (new TailCheck(_tail!, source, own, transactions), source, own, transactions);
     }

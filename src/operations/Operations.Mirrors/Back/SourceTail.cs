@@ -50,8 +50,9 @@ internal sealed class SourceTail(long settled)
     /// <summary>The transaction that a producer on the source has open; null if none.</summary>
     public OpenTransaction? OpenBy(long sourceProducer) => _open.GetValueOrDefault(sourceProducer);
 
-    /// <summary>An open transaction that is not one of the replay.</summary>
-    public OpenTransaction? FindStray() => _open.Values.FirstOrDefault(open => open.Writer.Slot is null);
+    /// <summary>An open transaction that is not one of the replay, or whose outcome is not known.</summary>
+    public OpenTransaction? FindStray() =>
+        _open.Values.FirstOrDefault(open => open is { Writer.Slot: null } or { Writer.Slot.Commits: null, OwnProducer: null });
 
     /// <summary>Takes the source's batch that ends at <see cref="Next"/>, which an earlier steward may have written.</summary>
     public void BeginAfter(in RecordBatchHeader batch) => _run = IsPlainReplay(batch) ? batch.ProducerId - FirstPlainProducer : null;

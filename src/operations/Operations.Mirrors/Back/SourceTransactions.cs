@@ -5,8 +5,11 @@ using Milena.Protocol;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>One of a partition's transactional ids on the source.</summary>
-/// <param name="Commits">Whether its transactions commit. The id keeps that outcome known after their records are gone here.</param>
-internal readonly record struct Slot(bool Commits, int Number);
+/// <param name="Commits">
+/// Whether its transactions commit. The id keeps that outcome known after their records are gone here. Null for the ids of versions up to 0.3.0,
+/// whose open transactions are still continued.
+/// </param>
+internal readonly record struct Slot(bool? Commits, int Number);
 
 /// <summary>A producer of ours on the source.</summary>
 /// <param name="Slot">Null for records outside of transactions.</param>
@@ -42,13 +45,13 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         return answer.Message.FinalizedFeatures.Exists(feature => feature is { Name: "transaction.version", MaxVersionLevel: >= WithEpochs });
     }
 
-    public string IdOf(Slot slot) => $"{Prefix}{source.Name}-{(slot.Commits ? "c" : "")}{slot.Number}";
+    public string IdOf(Slot slot) => $"{Prefix}{source.Name}-{slot.Commits switch { true => "c", false => "a", null => "" }}{slot.Number}";
 
     /// <summary>The slot that has a producer id now; null for a producer that is not ours.</summary>
     public async Task<Slot?> SlotOfAsync(long producerId, CancellationToken cancellation)
     {
         // The lowest free slot is always used, so the first unknown id ends the search.
-        foreach (var commits in new[] { true, false })
+        foreach (var commits in new bool?[] { true, false, null })
         {
             var slot = new Slot(commits, 0);
             while (!_slots.ContainsKey(producerId) && await DescribeAsync(slot, cancellation) is { } found)

@@ -28,7 +28,9 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, OwnLog ow
     {
         if (tail.FindStray() is { } stray)
         {
-            throw Parted(tail, name, $"another writer has a transaction open on the source, from offset {stray.FirstOffset}.");
+            throw Parted(tail, name, stray.Writer.Slot is null
+                ? $"another writer has a transaction open on the source, from offset {stray.FirstOffset}."
+                : $"the transaction from offset {stray.FirstOffset} is open on the source, and its records here were removed meanwhile.");
         }
     }
 
@@ -73,12 +75,14 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, OwnLog ow
             return;
         }
 
-        if (!header.IsTransactional || await own.FromAsync(header.BaseOffset, cancellation) is not { } next)
+        // Where no batch follows below our end, the records are gone here.
+        var next = header.IsTransactional ? await own.FromAsync(header.BaseOffset, cancellation) : throw Foreign();
+        if (next is null && header.LastOffset >= own.StableEnd)
         {
             throw Foreign();
         }
 
-        StoredBatch? ours = next.Header.BaseOffset <= header.LastOffset ? next : null;
+        var ours = next?.Header.BaseOffset <= header.LastOffset ? next : null;
         if (header.IsControl)
         {
             CheckMarker(batch, ours);

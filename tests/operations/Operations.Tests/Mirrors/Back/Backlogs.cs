@@ -120,11 +120,12 @@ internal static class Backlogs
         var (tail, pace) = (new SourceTail(0), new Pace(new ByteRate(null, TimeProvider.System), TimeProvider.System));
         var end = until ?? await EndOfAsync(own, topic);
         var start = (await own.Admin.ListOffsetsAsync(topic, OffsetSpec.Earliest))[0].Offset!.Value;
+        var stableEnd = await EndOfAsync(own, topic, stable: true);
         ClientException? last = null;
         await Wait.UntilAsync(
             async () =>
             {
-                var (link, log) = (await LinkAsync(source, topic), new OwnLog(await LinkAsync(own, topic), start));
+                var (link, log) = (await LinkAsync(source, topic), new OwnLog(await LinkAsync(own, topic), start, stableEnd));
                 var transactions = new SourceTransactions(source.Admin, link, hasEpochs);
                 pace.BeginTurn();
                 try

@@ -102,6 +102,8 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         }
 
         await Backlogs.ReplayAsync(own, source, topic);
+        await own.Admin.DeleteRecordsAsync(new TopicPartition(topic, 0), end);
+        await Backlogs.ReplayAsync(own, source, topic);
         Assert.Equal(end, await Backlogs.EndOfAsync(source, topic, stable: true));
         Assert.Equal(committed, await Backlogs.ReadAsync(source, topic, end, committed: true));
     }
