@@ -123,7 +123,10 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         }
 
         _position = await CompleteAsync(session, state, _position!, cancellation);
-        await using var added = new AddedTables(server, session, state, settings, _envelope, context, progress, types, _position) { Rewrites = rewrites };
+        await using var added = new AddedTables(server, session, state, settings, _envelope, context, progress, types, _position)
+        {
+            Rewrites = rewrites,
+        };
         await added.StartAsync(cancellation);
         yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
         _stream = new ChangeStream(settings, state, history, new StoredPrograms(session), added, _warnings, _envelope, _position);
