@@ -17,7 +17,13 @@ internal static class PositionRule
     {
         // An offset below the log start would trigger the reader's reset policy, which may skip to the end.
         var processed = Math.Min(source, Math.Max(released ?? stored ?? bounds.Start, bounds.Start));
-        return Math.Min(processed, bounds.HasFlowedBack ? Math.Max(bounds.SharedEnd, stored ?? 0) : bounds.SharedEnd);
+        if (!bounds.HasFlowedBack)
+        {
+            return Math.Min(processed, bounds.SharedEnd);
+        }
+
+        // The source's offset may be this cluster's own, which has flowed back. Its results are here, whatever the source has lost.
+        return Math.Max(Math.Min(processed, bounds.SharedEnd), Math.Min(source, stored ?? 0));
     }
 
     /// <summary>Where a reader continues in a partition that gets no more records of the source.</summary>

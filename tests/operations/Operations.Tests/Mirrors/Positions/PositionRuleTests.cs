@@ -17,6 +17,7 @@ public sealed class PositionRuleTests
     [InlineData(3, 20L, 20L, 0, long.MaxValue, false, 3)]
     [InlineData(110, 110L, 110L, 0, 10, false, 10)]
     [InlineData(120, 120L, 110L, 0, 10, true, 110)]
+    [InlineData(110, 10L, 110L, 0, 110, true, 110)]
     [InlineData(4, 4L, 110L, 0, 10, true, 4)]
     public void A_position_is_the_newest_with_results_within_the_shared_records(
         long source, long? released, long? stored, long start, long sharedEnd, bool hasFlowedBack, long expected) =>
