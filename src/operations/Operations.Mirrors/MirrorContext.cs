@@ -36,6 +36,13 @@ public sealed class MirrorContext
     /// <inheritdoc cref="MirrorLink.VerifiedEnds"/>
     internal IDictionary<Guid, (DateTimeOffset SwitchedAt, IReadOnlyList<long> Ends)> VerifiedEnds => _link.VerifiedEnds;
 
+    /// <inheritdoc cref="MirrorLink.RefusedTopics"/>
+    internal IReadOnlySet<string> RefusedTopics
+    {
+        get => _link.RefusedTopics;
+        set => _link.RefusedTopics = value;
+    }
+
     /// <summary>Changes the state of all these topics, or of none.</summary>
     /// <exception cref="ClientException">The state of one has changed since it was read.</exception>
     public Task MoveAsync(IReadOnlyList<MirrorTopic> topics, MirrorState to, string? note, CancellationToken cancellation) =>

@@ -31,6 +31,9 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
     /// <summary>By topic id: up to which offsets the way back has found both clusters to agree since a switch.</summary>
     internal ConcurrentDictionary<Guid, (DateTimeOffset SwitchedAt, IReadOnlyList<long> Ends)> VerifiedEnds { get; } = new();
 
+    /// <summary>The chosen topics that the last round could not mirror.</summary>
+    internal IReadOnlySet<string> RefusedTopics { get; set; } = new HashSet<string>();
+
     /// <summary>Made at its first use, so that a missing certificate file fails a round, and the next round tries again.</summary>
     internal MilenaClient Source
     {

@@ -104,7 +104,9 @@ internal sealed class OffsetCopier : IMirrorCopier
                     await Task.Delay(OffsetTransfer.RetryPause, context.Time, cancellation).ConfigureAwait(false);
                 }
             })).ConfigureAwait(false);
-            var held = await _positions.HoldAsync(context, here, source, outputs: null, onlyLost: false, cancellation);
+
+            // In a planned switch the source lives, so results in other topics will arrive. No later round may come to release the offsets.
+            var held = await _positions.HoldAsync(context, here, source, outputs: null, onlyLost: !topics[0].IsForced, cancellation);
             return await transfer.WriteAsync(here, source, held, cancellation).ConfigureAwait(false);
         }
     }

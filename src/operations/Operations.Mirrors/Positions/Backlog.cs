@@ -13,13 +13,13 @@ internal sealed record MissingRecords(TopicPartition Partition, LogEnds Required
 internal static class Backlog
 {
     /// <summary>Call it after reading a position: the result then covers all that the reader had written by that position.</summary>
-    /// <param name="topics">Null for all. Topics that the mirror does not take are left out.</param>
+    /// <param name="topics">Null for all that can be mirrored. Topics that the mirror does not take are left out.</param>
     public static async Task<List<MissingRecords>> ReadAsync(
         MirrorContext context, IReadOnlyCollection<string>? topics, CancellationToken cancellation)
     {
         var mirrored = context.Topics.ToDictionary(topic => topic.Name);
         var source = context.Source.Admin;
-        topics ??= [.. (await source.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name)];
+        topics ??= [.. (await source.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).Except(context.RefusedTopics)];
         var taken = topics.Where(name => mirrored.TryGetValue(name, out var topic)
             ? !topic.FlowsBack()
             : context.Settings.TakesTopic(name) && !context.Stored.Deleted.Contains(name));

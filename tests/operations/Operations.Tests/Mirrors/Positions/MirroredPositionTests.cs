@@ -75,6 +75,38 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_topic_that_cannot_be_mirrored_holds_no_group_back()
+    {
+        await StartAsync("p-refused", ("groups.writers", "p-refused"));
+        await Own.Admin.CreateTopicAsync("p-refused-taken", partitions: 1);
+        await Source.Admin.CreateTopicAsync("p-refused-taken", partitions: 1);
+        await SendAsync(Source, "p-refused-taken", 1);
+        await Own.Admin.ChangeMirrorAsync(_name, new Dictionary<string, string?> { ["topics"] = "p-refused.*" });
+        await clusters.Own.WhenReportedAsync(_name, RoundKinds.Topics, status => status.Verdict == MirrorVerdict.Failing);
+
+        await CommitAsync(Source, 7);
+
+        Assert.Equal(7, await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => OffsetAsync(Own), offset => offset == 7));
+    }
+
+    [Fact]
+    public async Task A_planned_switch_takes_the_last_offsets_although_another_topic_lags()
+    {
+        await StartAsync("p-planned", ("groups.writers", "p-planned"));
+        await LagAsync(Output);
+        await clusters.Own.RunRoundAsync(_name);
+        await SendAsync(Source, Output, 1);
+        await CommitAsync(Source, 7);
+        await RoundAsync();
+
+        await clusters.SwitchAsync(_name, _name);
+        await RoundAsync();
+
+        Assert.Equal(7, await OffsetAsync(Own));
+        await ForceAsync(Output);
+    }
+
+    [Fact]
     public async Task A_share_group_with_a_member_gets_the_first_records_after_a_forced_switch()
     {
         await StartAsync("p-share");
