@@ -69,8 +69,11 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
             return Refuse(ErrorCode.CoordinatorNotAvailable);
         }
 
-        (transaction.PreviousProducerId, transaction.ProducerId, transaction.Epoch) =
-            (isKnown ? transaction.ProducerId : Transaction.NoProducerId, spareProducerId.Value, 0);
+        transaction.PreviousProducerId = isKnown ? transaction.ProducerId : Transaction.NoProducerId;
+        transaction.ProducerId = spareProducerId.Value;
+
+        // Applications that look for leftover transactions take epoch 0 for a transactional id that was never used.
+        transaction.Epoch = isRetired ? (short)1 : (short)0;
         return Empty(transaction, request, step);
     }
 

@@ -78,6 +78,9 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
         var after = (await ProduceAsync()).Except(before).ToList();
         Assert.Equal(2, after.Count);
         Assert.All(after, id => Assert.True(id > uint.MaxValue));
+
+        // It began at epoch 1, and the commit has added one.
+        Assert.Equal(2, (await own.Client.Admin.DescribeTransactionsAsync(["kept"]))["kept"].ProducerEpoch);
         Assert.True(await RegisterAsync("long") > 10_000_000);
 
         async Task<List<long>> ProduceAsync()
