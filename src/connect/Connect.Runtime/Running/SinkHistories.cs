@@ -35,7 +35,12 @@ internal sealed class SinkHistories(AdminClient admin)
 
         foreach (var partition in partitions)
         {
-            _histories[partition] = HistoryOf(found.Values.GetValueOrDefault(partition.Topic, TopicForks.None), partition.Partition);
+            // A broker of an earlier version reports no forks.
+            if (found.Values.GetValueOrDefault(partition.Topic) is { All.IsEmpty: false } forks)
+            {
+                _histories[partition] = HistoryOf(forks, partition.Partition);
+            }
+
             _epochs.Remove(partition);
         }
     }
