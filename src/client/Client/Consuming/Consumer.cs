@@ -354,6 +354,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
                 await _core.StepAsync(cancellation).ConfigureAwait(false);
             }
 
+            // A rebalance callback may have disposed the consumer.
+            _core.ThrowIfDisposed();
             if (TryNext(out var record))
             {
                 return record;

@@ -90,7 +90,7 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         await SendAsync("closing", 0, 0, 1);
         var consumer = Client.CreateConsumer<string, int>("closers", Quick);
         consumer.Subscribe(["closing"], new RebalanceCallbacks { Assigned = _ => consumer.DisposeAsync().AsTask() });
-        await Assert.ThrowsAnyAsync<ObjectDisposedException>(async () => await ReadAsync(consumer, 2));
+        await Assert.ThrowsAnyAsync<ObjectDisposedException>(async () => await ReadAsync(consumer, 1));
         await using var next = Client.CreateConsumer<string, int>(["closing"], "closers", Quick);
         Assert.Equal([0], await ReadAsync(next, 1));
     }
