@@ -9,7 +9,7 @@ namespace Milena.Replication;
 public interface ILeaderConnector
 {
     /// <exception cref="IOException">The leader cannot be reached.</exception>
-    /// <exception cref="TimeoutException">It did not respond in time.</exception>
+    /// <exception cref="TimeoutException">Its machine accepted the connection, but it did not respond in time.</exception>
     Task<ILeaderConnection> ConnectAsync(int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation);
 }
 

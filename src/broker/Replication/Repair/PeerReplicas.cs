@@ -26,7 +26,7 @@ internal sealed record PeerLog(
 
 /// <param name="Log">Null if the replica could not be read.</param>
 /// <param name="IsAbsent">True if trying again soon is pointless: the broker is down, lacks this API, or has lost the replica's disk.</param>
-/// <param name="IsStarting">True if the broker's process runs, but does not serve the replica yet. A frozen process looks the same.</param>
+/// <param name="IsStarting">True if the broker runs, but does not serve the replica yet. A frozen or cut-off one looks the same.</param>
 internal readonly record struct PeerResponse(PeerLog? Log, bool IsAbsent = false, bool IsStarting = false);
 
 /// <summary>Reads the replicas of other brokers (ReadReplica), over one connection for each broker that stays open while requests wait.</summary>
@@ -122,9 +122,11 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
         }
         catch (Exception e) when (e is IOException or TimeoutException or InvalidDataException)
         {
-            // A fenced broker that accepts the connection and does not respond is starting, and loads its logs.
+            // A fenced broker that accepts the connection and does not respond is starting.
             // An unfenced one may accept none, because clients have filled its backlog meanwhile.
-            var isAbsent = e is InvalidDataException || (e is IOException && broker.Fenced);
+            // A connection takes seconds to fail, in which the broker may have registered or been unfenced.
+            var hasReturned = metadata.BrokerOf(brokerId) is { } current && (!current.Fenced || current.Epoch != broker.Epoch);
+            var isAbsent = e is InvalidDataException || (e is IOException && broker.Fenced && !hasReturned);
             var failed = new PeerResponse(null, isAbsent, IsStarting: !isAbsent);
             link.Failure = (time.GetTimestamp(), failed);
             await link.CloseAsync().ConfigureAwait(false);

@@ -1,6 +1,10 @@
+using System.Net;
+using System.Net.Sockets;
+using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
+using Milena.Replication;
 using Milena.Storage;
 using Milena.Support;
 
@@ -18,12 +22,45 @@ public sealed class TakeoverWaitTests
     {
         await using var cluster = TestCluster.Start();
         var peer = new StartingBroker(TimeSpan.FromMinutes(1), responds);
+        await AssertRecordSurvivesAsync(cluster, peer);
+    }
+
+    [Fact]
+    public async Task An_acknowledged_record_survives_on_a_broker_that_is_unfenced_while_its_backlog_is_full()
+    {
+        await using var cluster = TestCluster.Start();
+        var peer = new StartingBroker(TimeSpan.FromMinutes(1), responds: false)
+        {
+            Failure = () =>
+            {
+                cluster.Controller.Unfence(2);
+                return new IOException("The connection timed out.");
+            },
+        };
+        await AssertRecordSurvivesAsync(cluster, peer);
+    }
+
+    [Fact]
+    public async Task A_machine_that_is_off_is_not_waited_for()
+    {
+        await using var cluster = TestCluster.Start();
+        var peer = new StartingBroker(TimeSpan.FromSeconds(1), responds: false) { Failure = () => new IOException("The connection timed out.") };
         await ElectEmptyAsync(cluster, peer);
-        await cluster.WhenAsync("broker 1 has waited for minutes, or leads", () => peer.Requests >= 3 || Leads(cluster));
-        cluster.StartNode(2);
-        cluster.StartNode(3);
-        await cluster.SyncedAsync(Orders);
-        Assert.All(cluster.Nodes.Values, node => Assert.Equal(1, node.Find(Orders)!.Log.LogEndOffset));
+        await cluster.WhenAsync("broker 1 leads", () => Leads(cluster));
+        Assert.Equal(1, peer.Requests);
+    }
+
+    /// <remarks>The attempts fill a short backlog. The port is then as silent as a machine that is off.</remarks>
+    [Theory]
+    [InlineData(1000, typeof(TimeoutException))]
+    [InlineData(1, typeof(IOException))]
+    public async Task Only_an_established_connection_times_out(int backlog, Type expected)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start(backlog);
+        var endPoint = new BrokerEndPoint("PLAINTEXT", "127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, 0);
+        Task ConnectAsync() => new TcpLeaderConnector(1).ConnectAsync(2, endPoint, TimeSpan.FromMilliseconds(100), default);
+        await Wait.UntilAsync(async () => expected.IsInstanceOfType(await Record.ExceptionAsync(ConnectAsync)));
     }
 
     [Fact]
@@ -34,6 +71,16 @@ public sealed class TakeoverWaitTests
         await ElectEmptyAsync(cluster, peer);
         await cluster.WhenAsync("broker 1 leads", () => Leads(cluster));
         Assert.InRange(peer.Requests, 3, 4);
+    }
+
+    private static async Task AssertRecordSurvivesAsync(TestCluster cluster, StartingBroker peer)
+    {
+        await ElectEmptyAsync(cluster, peer);
+        await cluster.WhenAsync("broker 1 has waited for minutes, or leads", () => peer.Requests >= 3 || Leads(cluster));
+        cluster.StartNode(2);
+        cluster.StartNode(3);
+        await cluster.SyncedAsync(Orders);
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(1, node.Find(Orders)!.Log.LogEndOffset));
     }
 
     private static bool Leads(TestCluster cluster) => cluster.Nodes[1].Find(Orders) is { Leadership.IsLeader: true };
@@ -60,6 +107,8 @@ public sealed class TakeoverWaitTests
         private long _skipped;
         private int _requests;
 
+        public Func<Exception> Failure { get; init; } = () => new TimeoutException();
+
         public int Requests => Volatile.Read(ref _requests);
 
         public override long GetTimestamp() => base.GetTimestamp() + Interlocked.Read(ref _skipped);
@@ -74,7 +123,7 @@ public sealed class TakeoverWaitTests
         {
             // The cap keeps a stalled test within the time for which a takeover waits.
             if (Interlocked.Increment(ref _requests) <= 3) Interlocked.Add(ref _skipped, (long)step.TotalSeconds * TimestampFrequency);
-            return responds ? new(new ReadReplicaResponse { ErrorCode = ErrorCode.NotLeaderOrFollower }) : throw new TimeoutException();
+            return responds ? new(new ReadReplicaResponse { ErrorCode = ErrorCode.NotLeaderOrFollower }) : throw Failure();
         }
     }
 }
