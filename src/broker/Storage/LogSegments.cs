@@ -194,17 +194,13 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         else End(segment);
     }
 
-    /// <summary>Releases the log's own holds. A running flush or read can open no file afterwards.</summary>
+    /// <summary>Releases the log's own holds. A running flush or read can open no file afterwards. Throws no disk error.</summary>
     public void Close()
     {
-        foreach (var segment in _all)
-        {
-            segment.PreventReopen();
-            segment.Release();
-        }
         // Skip the deletion delay, which exists only for readers in this process. The last reader deletes a segment that is still held.
         // Not in the background: at a stop, those threads have ended by now.
-        foreach (var (segment, _) in _markedForDeletion)
+        // A failed truncation leaves segments in both lists.
+        foreach (var segment in _all.Union(_markedForDeletion.Select(marked => marked.Segment)))
         {
             segment.PreventReopen();
             if (segment.DropHold()) End(segment);

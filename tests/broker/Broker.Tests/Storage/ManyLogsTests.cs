@@ -278,6 +278,60 @@ public sealed class ManyLogsTests : IDiskErrorSink
         }
     }
 
+    [Fact]
+    public void All_logs_close_after_the_disk_has_failed_in_a_truncation()
+    {
+        var directory = Load();
+        var logs = Enumerable.Range(0, 3).Select(index => Create(directory, new TopicPartition($"topic{index}", 0), Guid.NewGuid())).ToList();
+        foreach (var log in logs)
+        {
+            while (log.Segments.All.Length < 3) log.Append(Batches.Plain(5), 0);
+        }
+
+        _disk.FailIn(Folder);
+        Assert.All(logs, log => Assert.Throws<LogIOException>(() => log.TruncateTo(5)));
+        directory.Dispose();
+        Assert.Equal(0, _disk.Handles);
+        _disk.Fault = null;
+        using var last = Load();
+        Assert.Equal(logs.Count, last.Logs.Count);
+    }
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(true, 10)]
+    [InlineData(false, 0)]
+    [InlineData(false, 10)]
+    public void A_disk_that_fills_in_the_file_of_topic_ids_fails_the_creation_and_loses_no_id(bool appends, int freeBytes)
+    {
+        var later = new TopicPartition("later", 0);
+        var ids = new Dictionary<TopicPartition, Guid> { [Orders] = Guid.NewGuid(), [later] = Guid.NewGuid() };
+        var directory = Load();
+        Create(directory, Orders, ids[Orders]).Append(Batches.Plain(1), 0);
+        if (!appends)
+        {
+            // The first write of a process replaces the file.
+            directory.Close();
+            directory = Load();
+        }
+
+        _disk.Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Write && path.Contains(TopicIdFile.Name)) _disk.CapacityBytes = _disk.UsedBytes + freeBytes;
+        };
+        Assert.Throws<LogIOException>(() => Create(directory, later, ids[later]));
+        Assert.Contains("No space", Assert.Single(_failures).Message);
+        Assert.Equal([Orders], directory.Logs.Keys);
+
+        _disk.Fault = null;
+        _disk.CapacityBytes = long.MaxValue;
+        Create(directory, later, ids[later]).Append(Batches.Plain(1), 0);
+        directory.Dispose();
+        foreach (var log in directory.Logs.Values) _disk.DeleteFile(Path.Combine(log.Folder, LogFiles.Metadata));
+        using var last = Load();
+        Assert.All(ids, id => Assert.Equal(id.Value, last.Logs[id.Key].TopicId));
+    }
+
     private static void Check(LogDirectory directory, Dictionary<TopicPartition, Written> expected)
     {
         foreach (var (partition, written) in expected)
