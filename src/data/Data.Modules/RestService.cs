@@ -20,7 +20,9 @@ internal sealed class RestService(NodeContext node, RestSettings settings, Schem
         _server = await RestServer.BindAsync(listen, settings.ToOptions(), Node.Logs, Node.Http.Security);
         _client = Node.CreateClient(Name, allowTopicCreation: true);
         _server.Open(
-            _client, schemas.Cached(), user => (Node.CreateClient(user, Name, allowTopicCreation: true), schemas.Cached(Node.Http.CallerOf(user))));
+            _client,
+            schemas.Revalidated(),
+            user => (Node.CreateClient(user, Name, allowTopicCreation: true), schemas.Revalidated(Node.Http.CallerOf(user))));
     }
 
     /// <summary>Ends the consumer instances while coordinators still run. When all nodes stop at once, the last one would find none later.</summary>

@@ -29,6 +29,7 @@ public sealed class SchemasService(NodeContext node) : INodeService
     /// <summary>The registry that a node without the broker role is asked to use; null where the node reads the topic itself.</summary>
     private SchemaRegistryClient? _remote;
     private SchemaRegistryClient? _remoteCached;
+    private SchemaRegistryClient? _remoteRevalidated;
     private HttpMessageHandler? _remoteHandler;
 
     public string Name => "schemas";
@@ -51,6 +52,10 @@ public sealed class SchemasService(NodeContext node) : INodeService
     /// <summary>The registry for callers that ask for the latest version with each record. They may get one that is a minute old.</summary>
     /// <inheritdoc cref="Current"/>
     public ISchemaRegistry Cached(HttpCaller? caller = null) => _remoteCached ?? Local(caller);
+
+    /// <summary>The registry for callers that look up a schema with each record, and must notice its deletion within about a second.</summary>
+    /// <inheritdoc cref="Current"/>
+    internal ISchemaRegistry Revalidated(HttpCaller? caller = null) => _remoteRevalidated ?? Local(caller);
 
     /// <summary>The registry on the cluster's topic, which it begins to read with the first call.</summary>
     /// <exception cref="RegistryException">The node stops.</exception>
@@ -107,6 +112,7 @@ public sealed class SchemasService(NodeContext node) : INodeService
         await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
         _remote?.Dispose();
         _remoteCached?.Dispose();
+        _remoteRevalidated?.Dispose();
         _remoteHandler?.Dispose();
     }
 
@@ -117,6 +123,8 @@ public sealed class SchemasService(NodeContext node) : INodeService
         // SQL takes a stream's columns from the latest version for good, so that is asked for each time.
         _remote = new SchemaRegistryClient(url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler, LatestMaxAge = TimeSpan.Zero });
         _remoteCached = new SchemaRegistryClient(url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler });
+        _remoteRevalidated = new SchemaRegistryClient(
+            url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler, RevalidateAfter = TimeSpan.FromSeconds(1) });
     }
 
     private ISchemaRegistry Local(HttpCaller? caller) => caller is null ? Open() : Open().For(caller);

@@ -84,17 +84,27 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     private async ValueTask<DataWriter> ReuseWriterAsync(
         DataWriter writer, string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
     {
+        if (await IsRegisteredAsync(writer.Schema!, cancellation))
+        {
+            return writer;
+        }
+
+        // Resolving the choice again registers the schema, or reports the registry's error.
+        _writers.Forget((topic, part, choice));
+        return await MakeWriterAsync(topic, part, choice, cancellation);
+    }
+
+    private async ValueTask<bool> IsRegisteredAsync(RegisteredSchema schema, CancellationToken cancellation)
+    {
         try
         {
             // Registries respond from memory for a known id.
-            await registry.GetAsync(writer.Schema!.Id, writer.Schema.Subject, cancellation);
-            return writer;
+            await registry.GetAsync(schema.Id, schema.Subject, cancellation);
+            return true;
         }
         catch (RegistryException)
         {
-            // Resolving the choice again registers the schema, or reports the registry's error.
-            _writers.Forget((topic, part, choice));
-            return await MakeWriterAsync(topic, part, choice, cancellation);
+            return false;
         }
     }
 
@@ -121,7 +131,11 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         if (!_writers.TryGet(known, out var writer))
         {
             writer = new DataWriter(schema, schema.Schema.CreateJsonCodec(), part);
-            _writers.Add(known, writer, EntrySize + (choice.Text?.Length ?? 0));
+            // The lookup makes a remote registry's client cache the id, so that the writer can be reused during an outage.
+            if (choice.IsNewest || await IsRegisteredAsync(schema, cancellation))
+            {
+                _writers.Add(known, writer, EntrySize + (choice.Text?.Length ?? 0));
+            }
         }
 
         return writer;

@@ -25,12 +25,12 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
     {
         options ??= new SchemaRegistryOptions();
         _connection = new RegistryConnection(urls, options);
-        _byId = new(options.Time);
+        _byId = new(options.Time, revalidateAfter: options.RevalidateAfter);
         _byGuid = new(options.Time);
-        _byVersion = new(options.Time);
+        _byVersion = new(options.Time, revalidateAfter: options.RevalidateAfter);
         _evenDeleted = new(options.Time);
         _references = new(options.Time);
-        _latest = new(options.Time, options.LatestMaxAge);
+        _latest = new(options.Time, options.RevalidateAfter is null ? options.LatestMaxAge : null, options.RevalidateAfter);
         _byMetadata = new(options.Time, options.LatestMaxAge);
         Keys = new KeyCache(new KeyRegistry(_connection, options), options);
     }

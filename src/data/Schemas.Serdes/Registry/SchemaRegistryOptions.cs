@@ -35,6 +35,12 @@ public sealed class SchemaRegistryOptions
     /// <summary>How long the newest version of a subject is cached (<c>schema.registry.latest.cache.ttl.secs</c>).</summary>
     public TimeSpan LatestMaxAge { get; init; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>
+    /// How long the client's lookups by id or version trust a cached schema, in place of <see cref="LatestMaxAge"/>; null to notice no deletion.
+    /// A lookup waits at most this long for the new response, and returns the cached schema if the registry fails.
+    /// </summary>
+    public TimeSpan? RevalidateAfter { get; init; }
+
     /// <summary>The services that hold the keys of rules that encrypt, such as a <see cref="LocalKeyService"/>.</summary>
     public IReadOnlyList<IKeyService> KeyServices { get; init; } = [];
 
