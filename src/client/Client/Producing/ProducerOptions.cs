@@ -34,6 +34,7 @@ public sealed record ProducerOptions
     /// <summary>
     /// How long a record waits for a partition that it names and that its topic does not have yet; null for <see cref="ClientOptions.CallTimeout"/>.
     /// Later records for the topic wait behind it. With zero, the metadata is still refreshed once.
+    /// If set, buffered records also fail when their partition has been deleted for this long, and for at least a second.
     /// </summary>
     public TimeSpan? UnknownPartitionTimeout { get; init; }
 

@@ -18,7 +18,11 @@ internal sealed partial class Sender : IAsyncDisposable
     /// <summary>While a node's memory is short, a service stops writing after a few records. A longer wait for more would only stall it.</summary>
     private static readonly TimeSpan ShortLinger = TimeSpan.FromMilliseconds(5);
 
+    /// <summary>A broker that has just started or was cut off may briefly not know a partition.</summary>
+    private static readonly TimeSpan MinDeletedAfter = TimeSpan.FromSeconds(1);
+
     private readonly ClusterLink _cluster;
+    private readonly TimeSpan? _deletedAfter;
     private readonly TransactionalId? _transactions;
     private readonly LeaderRefresher _leaders;
     private readonly ProduceDispatcher _dispatcher;
@@ -29,12 +33,15 @@ internal sealed partial class Sender : IAsyncDisposable
     private readonly Task _running;
     private (long Id, short Epoch)? _producerId;
     private int _flushes;
+    private ClusterView? _checkedView;
+    private Dictionary<PartitionQueue, long> _missingSince = [];
 
     /// <param name="transactions">Null if the producer has none.</param>
     public Sender(ClusterLink cluster, ProducerOptions options, MemoryBudget memory, TransactionalId? transactions)
     {
         var logger = cluster.Options.Logs.CreateLogger("Milena.Client.Producer");
         _cluster = cluster;
+        _deletedAfter = options.UnknownPartitionTimeout < MinDeletedAfter ? MinDeletedAfter : options.UnknownPartitionTimeout;
         _transactions = transactions;
         _leaders = new LeaderRefresher(cluster, _signal, _stopping.Token);
         Completer = new BatchCompleter(cluster, options, memory, transactions, _leaders, logger);
@@ -84,6 +91,7 @@ internal sealed partial class Sender : IAsyncDisposable
                 Completer.FailExpired(queue);
             }
 
+            FailDeleted();
             var maySend = _active.Count == 0 || await TryPrepareAsync().ConfigureAwait(false);
             var wait = maySend ? SendDue() : _cluster.Options.RetryBackoff;
             await _signal.WaitAsync(wait, _stopping.Token).ConfigureAwait(false);
@@ -98,6 +106,36 @@ internal sealed partial class Sender : IAsyncDisposable
             {
                 _active.Add(queue);
                 queue.IsActive = true;
+            }
+        }
+    }
+
+    /// <summary>Fails the batches of partitions that stay missing. Only new metadata counts, so an outage fails nothing.</summary>
+    private void FailDeleted()
+    {
+        var view = _cluster.View;
+        if (_deletedAfter is null || ReferenceEquals(view, _checkedView))
+        {
+            return;
+        }
+
+        var time = _cluster.Options.Time;
+        var before = _missingSince;
+        _checkedView = view;
+        _missingSince = [];
+        foreach (var queue in _active)
+        {
+            var isMissing = view.Topics.TryGetValue(queue.Partition.Topic, out var topic)
+                ? topic.Find(queue.Partition.Partition) is null
+                : view.Problems.GetValueOrDefault(queue.Partition.Topic) == ErrorCode.UnknownTopicOrPartition;
+            var since = before.GetValueOrDefault(queue, time.GetTimestamp());
+            if (isMissing && time.GetElapsedTime(since) >= _deletedAfter)
+            {
+                Completer.FailWaiting([queue], new ClientException(ErrorCode.UnknownTopicOrPartition, $"{queue.Partition} no longer exists."));
+            }
+            else if (isMissing)
+            {
+                _missingSince[queue] = since;
             }
         }
     }

@@ -31,7 +31,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         }
 
         var (producer, codecs) = upstream.WritersOf(context);
-        if (await ProduceRequest.TryReadSingleAsync(body, codecs, topic, format) is not { } request)
+        if (!TopicCreation.IsKnown(producer, topic) || await ProduceRequest.TryReadSingleAsync(body, codecs, topic, format) is not { } request)
         {
             return false;
         }
@@ -46,7 +46,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         var topic = context.Topic();
         var request = await ProduceRequest.ReadAsync(context, await upstream.CodecsAsync(context), topic, context.SentFormat());
         var producer = await upstream.ProducerAsync(context);
-        if (!await ExistsAsync(topic, context) && !await TopicCreation.TryAsync(producer, topic, upstream.Options, context.RequestAborted))
+        if (!await ExistsAsync(producer, topic, context)
+            && !await TopicCreation.TryAsync(producer, topic, upstream.Options, context.RequestAborted))
         {
             throw V2Errors.TopicNotFound(topic);
         }
@@ -54,7 +55,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         await SendAsync(context, producer, request, topic, partition);
     }
 
-    private async Task SendAsync(HttpContext context, Producer producer, ProduceRequest request, string topic, int? partition)
+    private static async Task SendAsync(HttpContext context, Producer producer, ProduceRequest request, string topic, int? partition)
     {
         // Send all records before awaiting the first result, so that they are batched and keep their order.
         var sending = new List<ValueTask<RecordPosition>>(request.Count);
@@ -78,12 +79,6 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             }
         }
 
-        if (responses.Exists(response => response.ErrorCode == V2Errors.PartitionNotFoundCode))
-        {
-            // The whole topic may have been deleted.
-            _known.Forget(topic);
-        }
-
         if (partition is not null && responses.TrueForAll(response => response.ErrorCode == V2Errors.PartitionNotFoundCode))
         {
             throw V2Errors.PartitionNotFound(context);
@@ -97,9 +92,9 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             V2Json.Relaxed.ProduceResponse, status);
     }
 
-    private async ValueTask<bool> ExistsAsync(string topic, HttpContext context)
+    private async ValueTask<bool> ExistsAsync(Producer producer, string topic, HttpContext context)
     {
-        if (!_known.TryGet(topic, out _))
+        if (!_known.TryGet(topic, out _) || !TopicCreation.IsKnown(producer, topic))
         {
             var admin = (await upstream.ClientAsync(context)).Admin;
             switch ((await admin.DescribeTopicsAsync([topic], cancellation: context.RequestAborted)).Errors.GetValueOrDefault(topic)?.Code)

@@ -75,6 +75,11 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         }
 
         var (producer, codecs) = upstream.WritersOf(context);
+        if (!TopicCreation.IsKnown(producer, text.Topic))
+        {
+            return false;
+        }
+
         var sender = new RecordSender(producer, codecs, text.Topic, exists: true, upstream.Options, CancellationToken.None);
         var response = new ArrayBufferWriter<byte>(ResponseBytes);
         await upstream.NextRound;
@@ -182,7 +187,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         isLong ? await upstream.LingeringProducerAsync(request.Http) : await upstream.ProducerAsync(request.Http),
         await upstream.CodecsAsync(request.Http),
         request.Topic,
-        await _topics.ExistsAsync(request.Admin, request.Topic, request.Cancellation),
+        await _topics.ExistsAsync(request.Admin, await upstream.ProducerAsync(request.Http), request.Topic, request.Cancellation),
         upstream.Options,
         request.Cancellation);
 

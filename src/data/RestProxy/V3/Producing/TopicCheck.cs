@@ -10,9 +10,9 @@ internal sealed class TopicCheck
     private readonly BoundedCache<string, bool> _known = new(MaxKnownTopics);
 
     /// <exception cref="ClientException">The cluster responds with an error other than "unknown topic".</exception>
-    public async ValueTask<bool> ExistsAsync(AdminClient admin, string topic, CancellationToken cancellation)
+    public async ValueTask<bool> ExistsAsync(AdminClient admin, Producer producer, string topic, CancellationToken cancellation)
     {
-        if (_known.TryGet(topic, out _))
+        if (_known.TryGet(topic, out _) && TopicCreation.IsKnown(producer, topic))
         {
             return true;
         }
