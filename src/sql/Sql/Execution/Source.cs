@@ -1,6 +1,7 @@
 using Milena.Schemas;
 using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
+using Milena.Sql.Views;
 
 namespace Milena.Sql.Execution;
 
@@ -45,6 +46,9 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
     /// whether each value column is needed. The columns <c>_partition</c>, <c>_offset</c> and <c>_timestamp</c> must be those of the record.
     /// </summary>
     public Func<IReadOnlyList<bool>, Func<PullQueries.StoredRecord, object?[]>>? Decoder { get; init; }
+
+    /// <summary>Null unless <c>CREATE MATERIALIZED VIEW</c> made it.</summary>
+    public ViewDefinition? View { get; init; }
 
     /// <summary>The statement that made it.</summary>
     public string Text { get; init; } = "";
