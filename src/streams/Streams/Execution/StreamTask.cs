@@ -19,6 +19,9 @@ internal sealed class StreamTask
     private readonly TopicNames _names;
     private readonly ErrorHandling _errors;
 
+    /// <summary>Whether steps hold changes back although the task emits after each record.</summary>
+    private readonly bool _flushesAtOnce;
+
     /// <summary>The watermark limit that was last passed to the steps.</summary>
     private long _limitMs = -1;
 
@@ -65,6 +68,7 @@ internal sealed class StreamTask
             _nodes.Add(node);
         }
 
+        _flushesAtOnce = !context.HoldsUpdates && _nodes.Exists(node => node.HoldsChanges);
         _sources = nodes.Where(node => node.Key is SourceDefinition).ToDictionary(node => (SourceDefinition)node.Key, node => node.Value);
     }
 
@@ -175,8 +179,9 @@ internal sealed class StreamTask
 
         var next = FindNext();
         next?.Process();
+        var hasEmitted = _flushesAtOnce && EmitHeldUpdates();
         KeepChanges();
-        return hasGoneOn || next is not null;
+        return hasGoneOn || hasEmitted || next is not null;
     }
 
     /// <returns>The queue with the earliest waiting record; null if none waits.</returns>
@@ -217,12 +222,17 @@ internal sealed class StreamTask
     }
 
     /// <summary>Forwards the updates that tables have held back. The output must be written before <see cref="WriteStores"/> is called.</summary>
-    public void EmitHeldUpdates()
+    /// <returns>Whether there were any.</returns>
+    public bool EmitHeldUpdates()
     {
         // Repeat, because a forwarded update may be held back again by a downstream table.
+        var hasEmitted = false;
         while (_nodes.Count(node => node.Flush()) > 0)
         {
+            hasEmitted = true;
         }
+
+        return hasEmitted;
     }
 
     /// <summary>Writes the changes of its stores that wait.</summary>

@@ -11,6 +11,9 @@ internal abstract class Node
     /// <summary>Whether it calls a service, and forwards the result after its record has been processed.</summary>
     public virtual bool MakesCalls => false;
 
+    /// <summary>Whether it holds changes back until <see cref="Flush"/>, even in a task whose tables emit each update at once.</summary>
+    public virtual bool HoldsChanges => false;
+
     /// <summary>Makes this step forward its records to <paramref name="child"/>.</summary>
     public virtual void Attach(Node child) => throw new StreamsException($"{Name} ends a topology: {child.Name} cannot follow it.");
 

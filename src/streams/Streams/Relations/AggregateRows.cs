@@ -1,0 +1,160 @@
+using System.Buffers;
+using Milena.Client;
+
+namespace Milena.Streams;
+
+/// <summary>One result for each group that has rows. A group's value is its number of rows, and its state.</summary>
+internal sealed class AggregateRows<T, TState, TResult>(
+    RowOutput<TResult> output, string store, GroupKey<T> key, RelationAggregator<T, TState, TResult> aggregator, ISerde<TResult> results,
+    bool isAppendOnly)
+    : GroupedStep<T, AggregateRows<T, TState, TResult>.Group, TResult>(output, store, key)
+{
+    /// <summary>The multisets of <see cref="GroupValues"/> begin at 0.</summary>
+    private const int StateSlot = -1;
+
+    private readonly SerdeBytes<TState> _states = new(aggregator.States, "relation", isKey: false);
+    private readonly SerdeBytes<TResult> _oldResults = new(results, "relation", isKey: false);
+    private readonly SerdeBytes<TResult> _newResults = new(results, "relation", isKey: false);
+
+    protected override Group Load(byte[] prefix, T first)
+    {
+        var values = new GroupValues(Store, prefix, isAppendOnly);
+        if (!Store.TryRead(KeyOf(prefix), out var stored))
+        {
+            return new Group(prefix, values) { State = aggregator.Create(first) };
+        }
+
+        Store.CachedBytes += 4L * stored.Length;
+        var group = new Group(prefix, values) { StoredLength = stored.Length, Rows = StateBytes.ReadNumber(ref stored), State = _states.Read(stored) };
+        group.Emitted = new Maybe<TResult>(aggregator.Result(group.State, values));
+        return group;
+    }
+
+    protected override void Apply(Group group, T row, long count)
+    {
+        group.Rows += group.Rows + count >= 0 ? count : throw RelationStore.MissingRow();
+        group.State = aggregator.Add(group.State, row, count, group.Values);
+    }
+
+    protected override void Save(Group group)
+    {
+        var result = group.Rows > 0 ? new Maybe<TResult>(aggregator.Result(group.State, group.Values)) : default;
+        group.Values.Save();
+        if (result.Has)
+        {
+            Store.ValueBuffer.ResetWrittenCount();
+            // Without removals the number is not needed, and a constant lets an unchanged state stay unwritten.
+            StateBytes.WriteNumber(Store.ValueBuffer, isAppendOnly ? 1 : group.Rows);
+            _states.WriteTo(group.State, Store.ValueBuffer);
+            var stateKey = KeyOf(group.Prefix);
+            if (group.StoredLength != Store.ValueBuffer.WrittenCount || !Store.TryRead(stateKey, out var stored)
+                || !stored.SequenceEqual(Store.ValueBuffer.WrittenSpan))
+            {
+                Store.Write(stateKey, Store.ValueBuffer.WrittenSpan, group.StoredLength);
+            }
+        }
+        else if (group.StoredLength > 0)
+        {
+            Store.Remove(KeyOf(group.Prefix), group.StoredLength);
+        }
+
+        Emit(group.Emitted, result);
+    }
+
+    private void Emit(Maybe<TResult> old, Maybe<TResult> current)
+    {
+        if (old.Has && current.Has)
+        {
+            using var oldBytes = _oldResults.Write(old.Value);
+            using var newBytes = _newResults.Write(current.Value);
+            if (oldBytes.Span.SequenceEqual(newBytes.Span))
+            {
+                return;
+            }
+        }
+
+        if (old.Has)
+        {
+            Output.Change(old.Value, -1);
+        }
+
+        if (current.Has)
+        {
+            Output.Change(current.Value, 1);
+        }
+    }
+
+    private ReadOnlySpan<byte> KeyOf(byte[] prefix)
+    {
+        Store.KeyBuffer.ResetWrittenCount();
+        Store.KeyBuffer.Write(prefix);
+        StateBytes.WriteNumber(Store.KeyBuffer, StateSlot);
+        return Store.KeyBuffer.WrittenSpan;
+    }
+
+    internal sealed class Group(byte[] prefix, GroupValues values)
+    {
+        public byte[] Prefix => prefix;
+
+        public GroupValues Values => values;
+
+        public required TState State { get; set; }
+
+        public long Rows { get; set; }
+
+        /// <summary>The result that later steps have.</summary>
+        public Maybe<TResult> Emitted { get; set; }
+
+        public int StoredLength { get; init; }
+    }
+}
+
+/// <summary>Numbers the rows of each group from 1. A removal takes the highest number back.</summary>
+/// <param name="onlyFirst">Whether only the first row is wanted, of a relation that never loses rows.</param>
+internal sealed class NumberRows<T, TResult>(RowOutput<TResult> output, string store, GroupKey<T> key, Func<T, long, TResult> select, bool onlyFirst)
+    : GroupedStep<T, byte[], TResult>(output, store, key)
+{
+    protected override byte[] Load(byte[] prefix, T first) => prefix;
+
+    protected override void Apply(byte[] group, T row, long count)
+    {
+        var before = Store.AddCount(group, count, countsCopies: !onlyFirst);
+        var last = Math.Min(Math.Max(before, before + count), onlyFirst ? 1 : long.MaxValue);
+        for (var number = Math.Min(before, before + count) + 1; number <= last; number++)
+        {
+            Output.Change(select(row, number), Math.Sign(count));
+        }
+    }
+
+    protected override void Save(byte[] group)
+    {
+        // Each change has stored its count.
+    }
+}
+
+/// <summary>An aggregator of functions.</summary>
+internal sealed class FunctionAggregator<TKey, T, TState, TResult>(
+    Func<T, TKey> keyOf, ISerde<TKey> keys, Func<TState> initial, Func<TState, T, long, TState> add, Func<TKey, TState, TResult> result,
+    ISerde<TState> states)
+    : RelationAggregator<T, (TKey Key, TState State), TResult>, ISerde<(TKey Key, TState State)>
+{
+    public override ISerde<(TKey Key, TState State)> States => this;
+
+    public override (TKey Key, TState State) Create(T first) => (keyOf(first), initial());
+
+    public override (TKey Key, TState State) Add((TKey Key, TState State) state, T row, long count, GroupValues values) =>
+        (state.Key, add(state.State, row, count));
+
+    public override TResult Result((TKey Key, TState State) state, GroupValues values) => result(state.Key, state.State);
+
+    public void Write((TKey Key, TState State) value, IBufferWriter<byte> destination)
+    {
+        var (key, both) = (new ArrayBufferWriter<byte>(), new ArrayBufferWriter<byte>());
+        keys.Write(value.Key, key);
+        StateBytes.WriteBytes(both, key.WrittenSpan);
+        destination.Write(both.WrittenSpan);
+        states.Write(value.State, destination);
+    }
+
+    public (TKey Key, TState State) Read(ReadOnlySpan<byte> bytes) => (keys.Read(StateBytes.ReadBytes(ref bytes)), states.Read(bytes));
+}

@@ -1,0 +1,116 @@
+using System.Buffers;
+using Milena.Client;
+
+namespace Milena.Streams;
+
+/// <summary>Sends each change to the task of its key, and each watermark to all tasks, through a repartition topic.</summary>
+/// <remarks>
+/// A record has many entries, because a change is much smaller than the cost of a record. An entry is a count, a length and the row; or a zero,
+/// the writer's number and its watermark. Numbers are <see cref="StateBytes"/>. A row is removed by the task that added it, so in that order.
+/// </remarks>
+internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T> key, ISerde<T> rows) : Node, IRowInput<T>, IRowReceiver<T>
+{
+    private const int MaxRecordBytes = 16 << 10;
+
+    private readonly SerdeBytes<T> _rows = new(rows, topic, isKey: false);
+    private readonly ArrayBufferWriter<byte> _key = new();
+    private readonly ArrayBufferWriter<byte>?[] _waiting = new ArrayBufferWriter<byte>?[partitions];
+    private Receiver<int, byte[]> _sink = null!;
+    private TaskContext _context = null!;
+    private bool _hasWaiting;
+
+    public override bool HoldsChanges => true;
+
+    public IRowReceiver<T> Connect(int partitions) => this;
+
+    public override void Attach(Node child) => _sink = (Receiver<int, byte[]>)child;
+
+    public override void Open(TaskContext context) => _context = RelationStore.RequireExactlyOnce(context);
+
+    public void Change(T row, long count)
+    {
+        _key.ResetWrittenCount();
+        key.Write(row, _key);
+        using var bytes = _rows.Write(row);
+        var entries = Reserve(Partitioners.Murmur2(topic, _key.WrittenSpan, true, partitions) ?? 0, bytes.Span.Length);
+        StateBytes.WriteNumber(entries, count);
+        StateBytes.WriteBytes(entries, bytes.Span);
+    }
+
+    public void Advance(long watermarkMs)
+    {
+        for (var partition = 0; partition < partitions; partition++)
+        {
+            var entries = Reserve(partition, 0);
+            StateBytes.WriteNumber(entries, 0);
+            StateBytes.WriteNumber(entries, _context.Id.Partition);
+            StateBytes.WriteNumber(entries, watermarkMs);
+        }
+    }
+
+    public override bool Flush()
+    {
+        if (!_hasWaiting)
+        {
+            return false;
+        }
+
+        _hasWaiting = false;
+        for (var partition = 0; partition < partitions; partition++)
+        {
+            Send(partition);
+        }
+
+        return true;
+    }
+
+    private ArrayBufferWriter<byte> Reserve(int partition, int bytes)
+    {
+        if (_waiting[partition]?.WrittenCount + bytes > MaxRecordBytes)
+        {
+            Send(partition);
+        }
+
+        _hasWaiting = true;
+        return _waiting[partition] ??= new ArrayBufferWriter<byte>();
+    }
+
+    private void Send(int partition)
+    {
+        if (_waiting[partition] is { WrittenCount: > 0 } entries)
+        {
+            var value = new Maybe<byte[]>(entries.WrittenSpan.ToArray());
+            _waiting[partition] = null;
+            _sink.Receive(new Record<int, byte[]>(new Maybe<int>(partition), value, Math.Max(0, _context.RecordTimeMs), []));
+        }
+    }
+}
+
+/// <summary>Reads the records of <see cref="ExchangeWriter{T}"/>. Its watermark is the lowest of all writers.</summary>
+/// <remarks>A task that starts waits for a new watermark of each writer. That delays only the removal of state.</remarks>
+internal sealed class ExchangeReader<T>(RowOutput<T> output, string topic, int writers, ISerde<T> rows) : RelationSource<int, byte[], T>(output)
+{
+    private readonly SerdeBytes<T> _rows = new(rows, topic, isKey: false);
+    private readonly long[] _watermarksMs = [.. Enumerable.Repeat(long.MinValue, writers)];
+    private long _watermarkMs = long.MinValue;
+
+    protected override void Take(in Record<int, byte[]> record)
+    {
+        for (ReadOnlySpan<byte> entries = record.Value; !entries.IsEmpty;)
+        {
+            if (StateBytes.ReadNumber(ref entries) is not 0 and var count)
+            {
+                Output.Change(_rows.Read(StateBytes.ReadBytes(ref entries)), count);
+                continue;
+            }
+
+            var writer = StateBytes.ReadNumber(ref entries);
+            _watermarksMs[writer < writers ? writer : throw RelationStore.MorePartitions(writers)] = StateBytes.ReadNumber(ref entries);
+            if (_watermarksMs.Min() is var lowestMs && lowestMs > _watermarkMs)
+            {
+                _watermarkMs = lowestMs;
+                Output.Advance(lowestMs);
+            }
+        }
+    }
+}

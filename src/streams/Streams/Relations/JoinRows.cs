@@ -1,0 +1,124 @@
+using System.Buffers;
+using Milena.Client;
+
+namespace Milena.Streams;
+
+/// <summary>A row of one side of a join. Both sides share a repartition topic, so one watermark holds for both.</summary>
+internal readonly record struct Sided<TLeft, TRight>(bool IsLeft, TLeft Left, TRight Right);
+
+internal sealed class SidedSerde<TLeft, TRight>(ISerde<TLeft> left, ISerde<TRight> right) : ISerde<Sided<TLeft, TRight>>
+{
+    private readonly SerdeBytes<TLeft> _left = new(left, "relation", isKey: false);
+    private readonly SerdeBytes<TRight> _right = new(right, "relation", isKey: false);
+
+    public void Write(Sided<TLeft, TRight> value, IBufferWriter<byte> destination)
+    {
+        destination.Write([value.IsLeft ? (byte)0 : (byte)1]);
+        if (value.IsLeft)
+        {
+            _left.WriteTo(value.Left, destination);
+        }
+        else
+        {
+            _right.WriteTo(value.Right, destination);
+        }
+    }
+
+    public Sided<TLeft, TRight> Read(ReadOnlySpan<byte> bytes) =>
+        bytes[0] == 0 ? new(true, _left.Read(bytes[1..]), default!) : new(false, default!, _right.Read(bytes[1..]));
+}
+
+/// <summary>What a join makes of the rows of one side by themselves.</summary>
+/// <param name="Unmatched">The result of a row that no row of the other side matches; null for none.</param>
+/// <param name="Matched">The result of a row that any do; null for none.</param>
+internal sealed record JoinSide<T, TResult>(ISerde<T> Rows, bool IsAppendOnly, Func<T, TResult>? Unmatched, Func<T, TResult>? Matched = null)
+{
+    public bool CountsMatches => Unmatched is not null || Matched is not null;
+}
+
+/// <summary>Joins the rows of two sides that have the same key. Each change is matched with the stored rows of the other side.</summary>
+/// <param name="pair">The result of two rows that match; null for none.</param>
+/// <param name="condition">What rows with the same key need to match; null for nothing.</param>
+internal sealed class JoinRows<TLeft, TRight, TResult>(
+    RowOutput<TResult> output, string store, GroupKey<Sided<TLeft, TRight>> key, JoinSide<TLeft, TResult> left, JoinSide<TRight, TResult> right,
+    Func<TLeft, TRight, TResult>? pair, Func<TLeft, TRight, bool>? condition)
+    : GroupedStep<Sided<TLeft, TRight>, JoinRows<TLeft, TRight, TResult>.Group, TResult>(output, store, key)
+{
+    private readonly SerdeBytes<TLeft> _leftRows = new(left.Rows, "relation", isKey: false);
+    private readonly SerdeBytes<TRight> _rightRows = new(right.Rows, "relation", isKey: false);
+    private readonly Func<TRight, TLeft, TResult>? _swappedPair = Swap(pair);
+    private readonly Func<TRight, TLeft, bool>? _swappedCondition = Swap(condition);
+
+    protected override Group Load(byte[] prefix, Sided<TLeft, TRight> first) =>
+        new(new RowTree<TLeft>(Store, prefix, 0, _leftRows, order: null), new RowTree<TRight>(Store, prefix, 1, _rightRows, order: null));
+
+    protected override void Apply(Group group, Sided<TLeft, TRight> row, long count)
+    {
+        if (row.IsLeft)
+        {
+            Apply(row.Left, count, (group.Left, left), (group.Right, right), pair, condition);
+        }
+        else
+        {
+            Apply(row.Right, count, (group.Right, right), (group.Left, left), _swappedPair, _swappedCondition);
+        }
+    }
+
+    protected override void Save(Group group)
+    {
+        group.Left.Save();
+        group.Right.Save();
+    }
+
+    private static Func<TRight, TLeft, T>? Swap<T>(Func<TLeft, TRight, T>? function) => function is null ? null : (row, other) => function(other, row);
+
+    private void Apply<T, TOther>(
+        T row, long count, (RowTree<T> Tree, JoinSide<T, TResult> Side) own, (RowTree<TOther> Tree, JoinSide<TOther, TResult> Side) other,
+        Func<T, TOther, TResult>? paired, Func<T, TOther, bool>? matches)
+    {
+        var stored = own.Side.IsAppendOnly ? own.Tree.Append(row, count) : own.Tree.Add(row, count);
+        var found = 0L;
+        foreach (var partner in other.Tree.From())
+        {
+            var partnerRow = other.Tree.RowOf(partner);
+            if (matches?.Invoke(row, partnerRow) == false)
+            {
+                continue;
+            }
+
+            found += partner.Count;
+            if (other.Side.CountsMatches)
+            {
+                var wasMatched = partner.Matches > 0;
+                partner.Matches += count;
+                other.Tree.Touch(partner);
+                if (wasMatched != partner.Matches > 0)
+                {
+                    EmitAlone(other.Side, partnerRow, wasMatched, -partner.Count);
+                    EmitAlone(other.Side, partnerRow, !wasMatched, partner.Count);
+                }
+            }
+
+            if (paired is not null)
+            {
+                Output.Change(paired(row, partnerRow), checked(count * partner.Count));
+            }
+        }
+
+        if (own.Side.CountsMatches)
+        {
+            stored.Matches = found;
+            EmitAlone(own.Side, row, found > 0, count);
+        }
+    }
+
+    private void EmitAlone<T>(JoinSide<T, TResult> side, T row, bool isMatched, long count)
+    {
+        if ((isMatched ? side.Matched : side.Unmatched) is { } select)
+        {
+            Output.Change(select(row), count);
+        }
+    }
+
+    internal sealed record Group(RowTree<TLeft> Left, RowTree<TRight> Right);
+}

@@ -1,0 +1,113 @@
+using Milena.Client;
+
+namespace Milena.Streams;
+
+/// <summary>The rows of a <see cref="KRelation{T}"/>, grouped by a key. A parameter <c>rows</c> is the format of the results; null for the builder's.</summary>
+public sealed class KGroupedRelation<TKey, T>
+{
+    private static readonly Comparer<T> Unordered = Comparer<T>.Create(static (_, _) => 0);
+
+    private readonly KRelation<T> _relation;
+    private readonly Func<T, TKey> _key;
+    private readonly ISerde<TKey> _keys;
+    private readonly Func<TKey, long>? _closesAtMs;
+
+    internal KGroupedRelation(KRelation<T> relation, Func<T, TKey> key, ISerde<TKey> keys, Func<TKey, long>? closesAtMs) =>
+        (_relation, _key, _keys, _closesAtMs) = (relation, key, keys, closesAtMs);
+
+    private SerdeSource Formats => _relation.Node.Builder.Serdes;
+
+    /// <summary>One result for each group that has rows.</summary>
+    public KRelation<TResult> Aggregate<TState, TResult>(RelationAggregator<T, TState, TResult> aggregator, ISerde<TResult>? rows = null)
+    {
+        var (results, isAppendOnly) = (rows ?? Formats.For<TResult>(), _relation.IsAppendOnly);
+        return Step(
+            "AGGREGATE", results, (output, store, key) => new AggregateRows<T, TState, TResult>(output, store, key, aggregator, results, isAppendOnly));
+    }
+
+    /// <summary>One result for each group that has rows, from a state that a removal can be taken out of.</summary>
+    /// <param name="add">Gets the state, a row and the number of its copies, which is negative for a removal.</param>
+    /// <param name="states">Null for the builder's format.</param>
+    public KRelation<TResult> Aggregate<TState, TResult>(
+        Func<TState> initial, Func<TState, T, long, TState> add, Func<TKey, TState, TResult> select, ISerde<TState>? states = null,
+        ISerde<TResult>? rows = null) =>
+        Aggregate(new FunctionAggregator<TKey, T, TState, TResult>(_key, _keys, initial, add, select, states ?? Formats.For<TState>()), rows);
+
+    /// <summary>The number of rows of each group that has any.</summary>
+    public KRelation<TResult> Count<TResult>(Func<TKey, long, TResult> select, ISerde<TResult>? rows = null) =>
+        Aggregate(() => 0L, (total, _, count) => total + count, select, Serdes.For<long>(), rows);
+
+    /// <summary>One row of each group. If rows are never removed, it is the first that arrives, and only keys are stored.</summary>
+    public KRelation<T> First() => _relation.IsAppendOnly ? Number((row, _) => row, _relation.Rows, onlyFirst: true) : Top(1, Unordered);
+
+    /// <summary>The first rows of each group. Among rows that sort alike, the bytes of their format decide.</summary>
+    /// <param name="limit">The highest rank.</param>
+    public KRelation<T> Top(long limit, IComparer<T> order, Ranking ranking = Ranking.RowNumber) =>
+        Top(new TopRule<T>(order, limit, ranking, ShowsRanks: false), (row, _) => row, _relation.Rows);
+
+    /// <summary>The first rows of each group with their ranks from 1. A new row changes all rows behind it.</summary>
+    /// <param name="limit">The highest rank.</param>
+    public KRelation<TResult> Top<TResult>(
+        long limit, IComparer<T> order, Func<T, long, TResult> select, Ranking ranking = Ranking.RowNumber, ISerde<TResult>? rows = null) =>
+        Top(new TopRule<T>(order, limit, ranking, ShowsRanks: true), select, rows);
+
+    /// <summary>Each row with a value that depends on its neighbours. A row that arrives late corrects the values around it.</summary>
+    public KRelation<TResult> Over<TValue, TResult>(RowWindow<T, TValue> window, Func<T, TValue, TResult> select, ISerde<TResult>? rows = null)
+    {
+        var (input, complete) = (_relation.Rows, window with { Values = window.Values ?? Formats.For<TValue>() });
+        return Step("OVER", rows, (output, store, key) => new WindowRows<T, TValue, TResult>(output, store, key, input, complete, select));
+    }
+
+    /// <summary>A result for each pair of rows that match. The key's format and closing time are those of this side.</summary>
+    /// <param name="condition">What rows with equal keys need to match; null for nothing.</param>
+    /// <param name="unmatched">For a left or full join, the result of a row that nothing matches.</param>
+    /// <param name="otherUnmatched">For a right or full join, the result of a row of the other side that nothing matches.</param>
+    public KRelation<TResult> Join<TOther, TResult>(
+        KGroupedRelation<TKey, TOther> other, Func<T, TOther, TResult> select, Func<T, TOther, bool>? condition = null,
+        Func<T, TResult>? unmatched = null, Func<TOther, TResult>? otherUnmatched = null, ISerde<TResult>? rows = null) =>
+        Join(other, SideOf(unmatched), other.SideOf(otherUnmatched), select, condition, rows);
+
+    /// <summary>Each row with whether any row of the other side matches it, as for EXISTS.</summary>
+    /// <param name="condition">What rows with equal keys need to match; null for nothing.</param>
+    public KRelation<TResult> Match<TOther, TResult>(
+        KGroupedRelation<TKey, TOther> other, Func<T, bool, TResult> select, Func<T, TOther, bool>? condition = null, ISerde<TResult>? rows = null) =>
+        Join(other, SideOf(row => select(row, false)) with { Matched = row => select(row, true) }, other.SideOf<TResult>(null), null, condition, rows);
+
+    internal KRelation<TResult> Number<TResult>(Func<T, long, TResult> select, ISerde<TResult>? rows, bool onlyFirst) =>
+        Step("NUMBER", rows, (output, store, key) => new NumberRows<T, TResult>(output, store, key, select, onlyFirst), _relation.IsAppendOnly);
+
+    private JoinSide<T, TResult> SideOf<TResult>(Func<T, TResult>? unmatched) => new(_relation.Rows, _relation.IsAppendOnly, unmatched);
+
+    private KRelation<TResult> Top<TResult>(TopRule<T> rule, Func<T, long, TResult> select, ISerde<TResult>? rows)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(rule.Limit, "limit");
+        var (input, isAppendOnly) = (_relation.Rows, _relation.IsAppendOnly);
+        return Step("TOP", rows, (output, store, key) => new TopRows<T, TResult>(output, store, key, input, isAppendOnly, rule, select));
+    }
+
+    private KRelation<TResult> Join<TOther, TResult>(
+        KGroupedRelation<TKey, TOther> other, JoinSide<T, TResult> left, JoinSide<TOther, TResult> right, Func<T, TOther, TResult>? pair,
+        Func<T, TOther, bool>? condition, ISerde<TResult>? rows)
+    {
+        var both = _relation.Map(row => new Sided<T, TOther>(true, row, default!), new SidedSerde<T, TOther>(left.Rows, right.Rows))
+            .Concat(other._relation.Map(row => new Sided<T, TOther>(false, default!, row)));
+        return both.GroupBy(row => row.IsLeft ? _key(row.Left) : other._key(row.Right), _keys, _closesAtMs).Step(
+            "JOIN",
+            rows,
+            (output, store, key) => new JoinRows<T, TOther, TResult>(output, store, key, left, right, pair, condition),
+            both.IsAppendOnly && !left.CountsMatches && !right.CountsMatches);
+    }
+
+    private KRelation<TResult> Step<TResult>(
+        string kind, ISerde<TResult>? rows, Func<RowOutput<TResult>, string, GroupKey<T>, Node> create, bool isAppendOnly = false)
+    {
+        var node = _relation.Node.Exchange(CreateKey, _relation.Rows).ThenStored<TResult>(kind, (output, store) => create(output, store, CreateKey()));
+        return new KRelation<TResult>(node, rows, isAppendOnly);
+    }
+
+    private GroupKey<T> CreateKey()
+    {
+        var keys = new SerdeBytes<TKey>(_keys, "relation", isKey: true);
+        return new GroupKey<T>((row, to) => keys.WriteTo(_key(row), to), _closesAtMs is { } closesAtMs ? row => closesAtMs(_key(row)) : null);
+    }
+}

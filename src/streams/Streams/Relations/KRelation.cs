@@ -1,0 +1,172 @@
+using System.Collections.Immutable;
+using Milena.Client;
+
+namespace Milena.Streams;
+
+/// <summary>A multiset of rows that changes, such as the result of a query. An update removes the old row and adds the new one.</summary>
+/// <remarks>
+/// Once all input is processed, each operator's result is what it would compute from the current rows alone, in whatever order they came.
+/// So functions must be deterministic, and formats must write equal rows as equal bytes. Operators with state need
+/// <see cref="StreamsOptions.ExactlyOnce"/>, and emit their changes at commits.
+/// </remarks>
+public sealed class KRelation<T>
+{
+    private readonly ISerde<T>? _rows;
+
+    internal KRelation(RelationNode node, ISerde<T>? rows, bool isAppendOnly) => (Node, _rows, IsAppendOnly) = (node, rows, isAppendOnly);
+
+    /// <summary>Whether rows are never removed. Operators then keep less state.</summary>
+    public bool IsAppendOnly { get; }
+
+    internal RelationNode Node { get; }
+
+    internal ISerde<T> Rows => _rows ?? Node.Builder.Serdes.For<T>();
+
+    /// <summary>The rows for which the condition holds.</summary>
+    public KRelation<T> Filter(Func<T, bool> predicate) =>
+        new(Node.Then<T>("FILTER", output => new FilterRows<T>(output, predicate)), _rows, IsAppendOnly);
+
+    /// <summary>Changes each row.</summary>
+    /// <param name="rows">The format of the results; null for the builder's.</param>
+    public KRelation<TResult> Map<TResult>(Func<T, TResult> map, ISerde<TResult>? rows = null) =>
+        new(Node.Then<TResult>("MAP", output => new MapRows<T, TResult>(output, map)), rows, IsAppendOnly);
+
+    /// <summary>Maps each row to any number of rows.</summary>
+    /// <inheritdoc cref="Map" path="/param"/>
+    public KRelation<TResult> FlatMap<TResult>(Func<T, IEnumerable<TResult>> map, ISerde<TResult>? rows = null) =>
+        new(Node.Then<TResult>("FLATMAP", output => new FlatMapRows<T, TResult>(output, map)), rows, IsAppendOnly);
+
+    /// <summary>Each row as often as the function says.</summary>
+    public KRelation<T> Repeat(Func<T, long> copies) =>
+        new(Node.Then<T>("REPEAT", output => new RepeatRows<T>(output, copies)), _rows, IsAppendOnly);
+
+    /// <summary>The rows of both relations, as UNION ALL.</summary>
+    public KRelation<T> Concat(KRelation<T> other) =>
+        new(Node.Merge<T>(other.Node), _rows ?? other._rows, IsAppendOnly && other.IsAppendOnly);
+
+    /// <summary>Its rows and some constant ones, which are there before the first record.</summary>
+    public KRelation<T> Concat(IReadOnlyList<T> constants) =>
+        new(Node.ThenStored<T>("CONSTANTS", (output, store) => new ConstantRows<T>(output, store, constants)), _rows, IsAppendOnly);
+
+    /// <summary>Drops late rows, so that groups can close and leave the state.</summary>
+    /// <param name="timeMs">The event time of a row, in milliseconds since 1970.</param>
+    /// <param name="grace">How far a row may be behind the latest one of its partition. A partition without rows keeps all groups open.</param>
+    /// <exception cref="InvalidOperationException">Rows of this relation can be removed.</exception>
+    public KRelation<T> WithWatermark(Func<T, long> timeMs, TimeSpan grace)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(grace, TimeSpan.Zero);
+        var graceMs = IsAppendOnly
+            ? (long)grace.TotalMilliseconds
+            : throw new InvalidOperationException("Only a relation that never loses rows can have a watermark: a removal must not be dropped.");
+        return new(Node.ThenStored<T>("WATERMARK", (output, store) => new WatermarkRows<T>(output, store, timeMs, graceMs)), _rows, true);
+    }
+
+    /// <summary>Groups the rows for an aggregation, a ranking, a window function or a join.</summary>
+    /// <param name="keys">Keys are equal if it writes the same bytes for them; null for the builder's format.</param>
+    /// <param name="closesAtMs">
+    /// The latest event time of the records that can change a group, such as the end of its window. The group's state is deleted when the
+    /// watermark has passed it, and its results stay. Null to keep all groups.
+    /// </param>
+    public KGroupedRelation<TKey, T> GroupBy<TKey>(Func<T, TKey> key, ISerde<TKey>? keys = null, Func<TKey, long>? closesAtMs = null) =>
+        new(this, key, keys ?? Node.Builder.Serdes.For<TKey>(), closesAtMs);
+
+    /// <summary>Each different row once.</summary>
+    public KRelation<T> Distinct() => GroupBy(row => row, Rows).First();
+
+    /// <summary>Gives each copy of a row a number from 1, so that the results are all different.</summary>
+    /// <inheritdoc cref="Map" path="/param"/>
+    public KRelation<TResult> NumberCopies<TResult>(Func<T, long, TResult> select, ISerde<TResult>? rows = null) =>
+        GroupBy(row => row, Rows).Number(select, rows, onlyFirst: false);
+
+    /// <summary>A record without a key for each change.</summary>
+    public KStream<TKey, RowChange<T>> ToChanges<TKey>() => Node.ToStream<TKey, RowChange<T>>("CHANGES", () => new ChangeRecords<T, TKey>(), null, null);
+
+    /// <summary>At each commit, a record for each key that has changed: its row, or no value if it has none. It keeps no state.</summary>
+    /// <param name="key">
+    /// The key of the table, aggregation or <see cref="KGroupedRelation{TKey, T}.First"/> that made the rows; or for a ranking, its key with the row
+    /// number. For any other key, call <c>GroupBy(key).First()</c> before: its changes may come from several tasks in any order.
+    /// </param>
+    /// <param name="keys">Null for the builder's format.</param>
+    public KStream<TKey, T> ToUpserts<TKey>(Func<T, TKey> key, ISerde<TKey>? keys = null)
+    {
+        var (keyFormat, rowFormat) = (keys ?? Node.Builder.Serdes.For<TKey>(), Rows);
+        return Node.ToStream("UPSERTS", () => new UpsertRecords<T, TKey>(key, keyFormat, rowFormat), keyFormat, rowFormat);
+    }
+}
+
+/// <summary>The place of a relation in its topology.</summary>
+/// <param name="Partitions">The number of tasks that have rows of it.</param>
+internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Definition, ImmutableHashSet<string> Sources, int Partitions)
+{
+    public RelationNode Then<TResult>(string kind, Func<RowOutput<TResult>, Node> create) =>
+        this with { Definition = Add(kind, () => create(new RowOutput<TResult>(Partitions))) };
+
+    /// <param name="create">Gets the name of the step's store too.</param>
+    public RelationNode ThenStored<TResult>(string kind, Func<RowOutput<TResult>, string, Node> create)
+    {
+        var store = Builder.NewStoreName($"KRELATION-{kind}-");
+        var next = Then<TResult>(kind, output => create(output, store));
+        Builder.Topology.AddStore(RelationStore.Define(store), next.Definition);
+        return next;
+    }
+
+    public RelationNode Merge<T>(RelationNode other)
+    {
+        var partitions = Math.Max(Partitions, other.Partitions);
+        var step = new ProcessorDefinition(Builder.NewName("KRELATION-CONCAT-"), () => new ConcatRows<T>(new RowOutput<T>(partitions)));
+        return new RelationNode(Builder, Builder.Topology.Add(step, Definition, other.Definition), Sources.Union(other.Sources), partitions);
+    }
+
+    /// <summary>Brings the rows of each key to one task. A single task has them all already.</summary>
+    public RelationNode Exchange<T>(Func<GroupKey<T>> key, ISerde<T> rows)
+    {
+        if (Partitions == 1)
+        {
+            return this;
+        }
+
+        var topic = Builder.NewName("KRELATION-") + "-repartition";
+        Builder.Topology.AddInternalTopic(topic, Partitions);
+        var writer = Add("SEND", () => new ExchangeWriter<T>(topic, Partitions, key(), rows));
+        var (targets, entries) = (Serdes.For<int>(), Serdes.For<byte[]>());
+        // A test driver has one partition, whatever the count.
+        Builder.Topology.Add(new SinkDefinition<int, byte[]>(topic + "-sink", topic, null, targets, entries, (_, to, _, count) => to % count), writer);
+        var source = Builder.Topology.Add(new SourceDefinition<int, byte[]>(topic + "-source", [topic], null, targets, entries, null));
+        return new RelationNode(Builder, source, [source.Name], Partitions)
+            .Then<T>("RECEIVE", output => new ExchangeReader<T>(output, topic, Partitions, rows));
+    }
+
+    public KStream<TKey, TValue> ToStream<TKey, TValue>(string kind, Func<Node> create, ISerde<TKey>? keys, ISerde<TValue>? values) =>
+        new(Builder, Add(kind, create), keys, values, Sources, isRekeyed: true);
+
+    private ProcessorDefinition Add(string kind, Func<Node> create) =>
+        Builder.Topology.Add(new ProcessorDefinition(Builder.NewName($"KRELATION-{kind}-"), create), Definition);
+}
+
+public sealed partial class KStream<TKey, TValue>
+{
+    /// <summary>The values of all records so far, as a relation that never loses rows.</summary>
+    /// <param name="partitions">The partition count of the topic. Operators with state run in as many tasks, and one task needs no repartitioning.</param>
+    /// <param name="rows">Null for the format of the values.</param>
+    public KRelation<TValue> ToRelation(int partitions, ISerde<TValue>? rows = null)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(partitions, 1);
+        var node = new RelationNode(_builder, _node, _sources, partitions).Then<TValue>("STREAM", output => new StreamRows<TKey, TValue>(output));
+        return new KRelation<TValue>(node, rows ?? _values, isAppendOnly: true);
+    }
+}
+
+public sealed partial class KTable<TKey, TValue>
+{
+    /// <summary>The current entries, as a relation.</summary>
+    /// <param name="partitions">The partition count of the topic. Operators with state run in as many tasks, and one task needs no repartitioning.</param>
+    /// <param name="select">Makes the row of an entry.</param>
+    /// <param name="rows">The format of the rows; null for the builder's.</param>
+    public KRelation<T> ToRelation<T>(int partitions, Func<TKey, TValue, T> select, ISerde<T>? rows = null)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(partitions, 1);
+        View.EnableOldValues(evenIfStored: true);
+        var node = new RelationNode(_builder, _node, _sources, partitions).Then<T>("TABLE", output => new TableRows<TKey, TValue, T>(output, select));
+        return new KRelation<T>(node, rows, isAppendOnly: false);
+    }
+}

@@ -1,0 +1,95 @@
+using System.Buffers;
+using Milena.Client;
+
+namespace Milena.Streams;
+
+/// <summary>Keeps one result for each group of a relation current. All tasks share one instance.</summary>
+/// <typeparam name="T">The rows.</typeparam>
+/// <typeparam name="TState">The small state of a group, which is stored whole at each commit.</typeparam>
+/// <typeparam name="TResult">The result of a group.</typeparam>
+public abstract class RelationAggregator<T, TState, TResult>
+{
+    /// <summary>The format of the state.</summary>
+    public abstract ISerde<TState> States { get; }
+
+    /// <summary>The state of a group without rows.</summary>
+    /// <param name="first">A row of the group, for its key. It is added next.</param>
+    public abstract TState Create(T first);
+
+    /// <summary>Adds or removes copies of a row.</summary>
+    /// <param name="count">Negative for copies that are removed.</param>
+    /// <param name="values">The large state of the group.</param>
+    /// <returns>The new state, which may be the changed old one.</returns>
+    public abstract TState Add(TState state, T row, long count, GroupValues values);
+
+    /// <summary>The result of a group that has rows. Equal states must give equal results, which share nothing mutable with them.</summary>
+    public abstract TResult Result(TState state, GroupValues values);
+}
+
+/// <summary>The large state of one group: multisets of values, each with a number from 0. A change reads and writes only a part of them.</summary>
+public sealed class GroupValues
+{
+    private readonly RelationStore _store;
+    private readonly byte[] _prefix;
+    private readonly bool _isAppendOnly;
+    private Dictionary<int, (object Values, Action Save)>? _sorted;
+
+    internal GroupValues(RelationStore store, byte[] prefix, bool isAppendOnly) => (_store, _prefix, _isAppendOnly) = (store, prefix, isAppendOnly);
+
+    /// <summary>Adds or removes copies of a value in a multiset that only counts them. Values are equal if their bytes are.</summary>
+    /// <returns>Whether the first copy was added, or the last one removed.</returns>
+    /// <exception cref="StreamsException">There are fewer copies than are removed.</exception>
+    public bool AddDistinct<TValue>(int multiset, TValue value, ISerde<TValue> format, long count)
+    {
+        var (key, bytes) = (_store.KeyBuffer, _store.ValueBuffer);
+        bytes.ResetWrittenCount();
+        format.Write(value, bytes);
+        key.ResetWrittenCount();
+        key.Write(_prefix);
+        StateBytes.WriteNumber(key, multiset);
+        RelationStore.WriteKeyPart(key, bytes.WrittenSpan);
+        var before = _store.AddCount(key.WrittenSpan, count, countsCopies: !_isAppendOnly);
+        return before == 0 || before + count == 0;
+    }
+
+    /// <summary>A sorted multiset.</summary>
+    public SortedValues<TValue> Sorted<TValue>(int multiset, ISerde<TValue> format, IComparer<TValue> order)
+    {
+        _sorted ??= [];
+        if (!_sorted.TryGetValue(multiset, out var sorted))
+        {
+            var tree = new RowTree<TValue>(_store, _prefix, multiset, new SerdeBytes<TValue>(format, _store.Name, isKey: false), order);
+            _sorted[multiset] = sorted = (new SortedValues<TValue>(tree), tree.Save);
+        }
+
+        return (SortedValues<TValue>)sorted.Values;
+    }
+
+    internal void Save()
+    {
+        foreach (var (_, save) in _sorted?.Values ?? Enumerable.Empty<(object, Action)>())
+        {
+            save();
+        }
+    }
+}
+
+/// <summary>A sorted multiset of <see cref="GroupValues"/>.</summary>
+public sealed class SortedValues<T>
+{
+    private readonly RowTree<T> _tree;
+
+    internal SortedValues(RowTree<T> tree) => _tree = tree;
+
+    /// <summary>The values with their numbers of copies, the lowest first. They are read as they are needed.</summary>
+    public IEnumerable<RowChange<T>> Ascending => _tree.From().Select(Read);
+
+    /// <summary>As <see cref="Ascending"/>, the highest first.</summary>
+    public IEnumerable<RowChange<T>> Descending => _tree.Before().Select(Read);
+
+    /// <summary>Adds or removes copies of a value.</summary>
+    /// <exception cref="StreamsException">There are fewer copies than are removed.</exception>
+    public void Add(T value, long count) => _tree.Add(value, count);
+
+    private RowChange<T> Read(StoredRow<T> stored) => new(_tree.RowOf(stored), stored.Count);
+}

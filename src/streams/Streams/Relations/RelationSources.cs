@@ -1,0 +1,137 @@
+using System.Buffers.Binary;
+
+namespace Milena.Streams;
+
+/// <summary>Each record with a value adds a row.</summary>
+internal sealed class StreamRows<TKey, TValue>(RowOutput<TValue> output) : RelationSource<TKey, TValue, TValue>(output)
+{
+    protected override void Take(in Record<TKey, TValue> record)
+    {
+        if (record.HasValue)
+        {
+            Output.Change(record.Value, 1);
+        }
+    }
+}
+
+/// <summary>Each change of a table removes the row of the old value, and adds that of the new one.</summary>
+internal sealed class TableRows<TKey, TValue, T>(RowOutput<T> output, Func<TKey, TValue, T> select)
+    : RelationSource<TKey, Change<TValue>, T>(output)
+{
+    public override void Open(TaskContext context) => RelationStore.RequireExactlyOnce(context);
+
+    protected override void Take(in Record<TKey, Change<TValue>> record)
+    {
+        if (record.Value is { IsLatest: true, Old.Has: true })
+        {
+            Output.Change(select(record.Key, record.Value.Old.Value), -1);
+        }
+
+        if (record.Value is { IsLatest: true, New.Has: true })
+        {
+            Output.Change(select(record.Key, record.Value.New.Value), 1);
+        }
+    }
+}
+
+/// <summary>Drops the rows that are further behind the latest one of their task than the grace period, and announces that limit.</summary>
+/// <remarks>The latest time is stored, so the watermark never goes back.</remarks>
+internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T, long> timeMs, long graceMs) : RelationStep<T, T>(output)
+{
+    private TaskContext _context = null!;
+    private RelationStore _store = null!;
+    private long _watermarkMs = long.MinValue;
+    private long _announcedMs = long.MinValue;
+
+    public override bool HoldsChanges => true;
+
+    private static ReadOnlySpan<byte> Key => [0];
+
+    public override void Open(TaskContext context)
+    {
+        (_context, _store) = (context, RelationStore.Open(context, store));
+        if (_store.TryRead(Key, out var stored))
+        {
+            _watermarkMs = BinaryPrimitives.ReadInt64BigEndian(stored);
+        }
+    }
+
+    public override void Change(T row, long count)
+    {
+        var rowMs = timeMs(row);
+        if (rowMs < _watermarkMs)
+        {
+            _context.Drop("it is later than the grace period allows");
+            return;
+        }
+
+        _watermarkMs = Math.Max(_watermarkMs, rowMs - graceMs);
+        Output.Change(row, count);
+    }
+
+    public override void Advance(long watermarkMs)
+    {
+        // This step's own watermark replaces an earlier one.
+    }
+
+    public override bool Flush()
+    {
+        if (_watermarkMs == _announcedMs)
+        {
+            return false;
+        }
+
+        Span<byte> stored = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(stored, _watermarkMs);
+        _store.Write(Key, stored);
+        _announcedMs = _watermarkMs;
+        Output.Advance(_watermarkMs);
+        return true;
+    }
+}
+
+/// <summary>Passes its rows on, and adds constant ones once, in the first task.</summary>
+internal sealed class ConstantRows<T>(RowOutput<T> output, string store, IReadOnlyList<T> rows) : RelationStep<T, T>(output)
+{
+    private RelationStore _store = null!;
+    private bool _isDue;
+
+    public override bool HoldsChanges => true;
+
+    private static ReadOnlySpan<byte> Key => [0];
+
+    public override void Open(TaskContext context)
+    {
+        _store = RelationStore.Open(context, store);
+        _isDue = context.Id.Partition == 0 && !_store.TryRead(Key, out _);
+    }
+
+    public override void Change(T row, long count)
+    {
+        Flush();
+        Output.Change(row, count);
+    }
+
+    public override void Advance(long watermarkMs)
+    {
+        Flush();
+        Output.Advance(watermarkMs);
+    }
+
+    public override bool Flush()
+    {
+        if (!_isDue)
+        {
+            return false;
+        }
+
+        _isDue = false;
+        _store.Write(Key, [1]);
+        foreach (var row in rows)
+        {
+            Output.Change(row, 1);
+        }
+
+        return true;
+    }
+}

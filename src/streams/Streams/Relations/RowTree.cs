@@ -1,0 +1,269 @@
+using System.Buffers;
+
+namespace Milena.Streams;
+
+/// <summary>A sorted multiset of rows: a B+ tree whose pages are entries of a store. It caches pages until <see cref="Save()"/> ends its life.</summary>
+/// <remarks>
+/// A change reads and writes only the pages on its path, however large the group is, and the store needs no order. Empty pages are removed;
+/// others are not merged. Rows that the order does not tell apart are sorted by their bytes, so results do not depend on arrival.
+/// </remarks>
+/// <param name="slot">Tells the trees of one group apart.</param>
+/// <param name="order">Null to sort by bytes only.</param>
+internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, SerdeBytes<T> rows, IComparer<T>? order)
+{
+    private const int MaxLeafBytes = 2 << 10;
+    private const int MaxInnerBytes = 4 << 10;
+
+    /// <summary>The stored fields of a row besides its bytes, and its objects in the cache.</summary>
+    private const int StoredRowBytes = 8, CachedRowBytes = 128;
+
+    /// <summary>A scan caches no more pages than this, so that it can pass a group that is larger than the memory.</summary>
+    private const int MaxScannedPages = 64;
+
+    private RowPage<T>? _root;
+    private Dictionary<long, RowPage<T>>? _pages;
+
+    /// <summary>Whether scans cache all pages. Needed if rows of several scans are changed afterwards.</summary>
+    public bool CachesAll { get; init; }
+
+    private RowPage<T> Root => _root ??= Read(0) ?? new RowPage<T>(0);
+
+    public T RowOf(StoredRow<T> stored)
+    {
+        if (!stored.Row.Has)
+        {
+            stored.Row = new Maybe<T>(rows.Read(stored.Bytes));
+        }
+
+        return stored.Row.Value;
+    }
+
+    public int Compare(StoredRow<T> left, StoredRow<T> right) => ReferenceEquals(left, right) ? 0
+        : order?.Compare(RowOf(left), RowOf(right)) is { } sign and not 0 ? sign
+        : left.Bytes.AsSpan().SequenceCompareTo(right.Bytes);
+
+    /// <summary>Adds or removes copies of a row.</summary>
+    /// <returns>The row with its new count. It has left the tree if that is zero.</returns>
+    /// <exception cref="StreamsException">The tree has fewer copies than are removed.</exception>
+    public StoredRow<T> Add(T row, long count) => Add(row, count, appends: false);
+
+    /// <summary>Adds a row behind all others, in a tree that has no order and never loses rows.</summary>
+    public StoredRow<T> Append(T row, long count) => Add(row, count, appends: true);
+
+    public void Remove(StoredRow<T> stored) => Change(Root, stored, -stored.Count, appends: false);
+
+    /// <summary>Notes that a field of a row has changed.</summary>
+    public void Touch(StoredRow<T> stored) => Touch(stored.Page!);
+
+    /// <summary>The rows from one on, which need not be in the tree. The tree must not gain or lose rows meanwhile.</summary>
+    /// <param name="first">Null for all rows.</param>
+    public IEnumerable<StoredRow<T>> From(StoredRow<T>? first = null) =>
+        first is null && !Root.IsInner ? Root.Rows : Scan(Root, first, isBack: false);
+
+    /// <summary>The rows before one, the last first.</summary>
+    /// <param name="end">Null for all rows.</param>
+    public IEnumerable<StoredRow<T>> Before(StoredRow<T>? end = null) => Scan(Root, end, isBack: true);
+
+    public void Save()
+    {
+        if (_root is not null)
+        {
+            Save(_root);
+        }
+
+        foreach (var page in _pages?.Values ?? Enumerable.Empty<RowPage<T>>())
+        {
+            Save(page);
+        }
+    }
+
+    private static bool IsFull(RowPage<T> page)
+    {
+        var bytes = 0L;
+        foreach (var row in page.Rows)
+        {
+            bytes += row.Bytes.Length + StoredRowBytes;
+        }
+
+        return page.IsInner ? bytes > MaxInnerBytes && page.Rows.Count >= 4 : bytes > MaxLeafBytes && page.Rows.Count >= 2;
+    }
+
+    private StoredRow<T> Add(T row, long count, bool appends)
+    {
+        using var bytes = rows.Write(row);
+        store.CachedBytes += CachedRowBytes + (2L * bytes.Span.Length);
+        return Change(Root, new StoredRow<T>(bytes.Span.ToArray()) { Row = new Maybe<T>(row) }, count, appends);
+    }
+
+    private StoredRow<T> Change(RowPage<T> page, StoredRow<T> row, long count, bool appends)
+    {
+        var index = appends ? ~page.Rows.Count : Find(page, row);
+        var changed = page.IsInner ? ChangeChild(page, index >= 0 ? index : ~index - 1, row, count, appends) : ChangeLeaf(page, index, row, count);
+        if (page.Id == 0 && count > 0 && IsFull(page))
+        {
+            // The root keeps its id, so its rows move to a new child.
+            var child = NewPage(page.IsInner, page.Rows);
+            (page.IsInner, page.Rows) = (true, [new StoredRow<T>([]) { Count = child.Id }]);
+            Split(page, 0, child, changed, appends);
+        }
+
+        return changed;
+    }
+
+    private StoredRow<T> ChangeLeaf(RowPage<T> page, int index, StoredRow<T> row, long count)
+    {
+        if (index < 0)
+        {
+            index = ~index;
+            row.Page = page;
+            page.Rows.Insert(index, row);
+        }
+
+        var stored = page.Rows[index];
+        stored.Count += count;
+        if (stored.Count <= 0)
+        {
+            page.Rows.RemoveAt(index);
+        }
+
+        Touch(page);
+        return stored.Count >= 0 ? stored : throw RelationStore.MissingRow();
+    }
+
+    private StoredRow<T> ChangeChild(RowPage<T> page, int index, StoredRow<T> row, long count, bool appends)
+    {
+        var child = PageOf(page.Rows[index].Count, caches: true);
+        var changed = Change(child, row, count, appends);
+        if (child.Rows.Count == 0)
+        {
+            page.Rows.RemoveAt(index);
+            page.IsInner = page.Rows.Count > 0;
+            Touch(page);
+        }
+        else if (count > 0 && IsFull(child))
+        {
+            Split(page, index, child, changed, appends);
+        }
+
+        return changed;
+    }
+
+    /// <summary>Moves half of a child's rows to a new page; only the last row if that was just added, so that rising rows leave full pages.</summary>
+    private void Split(RowPage<T> parent, int index, RowPage<T> child, StoredRow<T> added, bool appends)
+    {
+        var first = ReferenceEquals(child.Rows[^1], added) ? child.Rows.Count - 1 : child.Rows.Count / 2;
+        var sibling = NewPage(child.IsInner, child.Rows[first..]);
+        child.Rows.RemoveRange(first, child.Rows.Count - first);
+        var lowest = sibling.Rows[0];
+        parent.Rows.Insert(index + 1, new StoredRow<T>(appends ? [] : lowest.Bytes) { Row = lowest.Row, Count = sibling.Id });
+        Touch(child);
+        Touch(parent);
+    }
+
+    private RowPage<T> NewPage(bool isInner, List<StoredRow<T>> moved)
+    {
+        var page = new RowPage<T>(++Root.LastId) { IsInner = isInner, Rows = moved };
+        moved.ForEach(row => row.Page = page);
+        Touch(Root);
+        Touch(page);
+        return page;
+    }
+
+    /// <summary>As a binary search of a list. The first row of an inner page counts as lower than all.</summary>
+    private int Find(RowPage<T> page, StoredRow<T> row)
+    {
+        var (low, high) = (page.IsInner ? 1 : 0, page.Rows.Count - 1);
+        while (low <= high)
+        {
+            var middle = (low + high) / 2;
+            var sign = Compare(page.Rows[middle], row);
+            if (sign == 0)
+            {
+                return middle;
+            }
+
+            (low, high) = sign < 0 ? (middle + 1, high) : (low, middle - 1);
+        }
+
+        return ~low;
+    }
+
+    private IEnumerable<StoredRow<T>> Scan(RowPage<T> page, StoredRow<T>? bound, bool isBack)
+    {
+        var found = bound is not null ? Find(page, bound) : isBack ? ~page.Rows.Count : 0;
+        var index = found >= 0 ? found - (isBack && !page.IsInner ? 1 : 0) : ~found - (isBack || page.IsInner ? 1 : 0);
+        for (; index >= 0 && index < page.Rows.Count; index += isBack ? -1 : 1, bound = null)
+        {
+            if (!page.IsInner)
+            {
+                yield return page.Rows[index];
+                continue;
+            }
+
+            foreach (var row in Scan(PageOf(page.Rows[index].Count, CachesAll || !(_pages?.Count >= MaxScannedPages)), bound, isBack))
+            {
+                yield return row;
+            }
+        }
+    }
+
+    private void Touch(RowPage<T> page)
+    {
+        if (!page.IsChanged && page.Id != 0)
+        {
+            (_pages ??= [])[page.Id] = page;
+        }
+
+        page.IsChanged = true;
+    }
+
+    private RowPage<T> PageOf(long id, bool caches)
+    {
+        if (_pages?.GetValueOrDefault(id) is not { } page)
+        {
+            page = Read(id) ?? throw RelationStore.MissingRow();
+            if (caches)
+            {
+                (_pages ??= [])[id] = page;
+            }
+        }
+
+        return page;
+    }
+
+    private RowPage<T>? Read(long id)
+    {
+        if (!store.TryRead(KeyOf(id), out var bytes))
+        {
+            return null;
+        }
+
+        var page = RowPage<T>.Read(id, bytes);
+        store.CachedBytes += bytes.Length + ((long)CachedRowBytes * page.Rows.Count);
+        return page;
+    }
+
+    private void Save(RowPage<T> page)
+    {
+        if (page is { IsChanged: true, Rows.Count: > 0 })
+        {
+            store.ValueBuffer.ResetWrittenCount();
+            page.Write(store.ValueBuffer);
+            store.Write(KeyOf(page.Id), store.ValueBuffer.WrittenSpan, page.StoredLength);
+        }
+        else if (page is { IsChanged: true, StoredLength: > 0 })
+        {
+            store.Remove(KeyOf(page.Id), page.StoredLength);
+        }
+    }
+
+    private ReadOnlySpan<byte> KeyOf(long id)
+    {
+        var key = store.KeyBuffer;
+        key.ResetWrittenCount();
+        key.Write(prefix);
+        StateBytes.WriteNumber(key, slot);
+        StateBytes.WriteNumber(key, id);
+        return key.WrittenSpan;
+    }
+}
