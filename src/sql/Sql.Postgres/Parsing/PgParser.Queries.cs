@@ -366,7 +366,8 @@ internal partial class PgParser
         else if (Peek().Is("(") || (Peek().Is(".") && Peek(3).Is("(")))
         {
             var call = Primary() as Call ?? throw Wrong();
-            source = new SourceReference(call.Name.ToLowerInvariant(), null) { Function = call, WithOrdinality = TryTake("WITH", "ORDINALITY") };
+            source = WindowTables.Find(call, _relations)
+                ?? new SourceReference(call.Name.ToLowerInvariant(), null) { Function = call, WithOrdinality = TryTake("WITH", "ORDINALITY") };
         }
         else
         {

@@ -1,0 +1,46 @@
+using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
+
+namespace Milena.Sql.Postgres.Parsing;
+
+/// <summary><c>tumble(source, time, size)</c> and <c>hop(source, time, slide, size)</c> in FROM, as the subqueries that they stand for.</summary>
+internal static class WindowTables
+{
+    private const string Start = "window_start";
+
+    /// <param name="relations">Gets the source that the call reads.</param>
+    /// <returns>Null for the call of another function.</returns>
+    /// <exception cref="SqlException">The arguments do not fit.</exception>
+    public static SourceReference? Find(Call call, List<SourceReference> relations)
+    {
+        if (call.Name is not ("TUMBLE" or "HOP"))
+        {
+            return null;
+        }
+
+        var isHop = call.Name == "HOP";
+        if (call.Arguments is not [ColumnReference name, ColumnReference time, ..] || call.Arguments.Count != (isHop ? 4 : 3))
+        {
+            throw SqlError.Of(
+                SqlError.UndefinedFunction,
+                $"write {(isHop ? "hop(source, time_column, slide, size)" : "tumble(source, time_column, size)")}, with intervals such as '1 minute'");
+        }
+
+        var source = new SourceReference(name.Name, null) { Schema = name.Source };
+        relations.Add(source);
+        var (slide, size) = (new Cast(call.Arguments[2], PgTypes.Interval), new Cast(call.Arguments[^1], PgTypes.Interval));
+        Call Bin(Expression value) => new("DATE_BIN", [slide, value, new Literal("1970-01-01 00:00:00+00")]);
+        var start = isHop ? new Call("GENERATE_SERIES", [new Binary("+", Bin(new Binary("-", time, size)), slide), time, slide]) : Bin(time);
+        return With(With(source, start, Start), new Binary("+", new ColumnReference(null, Start), size), "window_end");
+    }
+
+    private static SourceReference With(SourceReference source, Expression value, string column)
+    {
+        var select = QueryPlanner.Everything with
+        {
+            Items = [.. QueryPlanner.Everything.Items, new SelectItem(value, column, IsAll: false, null)],
+            From = source,
+        };
+        return new SourceReference("", source.Known) { Query = new([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null) };
+    }
+}
