@@ -7,7 +7,9 @@ using Milena.Sql.Postgres.Analysis;
 using Milena.Sql.Postgres.Functions;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Postgres.PullQueries;
+using Milena.Sql.Postgres.Views;
 using Milena.Sql.PullQueries;
+using Milena.Sql.Views;
 
 namespace Milena.Sql.Postgres;
 
@@ -31,6 +33,8 @@ internal sealed class PgDialect(PgContext context) : IDialect
     private readonly PgCompiler _casts = new(new Scope([]), context);
 
     public DialectRules Rules => Standard;
+
+    public IViewDialect Views => new PgViews(context);
 
     public SqlType TimeType => PgTypes.TimestampTz;
 

@@ -3,6 +3,7 @@ using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.PullQueries;
+using Milena.Sql.Views;
 
 namespace Milena.Sql.Dialects;
 
@@ -11,6 +12,8 @@ namespace Milena.Sql.Dialects;
 internal interface IDialect
 {
     DialectRules Rules { get; }
+
+    IViewDialect Views { get; }
 
     /// <summary>The type of <c>ROWTIME</c> and of the bounds of windows. Its values are milliseconds since 1970.</summary>
     SqlType TimeType { get; }

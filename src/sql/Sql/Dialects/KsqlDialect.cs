@@ -4,15 +4,18 @@ using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.PullQueries;
+using Milena.Sql.Views;
 
 namespace Milena.Sql.Dialects;
 
-/// <summary>The dialect of ksqlDB: the default, and the only one of persistent and push queries.</summary>
-internal sealed class KsqlDialect : IDialect
+/// <summary>The dialect of ksqlDB, which is the default.</summary>
+internal sealed class KsqlDialect : IDialect, IViewDialect
 {
     public static KsqlDialect Instance { get; } = new();
 
     public DialectRules Rules { get; } = new();
+
+    public IViewDialect Views => this;
 
     public SqlType TimeType => SqlType.Bigint;
 

@@ -1,0 +1,148 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
+
+namespace Milena.Sql.Views;
+
+/// <summary>A subquery in an expression. It stands there as a placeholder, until a join adds its value to the rows.</summary>
+/// <param name="rows">Its result column, and the hidden ones of its correlation.</param>
+internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlation correlation, ViewContext context)
+{
+    /// <param name="value">The left operand of IN.</param>
+    public static Computed Placeholder(SubQuery query, Expression? value, ViewNode rows, Correlation correlation, ViewContext context)
+    {
+        if (query.Kind == SubQueryKind.Array)
+        {
+            throw ViewContext.Unsupported("ARRAY(SELECT …)", "Use (SELECT array_agg(…) …).");
+        }
+
+        var text = $"$S{context.Subqueries.Count}";
+        context.Subqueries.Add(text, new JoinedSubquery(query.Kind, rows, correlation, context));
+        var type = query.Kind == SubQueryKind.Value ? rows.Selectable[0].Type : SqlType.Boolean;
+        return new Computed(
+            text,
+            [.. correlation.Arguments, .. value is null ? [] : new[] { value }],
+            _ => new Compiled(type, _ => throw ViewContext.Unsupported("a subquery in this place", "Compute it in the select list of a subquery.")));
+    }
+
+    public static bool IsIn(Expression expression, ViewContext context) =>
+        context.Subqueries.Count > 0 && expression.All.Any(part => part is Computed computed && context.Subqueries.ContainsKey(computed.Text));
+
+    /// <summary>Joins the subqueries of some expressions, and replaces their placeholders.</summary>
+    /// <param name="isCondition">Whether null and false mean the same for a whole expression.</param>
+    public static ViewNode Join(ViewNode input, List<Expression> expressions, ViewContext context, bool isCondition = false)
+    {
+        var joined = new Dictionary<string, Expression>();
+        for (var i = 0; i < expressions.Count && context.Subqueries.Count > 0; i++)
+        {
+            expressions[i] = Replace(expressions[i], isCondition ? expressions[i] : null);
+        }
+
+        return input;
+
+        Expression Replace(Expression expression, Expression? condition) => expression.Replace(part =>
+        {
+            if (part is not Computed computed || !context.Subqueries.TryGetValue(computed.Text, out var subquery))
+            {
+                return null;
+            }
+
+            var text = ExpressionText.Of(computed);
+            if (!joined.TryGetValue(text, out var value))
+            {
+                var arguments = computed.Arguments.Select(argument => Replace(argument, null)).ToList();
+                (input, value) = subquery.Join(input, arguments, ReferenceEquals(part, condition));
+                joined[text] = value;
+            }
+
+            return value;
+        });
+    }
+
+    /// <summary>The rows with made-up names, so that none collides with those of the outer query.</summary>
+    private ViewNode Hidden(ViewNode node, int results)
+    {
+        List<ScopeColumn> columns =
+            [.. node.Scope.Columns.Select((column, index) => index < results ? context.NewColumn(column.Type) with { Label = column.Name } : column)];
+        return node.Renamed(columns, [], [.. node.Facts.Select(fact => fact with { Rank = null })]);
+    }
+
+    private (ViewNode, Expression) Join(ViewNode input, List<Expression> arguments, bool isCondition)
+    {
+        var (on, inner) = (correlation.On(arguments), Hidden(rows, rows.Selectable.Count));
+        if (kind == SubQueryKind.Exists)
+        {
+            return correlation.Default is null ? Exists(input, inner, on) : (input, new Literal(true));
+        }
+
+        if (kind == SubQueryKind.Value || correlation.Default is not null)
+        {
+            var (single, column) = Single(inner);
+            var defaults = new object?[single.Width];
+            defaults[column] = correlation.Default?[0];
+            var result = RowSteps.NameOf(single.Scope.Columns[column]);
+            var node = new JoinStep(input, single, on, keepsLeft: true, keepsRight: false, context).Pairs(input.Selectable, defaults);
+            return (node, kind == SubQueryKind.Value ? result : Contains(new Binary("=", arguments[^1], result)));
+        }
+
+        var item = RowSteps.NameOf(inner.Scope.Columns[0]);
+        (input, var found) = Exists(input, inner, [.. on, new Binary("=", arguments[^1], item)]);
+        if (isCondition || !context.Functions.Dialect.Rules.HasThreeValuedLogic)
+        {
+            return (input, found);
+        }
+
+        // Without a match, the result is null if either operand of any comparison was.
+        (input, var isOpen) = Exists(input, correlation.IsByEquality ? NullOrNot(inner) : inner, [.. on, OpenComparison(arguments[^1], item)]);
+        return (input, new Case(null, [(found, new Literal(true)), (isOpen, new Literal(null))], new Literal(false)));
+    }
+
+    private Expression Contains(Expression test) =>
+        context.Functions.Dialect.Rules.HasThreeValuedLogic ? test : new Case(null, [(test, new Literal(true))], new Literal(false));
+
+    private Binary OpenComparison(Expression value, ColumnReference item) =>
+        new("OR", new IsNull(new Call("COALESCE", [value])), correlation.IsByEquality ? item : new IsNull(new Call("COALESCE", [item])));
+
+    /// <summary>At most two rows for each outer row, whose first column says whether an item is null. They change far less often than the items.</summary>
+    private ViewNode NullOrNot(ViewNode inner)
+    {
+        var isNull = new RowValue(new Compiled(SqlType.Boolean, row => row[0] is null), [0]);
+        var flags = inner.Select(
+            [.. inner.Scope.Columns.Select((column, index) => index == 0 ? (column with { Type = SqlType.Boolean }, isNull) : (column, inner.ColumnOf(index)))],
+            []);
+        return new OrderSteps(context).First(flags, [.. Enumerable.Range(0, flags.Width)], "Distinct");
+    }
+
+    private (ViewNode, Expression) Exists(ViewNode input, ViewNode inner, List<Expression> on)
+    {
+        // With one row for each key, only the first and the last inner row of a key touch the outer rows.
+        if (kind == SubQueryKind.Exists && correlation.IsByEquality)
+        {
+            inner = new OrderSteps(context).First(inner, [.. Enumerable.Range(rows.Selectable.Count, correlation.Carried.Count)], "Distinct");
+        }
+
+        var node = new JoinStep(input, inner, on, keepsLeft: true, keepsRight: false, context).Marks(input.Selectable);
+        return (node, RowSteps.NameOf(node.Scope.Columns[^1]));
+    }
+
+    /// <returns>At most one row for each outer row, and the column of its value.</returns>
+    private (ViewNode, int) Single(ViewNode inner)
+    {
+        int[] key = [.. Enumerable.Range(1, inner.Width - 1)];
+        if (!correlation.IsByEquality)
+        {
+            throw ViewContext.Unsupported("a subquery for a value that compares with the outer row by other than =", "Write it as a join.");
+        }
+
+        if (inner.Keys.Any(unique => unique.Columns.All(key.Contains)))
+        {
+            return (inner, 0);
+        }
+
+        inner.Need([0, .. key]);
+        RunningCall[] calls = [new(new RunningSingle(GroupStep.SlotOf(0, inner, context)), [inner.ColumnOf(0).Compiled], null)];
+        var single = GroupStep.Aggregate(
+            "Single row", inner, key, calls, new RowAggregator(key, calls, -1, context.Codec), context, [inner.Scope.Columns[0]]);
+        return (single.Renamed([.. inner.Scope.Columns.Skip(1), inner.Scope.Columns[0]], []), key.Length);
+    }
+}

@@ -1,0 +1,64 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Parsing;
+
+namespace Milena.Sql.Views;
+
+/// <summary>Joins whose sides stay as they were written.</summary>
+internal static class OuterJoins
+{
+    /// <param name="kind">As in <see cref="JoinClause"/>.</param>
+    public static FromPart Of(FromPart left, FromPart right, string kind, List<Expression> on, ViewContext context)
+    {
+        var (keepsLeft, keepsRight) = (kind is "LEFT" or "OUTER", kind is "RIGHT" or "OUTER");
+        var lateral = right.IsConstant && keepsRight ? null : right.Lateral;
+        List<ScopeColumn> selectable = [.. left.Selectable, .. right.Selectable];
+        return new FromPart(new Scope([.. left.Scope.Columns, .. right.Scope.Columns]), selectable, conditions =>
+        {
+            // WHERE cannot filter a side whose missing rows become nulls, and ON cannot filter a side whose rows are all kept.
+            List<Expression> Of(FromPart side, bool isKept, bool isPadded) =>
+                [.. conditions.Where(condition => !isPadded && side.Decides(condition)), .. on.Where(condition => !isKept && side.Decides(condition))];
+            var (ofLeft, ofRight) = (Of(left, keepsLeft, keepsRight), lateral is null ? Of(right, keepsRight, keepsLeft) : []);
+            List<Expression> Rest(List<Expression> all) =>
+                all.FindAll(condition => !ofLeft.Concat(ofRight).Contains(condition, ReferenceEqualityComparer.Instance));
+            var rows = lateral is null
+                ? new JoinStep(left.Plan(ofLeft), right.Plan(ofRight), Rest(on), keepsLeft, keepsRight, context).Pairs(selectable)
+                : lateral.Join(left.Plan(ofLeft), Rest(on), keepsLeft);
+            return rows.Renamed(rows.Scope.Columns, selectable).Where(Rest(conditions), context);
+        });
+    }
+
+    /// <summary>A join with USING or NATURAL. Each pair of equal columns becomes one, which a star shows first.</summary>
+    public static FromPart Using(FromPart left, FromPart right, JoinClause clause, ViewContext context)
+    {
+        static IEnumerable<string> NamesOf(FromPart side) => side.Selectable.Select(column => column.Name);
+        (SqlType Type, Compiled[] Values) Unify(Compiled first, Compiled second) => context.Functions.Dialect.Unify(first, second, "JOIN/USING")!.Value;
+        var source = context.NewColumn(SqlType.Boolean).Name;
+        var pairs = (clause.IsNatural ? NamesOf(left).Intersect(NamesOf(right)) : clause.Using)
+            .Select(name => (Left: left.Selectable.Single(column => column.Name == name), Right: right.Selectable.Single(column => column.Name == name)))
+            .ToList();
+        var merged = pairs.ConvertAll(pair =>
+            new ScopeColumn(source, pair.Left.Name, Unify(new(pair.Left.Type, _ => null), new(pair.Right.Type, _ => null)).Type));
+        bool IsPaired(ScopeColumn column) => pairs.Exists(pair => pair.Left == column || pair.Right == column);
+        ScopeColumn Shown(ScopeColumn column) => IsPaired(column) ? column with { NeedsSource = true } : column;
+        var on = pairs.ConvertAll<Expression>(pair => new Binary("=", RowSteps.NameOf(pair.Left), RowSteps.NameOf(pair.Right)));
+        var join = Of(left, right, clause.Kind, on, context);
+        List<ScopeColumn> selectable = [.. merged, .. join.Selectable.Where(column => !IsPaired(column))];
+        return new FromPart(new Scope([.. join.Scope.Columns.Select(Shown), .. merged]), selectable, conditions =>
+        {
+            var rows = join.Plan(conditions.FindAll(join.Decides));
+            var values = pairs.Select(pair =>
+            {
+                var (first, second) = (context.Compile(RowSteps.NameOf(pair.Left), rows), context.Compile(RowSteps.NameOf(pair.Right), rows));
+                var (type, both) = Unify(first.Compiled, second.Compiled);
+                return clause.Kind switch
+                {
+                    "OUTER" => new RowValue(new Compiled(type, row => both[0].Evaluate(row) ?? both[1].Evaluate(row)), [.. first.Uses, .. second.Uses]),
+                    "RIGHT" => second.As(both[1]),
+                    _ => first.As(both[0]),
+                };
+            });
+            return rows.Select([.. merged.Zip(values), .. rows.Scope.Columns.Select((column, index) => (Shown(column), rows.ColumnOf(index)))], selectable)
+                .Where(conditions.Where(condition => !join.Decides(condition)), context);
+        });
+    }
+}

@@ -1,0 +1,43 @@
+using Milena.Sql.Parsing;
+
+namespace Milena.Sql.Views;
+
+/// <summary>Lists what a query is made of, at any depth.</summary>
+internal static class QueryParts
+{
+    /// <summary>All its queries, sources and expressions.</summary>
+    public static IEnumerable<object> Of(object root)
+    {
+        for (var waiting = new Stack<object>([root]); waiting.TryPop(out var part);)
+        {
+            StatementBudget.Step();
+            yield return part;
+            foreach (var inner in PartsOf(part).OfType<object>())
+            {
+                waiting.Push(inner);
+            }
+        }
+    }
+
+    /// <summary>Whether a query or a part of FROM reads anything by name. If not, its rows depend only on the outer row.</summary>
+    public static bool ReadsSources(object root) =>
+        Of(root).Any(part => part is SourceReference { Query: null, Function: null, Values: null, Joined: null, IsNone: false });
+
+    private static IEnumerable<object?> PartsOf(object part) => part switch
+    {
+        QueryExpression query =>
+        [
+            .. query.With.Select(named => named.Query), .. query.Branches.Select(branch => (object?)branch.Select ?? branch.Nested),
+            .. query.OrderBy.Select(ordering => ordering.Value), query.LimitValue, query.OffsetValue,
+        ],
+        Query select =>
+        [
+            .. select.Items.Select(item => item.Value), new JoinedSources(select.From, select.Joins), select.Where, .. select.GroupBy, select.Having,
+            .. select.DistinctOn,
+        ],
+        JoinedSources joined => [joined.From, .. joined.Joins.SelectMany(join => new object[] { join.Source, join.On })],
+        SourceReference source => [source.Query, source.Function, source.Joined, .. source.Values?.SelectMany(row => row) ?? []],
+        SubQuery inner => [inner.Value, inner.Query],
+        _ => ((Expression)part).Parts,
+    };
+}

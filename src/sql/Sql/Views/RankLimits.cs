@@ -1,0 +1,72 @@
+using Milena.Sql.Parsing;
+
+namespace Milena.Sql.Views;
+
+/// <summary>The column of ROW_NUMBER, RANK or DENSE_RANK.</summary>
+/// <param name="Number">Counts the rankings of a query in the order of planning.</param>
+/// <param name="Through">The named queries that the column has passed.</param>
+internal sealed record RankColumn(int Number, IReadOnlyList<NamedView> Through);
+
+/// <summary>A named query of WITH.</summary>
+internal sealed class NamedView(Func<ViewNode> plan)
+{
+    public ViewNode Node => field ??= plan();
+
+    public int Uses { get; set; }
+}
+
+/// <summary>Finds the rankings of which an outer WHERE wants only the first rows.</summary>
+/// <remarks>A query is planned twice: the first pass meets the conditions, and the second plans these rankings as top-N steps.</remarks>
+internal sealed class RankLimits
+{
+    private readonly List<(RankColumn Column, long Limit)> _found = [];
+    private Dictionary<int, long> _limits = [];
+    private int _rankings;
+
+    public RankColumn NewColumn() => new(_rankings++, []);
+
+    public long? LimitOf(RankColumn column) => _limits.TryGetValue(column.Number, out var limit) ? limit : null;
+
+    /// <summary>Notes a condition that limits a ranking.</summary>
+    /// <returns>Whether the ranking's limit makes the condition true for all rows.</returns>
+    public bool Absorb(Expression condition, ViewNode node)
+    {
+        if (RangeOf(condition) is not var (reference, low, high) || node.Facts[node.Scope.Find(reference)].Rank is not { } column)
+        {
+            return false;
+        }
+
+        _found.Add((column, Math.Max(0, high)));
+        return low <= 1 && LimitOf(column) <= high;
+    }
+
+    /// <summary>Ends the first pass. A named query with several readers keeps all its rows.</summary>
+    /// <returns>Whether there are limits.</returns>
+    public bool Settle()
+    {
+        _limits = _found.Where(found => found.Column.Through.All(named => named.Uses == 1))
+            .GroupBy(found => found.Column.Number).ToDictionary(same => same.Key, same => same.Min(found => found.Limit));
+        _rankings = 0;
+        return _limits.Count > 0;
+    }
+
+    private static (ColumnReference Column, long Low, long High)? RangeOf(Expression condition) => condition switch
+    {
+        Binary { Operator: "<=", Left: ColumnReference column } test when NumberOf(test.Right) is { } high => (column, 1, high),
+        Binary { Operator: "<", Left: ColumnReference column } test when NumberOf(test.Right) is { } above => (column, 1, above - 1),
+        Binary { Operator: "=", Left: ColumnReference column } test when NumberOf(test.Right) is { } only => (column, only, only),
+        Binary { Operator: ">=" or ">" or "=", Left: Literal, Right: ColumnReference } test =>
+            RangeOf(new Binary(test.Operator.Replace('>', '<'), test.Right, test.Left)),
+        Between { Value: ColumnReference column } test when NumberOf(test.High) is { } high => (column, NumberOf(test.Low) ?? long.MaxValue, high),
+        In { Value: ColumnReference column } test when test.Values.All(value => NumberOf(value) is not null) =>
+            (column, long.MaxValue, test.Values.Max(NumberOf)!.Value),
+        _ => null,
+    };
+
+    private static long? NumberOf(Expression value) => value switch
+    {
+        Literal { Value: int number } => number,
+        Literal { Value: long number } => number,
+        _ => null,
+    };
+}

@@ -1,0 +1,99 @@
+using System.Buffers;
+using Milena.Client;
+using Milena.Sql.Analysis;
+using Milena.Streams;
+
+namespace Milena.Sql.Views;
+
+/// <summary>The call of an aggregate function in a view.</summary>
+/// <param name="Filter">Null to aggregate all rows.</param>
+internal sealed record RunningCall(RunningAggregate Function, Compiled[] Arguments, Compiled? Filter);
+
+internal sealed record GroupCells(object?[] Key, AggregateCell[] Cells);
+
+/// <summary>Aggregates rows into their key columns, followed by the results of the calls.</summary>
+/// <param name="marker">A column that is null in the constant rows which keep a group without rows in the result; -1 for none.</param>
+internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, ValueCodec codec)
+    : RelationAggregator<object?[], GroupCells, object?[]>, ISerde<GroupCells>
+{
+    public override ISerde<GroupCells> States => this;
+
+    public override GroupCells Create(object?[] first) => new(Array.ConvertAll(key, column => first[column]), new AggregateCell[calls.Length]);
+
+    public override GroupCells Add(GroupCells state, object?[] row, long count, GroupValues values)
+    {
+        for (var i = 0; i < calls.Length && (marker < 0 || row[marker] is not null); i++)
+        {
+            var (function, compiled, filter) = calls[i];
+            if (filter is null || RowValue.Evaluate(filter, row) is true)
+            {
+                var arguments = compiled.Length == 0 ? [] : new object?[compiled.Length];
+                for (var j = 0; j < arguments.Length; j++)
+                {
+                    arguments[j] = RowValue.Evaluate(compiled[j], row);
+                }
+
+                function.Add(ref state.Cells[i], arguments, count, values);
+            }
+        }
+
+        return state;
+    }
+
+    public override object?[] Result(GroupCells state, GroupValues? values)
+    {
+        var row = new object?[key.Length + calls.Length];
+        state.Key.CopyTo(row, 0);
+        for (var i = 0; i < calls.Length; i++)
+        {
+            try
+            {
+                row[key.Length + i] = calls[i].Function.Result(state.Cells[i], values);
+            }
+            catch (SqlException e) when (RowValue.IsOfData(e))
+            {
+                RowProblems.Failed(e, row, null);
+            }
+        }
+
+        return row;
+    }
+
+    /// <summary>The row of a group without rows. Its key is null.</summary>
+    public object?[] ResultOfNone() => Result(new GroupCells(new object?[key.Length], new AggregateCell[calls.Length]), null);
+
+    public void Write(GroupCells value, IBufferWriter<byte> destination)
+    {
+        foreach (var part in value.Key)
+        {
+            codec.Write(part, destination);
+        }
+
+        foreach (var cell in value.Cells)
+        {
+            ValueCodec.WriteNumber(cell.Count, destination);
+            ValueCodec.WriteNumber((long)cell.Sum, destination);
+            ValueCodec.WriteNumber((long)(cell.Sum >> 64), destination);
+            codec.Write(cell.Value, destination);
+        }
+    }
+
+    public GroupCells Read(ReadOnlySpan<byte> bytes)
+    {
+        var state = new GroupCells(new object?[key.Length], new AggregateCell[calls.Length]);
+        for (var i = 0; i < key.Length; i++)
+        {
+            state.Key[i] = codec.Read(ref bytes);
+        }
+
+        foreach (ref var cell in state.Cells.AsSpan())
+        {
+            cell.Count = ValueCodec.ReadNumber(ref bytes);
+            var low = (ulong)ValueCodec.ReadNumber(ref bytes);
+            cell.Sum = new Int128((ulong)ValueCodec.ReadNumber(ref bytes), low);
+            cell.Value = codec.Read(ref bytes);
+        }
+
+        return state;
+    }
+}

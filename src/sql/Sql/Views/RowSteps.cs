@@ -1,0 +1,147 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Parsing;
+
+namespace Milena.Sql.Views;
+
+/// <summary>The steps that look at each row by itself.</summary>
+internal static class RowSteps
+{
+    public static ColumnReference NameOf(ScopeColumn column) => new(column.Source, column.Name);
+
+    public static RowValue ColumnOf(this ViewNode node, int index) =>
+        new(new Compiled(node.Scope.Columns[index].Type, row => row[index]), [index], index, node.Facts[index]);
+
+    /// <param name="selectable">Null for all columns.</param>
+    public static ViewNode Select(this ViewNode input, IReadOnlyList<(ScopeColumn Column, RowValue Value)> items, IReadOnlyList<ScopeColumn>? selectable)
+    {
+        var (columns, values) = (items.Select(item => item.Column).ToList(), items.Select(item => item.Value).ToArray());
+        return new ViewNode(null, columns, input)
+        {
+            Selectable = selectable ?? columns,
+            Facts = Array.ConvertAll(values, value => value.Fact),
+            Keys =
+            [
+                .. input.Keys
+                    .Select(key => key with { Columns = Array.ConvertAll(key.Columns, column => Array.FindIndex(values, value => value.Column == column)) })
+                    .Where(key => !key.Columns.Contains(-1)),
+            ],
+            Untyped = values.Index().Where(value => value.Item.Compiled.IsUntyped).ToDictionary(value => value.Index, value => value.Item.Compiled),
+            OnNeed = column => input.Need(values[column].Uses),
+            Build = (topology, node) => node.NeededColumns is var needed && Array.TrueForAll(needed, column => values[column].Column == column)
+                && node.Width == input.Width
+                ? topology.Of(input)
+                : topology.Of(input).Map(row => Compute(values, needed, row)),
+        };
+    }
+
+    /// <summary>Makes columns of values. Those that are no columns yet are added behind the others.</summary>
+    public static (ViewNode Node, int[] Columns) WithColumns(this ViewNode input, IEnumerable<RowValue> values, ViewContext context)
+    {
+        var items = input.Scope.Columns.Select((column, index) => (column, input.ColumnOf(index))).ToList();
+        var columns = new List<int>();
+        foreach (var value in values)
+        {
+            columns.Add(value.Column >= 0 ? value.Column : items.Count);
+            if (value.Column < 0)
+            {
+                items.Add((context.NewColumn(value.Type), value));
+            }
+        }
+
+        // Always a step of its own, so that a step with state behind it stores only the columns that it needs itself.
+        return (input.Select(items, input.Selectable), [.. columns]);
+    }
+
+    /// <summary>As above, for expressions, which may have subqueries.</summary>
+    public static (ViewNode Node, int[] Columns) WithColumns(this ViewNode input, IEnumerable<Expression> expressions, ViewContext context)
+    {
+        var all = expressions.ToList();
+        var joined = JoinedSubquery.Join(input, all, context);
+        return joined.WithColumns(all.ConvertAll(expression => context.Compile(expression, joined)), context);
+    }
+
+    public static ViewNode Where(this ViewNode input, IEnumerable<Expression> conditions, ViewContext context)
+    {
+        // Conditions without subqueries come first, so that fewer rows are stored for the others.
+        foreach (var condition in conditions.OrderBy(condition => JoinedSubquery.IsIn(condition, context)))
+        {
+            if (!context.Ranks.Absorb(condition, input))
+            {
+                List<Expression> joined = [condition];
+                input = JoinedSubquery.Join(input, joined, context, isCondition: true);
+                input = input.Where(context.Compile(joined[0], input, isCondition: true), $"Filter {PlanText.Of(condition, input)}");
+            }
+        }
+
+        return input;
+    }
+
+    /// <param name="title">Null to hide the step in EXPLAIN.</param>
+    public static ViewNode Where(this ViewNode input, RowValue condition, string? title)
+    {
+        input.Need(condition.Uses);
+        return new ViewNode(title, input.Scope.Columns, input)
+        {
+            Selectable = input.Selectable,
+            Facts = input.Facts,
+            Keys = input.Keys,
+            OnNeed = input.Need,
+            Build = (topology, _) => topology.Of(input).Filter(row => Holds(condition.Compiled, row)),
+        };
+    }
+
+    /// <summary>Repeats each row with each of some lists of further values.</summary>
+    /// <param name="uses">The columns that <paramref name="expand"/> reads.</param>
+    public static ViewNode Expand(
+        this ViewNode input, string title, IReadOnlyList<(ScopeColumn Column, ColumnFact Fact)> added, IEnumerable<int> uses,
+        Func<object?[], IEnumerable<object?[]>> expand)
+    {
+        input.Need(uses);
+        return new ViewNode(title, [.. input.Scope.Columns, .. added.Select(column => column.Column)], input)
+        {
+            Selectable = input.Selectable,
+            Facts = [.. input.Facts, .. added.Select(column => column.Fact)],
+            OnNeed = column => input.Need(column < input.Width ? [column] : []),
+            Build = (topology, _) => topology.Of(input).FlatMap(row => expand(row).Select(more => (object?[])[.. row, .. more])),
+        };
+    }
+
+    /// <summary>The rows of two steps whose columns have the same types, with the names of the first.</summary>
+    public static ViewNode Concat(this ViewNode first, ViewNode next) => new("Union all", first.Scope.Columns, first, next)
+    {
+        Facts = [.. first.Facts.Zip(next.Facts, (left, right) => new ColumnFact(Larger(left.SlackMs, right.SlackMs)))],
+        OnNeed = column =>
+        {
+            first.Need(column);
+            next.Need(column);
+        },
+        Build = (topology, _) => topology.Of(first).Concat(topology.Of(next)),
+    };
+
+    /// <returns>Null unless both are known.</returns>
+    public static long? Larger(long? left, long? right) => left is null || right is null ? null : Math.Max(left.Value, right.Value);
+
+    /// <summary>Evaluates a condition. A row that is left out because a part has failed is reported.</summary>
+    public static bool Holds(Compiled condition, object?[] row)
+    {
+        if (RowValue.Evaluate(condition, row) is true)
+        {
+            return true;
+        }
+
+        RowProblems.Report(RowProblems.TakeFailure(row, condition.Source));
+        return false;
+    }
+
+    private static object?[] Compute(RowValue[] values, int[] needed, object?[] row)
+    {
+        var results = new object?[values.Length];
+        foreach (var column in needed)
+        {
+            var value = values[column];
+            results[column] = value.Column >= 0 ? row[value.Column] : RowValue.Evaluate(value.Compiled, row);
+        }
+
+        return results;
+    }
+}

@@ -1,0 +1,175 @@
+using Milena.Sql.Functions;
+using Milena.Sql.PullQueries;
+using Milena.Streams;
+
+namespace Milena.Sql.Views;
+
+/// <summary>The small state of one aggregate function in one group. Each function uses the fields that it needs.</summary>
+internal struct AggregateCell
+{
+    public long Count;
+    public Int128 Sum;
+    public object? Value;
+}
+
+/// <summary>What an aggregate function needs to know about its place in a view.</summary>
+/// <param name="Multiset">Its own number for <see cref="GroupValues"/>; the next one is its own too.</param>
+internal sealed record AggregateSlot(int Multiset, bool IsAppendOnly, ValueCodec Codec, Comparison<object> Compare, Run Run);
+
+/// <summary>An aggregate function whose result follows rows that are added and removed.</summary>
+internal abstract class RunningAggregate
+{
+    /// <summary>Whether it stores the values of its rows.</summary>
+    public virtual bool KeepsValues => false;
+
+    /// <summary>Whether a change costs as much as its group has values.</summary>
+    public virtual bool ReadsAll => false;
+
+    /// <param name="arguments">The function may keep the array.</param>
+    /// <param name="count">Negative for copies that are removed.</param>
+    public abstract void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values);
+
+    public abstract object? Result(in AggregateCell cell, GroupValues? values);
+}
+
+/// <summary>Counts the rows without a null argument.</summary>
+internal sealed class RunningCount : RunningAggregate
+{
+    public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values) =>
+        cell.Count += arguments is [null] ? 0 : count;
+
+    public override object? Result(in AggregateCell cell, GroupValues? values) => cell.Count;
+}
+
+/// <summary>Adds whole numbers without overflow.</summary>
+/// <param name="finish">Gets the sum and the number of values, if there is one.</param>
+internal sealed class RunningIntegerSum(Func<Int128, long, object?> finish) : RunningAggregate
+{
+    public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
+    {
+        if (arguments[0] is { } value)
+        {
+            cell.Sum += (Int128)(value is int small ? small : (long)value) * count;
+            cell.Count += count;
+        }
+    }
+
+    public override object? Result(in AggregateCell cell, GroupValues? values) => cell.Count == 0 ? null : finish(cell.Sum, cell.Count);
+}
+
+/// <summary>The lowest or highest value. If rows can be removed, all values are kept sorted.</summary>
+/// <param name="sign">1 for the highest value, -1 for the lowest.</param>
+internal sealed class RunningExtreme(int sign, AggregateSlot slot) : RunningAggregate
+{
+    private readonly RowCodec _format = new(slot.Codec, 1);
+    private readonly RowOrder _order = new([new SortColumn(0, IsDescending: sign > 0, NullsFirst: false)], slot.Compare);
+
+    public override bool KeepsValues => !slot.IsAppendOnly;
+
+    public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
+    {
+        if (arguments[0] is not { } value)
+        {
+            return;
+        }
+
+        if (!slot.IsAppendOnly)
+        {
+            values.Sorted(slot.Multiset, _format, _order).Add(arguments, count);
+        }
+        else if (cell.Value is null || Math.Sign(slot.Compare(value, cell.Value)) == sign)
+        {
+            cell.Value = value;
+        }
+    }
+
+    public override object? Result(in AggregateCell cell, GroupValues? values) =>
+        slot.IsAppendOnly ? cell.Value : values?.Sorted(slot.Multiset, _format, _order).Ascending.FirstOrDefault().Row?[0];
+}
+
+/// <summary>Gives each different value to a function once.</summary>
+internal sealed class RunningDistinct(RunningAggregate function, int width, AggregateSlot slot) : RunningAggregate
+{
+    private readonly KeyCodec _format = new(slot.Codec);
+    private readonly int[] _columns = [.. Enumerable.Range(0, width)];
+
+    public override bool KeepsValues => true;
+
+    public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
+    {
+        if (arguments is not [null] && values.AddDistinct(slot.Multiset + 1, new RowKey(arguments, _columns), _format, count))
+        {
+            function.Add(ref cell, arguments, Math.Sign(count), values);
+        }
+    }
+
+    public override object? Result(in AggregateCell cell, GroupValues? values) => function.Result(cell, values);
+}
+
+/// <summary>Any function: it keeps the arguments of all rows, and computes the result from them as a query that is asked once does.</summary>
+internal sealed class RecomputedAggregate(Aggregation aggregation, AggregateSlot slot) : RunningAggregate
+{
+    private static readonly Comparer<object?[]> ByBytes = Comparer<object?[]>.Create(static (_, _) => 0);
+
+    private readonly RowCodec _format = new(slot.Codec, aggregation.Arguments.Length);
+
+    public override bool KeepsValues => true;
+
+    public override bool ReadsAll => true;
+
+    public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values) =>
+        values.Sorted(slot.Multiset, _format, ByBytes).Add(arguments, count);
+
+    public override object? Result(in AggregateCell cell, GroupValues? values)
+    {
+        using var held = slot.Run.Hold();
+        var state = aggregation.Begin();
+        foreach (var (arguments, count) in values?.Sorted(slot.Multiset, _format, ByBytes).Ascending ?? [])
+        {
+            for (var copy = 0; copy < count; copy++)
+            {
+                state.Add(arguments, held);
+            }
+        }
+
+        return state.Result();
+    }
+}
+
+/// <summary>The value of a subquery's only row; an error if it has several.</summary>
+internal sealed class RunningSingle(AggregateSlot slot) : RunningAggregate
+{
+    private static readonly Comparer<object?[]> ByBytes = Comparer<object?[]>.Create(static (_, _) => 0);
+
+    private readonly RowCodec _format = new(slot.Codec, 1);
+
+    public override bool KeepsValues => true;
+
+    public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
+    {
+        cell.Count += count;
+        values.Sorted(slot.Multiset, _format, ByBytes).Add(arguments, count);
+    }
+
+    public override object? Result(in AggregateCell cell, GroupValues? values) => cell.Count > 1
+        ? throw SqlError.Of(SqlError.CardinalityViolation, "A query in the place of a value has more than one row.")
+        : values?.Sorted(slot.Multiset, _format, ByBytes).Ascending.FirstOrDefault().Row?[0];
+}
+
+/// <summary>A function of ksqlDB's dialect or of a user, with the state that it has in persistent queries.</summary>
+internal sealed class RunningFunction(Aggregate function, ValueCodec codec) : RunningAggregate
+{
+    public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
+    {
+        var state = cell.Count == 0 ? codec.Copy(function.Initial) : cell.Value;
+        for (var copy = 0; copy < Math.Abs(count); copy++)
+        {
+            state = count > 0 ? function.Add(state, arguments) : function.Remove!(state, arguments);
+        }
+
+        (cell.Value, cell.Count) = (state, cell.Count + count);
+    }
+
+    public override object? Result(in AggregateCell cell, GroupValues? values) =>
+        function.Finish(codec.Copy(cell.Count == 0 ? function.Initial : cell.Value));
+}

@@ -1,0 +1,135 @@
+using Milena.Client;
+using Milena.Sql.Analysis;
+using Milena.Sql.Execution;
+using Milena.Sql.Formats;
+using Milena.Sql.PullQueries;
+using Milena.Streams;
+
+namespace Milena.Sql.Views;
+
+/// <summary>Reads a stream or table, with the columns that it has in a query that is asked once.</summary>
+internal static class SourceStep
+{
+    /// <param name="name">The name by which the query refers to the source.</param>
+    public static ViewNode Of(Source source, string name, ViewContext context)
+    {
+        if (source.Decoder is not null)
+        {
+            throw ViewContext.Unsupported($"the topic {source.Topic}, whose columns are only guessed", "Create a stream on it, and read that.");
+        }
+
+        var rows = new SourceRows(source, name, isFilledHere: true, context.Functions, context.Run).Rows;
+        var (rowTime, keys) = (rows.Selectable.Count, source.Keys.Count + (source.Window is null ? 0 : 2));
+        var timeColumn = source.TimeColumn is null ? null : context.Functions.Dialect.NameOf(source.TimeColumn);
+        bool FollowsTime(ScopeColumn column, int index) =>
+            !source.IsTable && (index == rowTime || (column.Name == timeColumn && column.Type != SqlType.String));
+        var grace = source.IsTable ? null : context.Options.Grace;
+        var node = new ViewNode($"{(source.IsTable ? "Table" : "Stream")} {context.Functions.Dialect.NameOf(source.Name)}", rows.Scope.Columns)
+        {
+            Selectable = rows.Selectable,
+            Facts = [.. rows.Scope.Columns.Select((column, index) => new ColumnFact(FollowsTime(column, index) ? 0 : null))],
+            // Different bytes can be the same key, such as JSON with other blanks. The step after it then picks one of the rows.
+            Keys = source.IsTable && source.Keys.Count > 0 ? [new UniqueKey([.. Enumerable.Range(0, keys)], source.KeyFormat == "KAFKA")] : [],
+            IsAppendOnly = !source.IsTable,
+            Grows = !source.IsTable,
+            State = source.IsTable ? "the current rows" : null,
+            Build = (topology, node) =>
+            {
+                var (format, partitions) = (topology.FormatOf(node), context.Options.Partitions(source.Topic));
+                var decoded = topology.Records(source).ProcessValues(() => new Decoder(source, node, context));
+                if (source.IsTable)
+                {
+                    return decoded.ToTable(new Materialized<byte[], object?[]> { Keys = Serdes.For<byte[]>(), Values = format })
+                        .ToRelation(partitions, (_, row) => row, format);
+                }
+
+                var appended = decoded.ToRelation(partitions, format);
+                return grace is null ? appended : appended.WithWatermark(row => (long)row[rowTime]!, grace.Value);
+            },
+        };
+        node.Need(grace is null ? [] : [rowTime]);
+        return node;
+    }
+
+    /// <summary>Makes a row of each record. A record that cannot be read is reported, and deletes its key from a table.</summary>
+    private sealed class Decoder : Processor<byte[], byte[], byte[], object?[]>
+    {
+        private readonly Source _source;
+        private readonly ViewNode _node;
+        private readonly RowFormat _keys;
+        private readonly RowFormat _values;
+        private readonly RowTime? _time;
+        private readonly int _firstValue;
+        private readonly int _rowTime;
+        private readonly bool _failsOnUnreadable;
+
+        public Decoder(Source source, ViewNode node, ViewContext context)
+        {
+            (_source, _node, _keys, _time, _rowTime) = (source, node, source.CreateKeyFormat(), RowTime.Of(source), node.Selectable.Count);
+            _firstValue = source.Keys.Count + (source.Window is null ? 0 : 2);
+            var needed = source.Values.Where((column, index) => node.IsNeeded(_firstValue + index) || column.Name == source.TimeColumn);
+            _values = source.CreateValueFormat().Only(needed.Select(column => column.Name).ToHashSet().Contains);
+            _failsOnUnreadable = "true".Equals(
+                context.Functions.Settings.GetValueOrDefault("ksql.fail.on.deserialization.error"), StringComparison.OrdinalIgnoreCase);
+        }
+
+        public override void Process(Record<byte[], byte[]> record) => Context.Forward(record.WithValue(record.HasValue ? TryRead(record) : null));
+
+        private object?[]? TryRead(in Record<byte[], byte[]> record)
+        {
+            var row = new object?[_node.Width];
+            object?[]? key = null;
+            try
+            {
+                key = ReadKey(record, row);
+                var value = _values.Read(record.Value);
+                value.AsSpan(0, _source.Values.Count).CopyTo(row.AsSpan(_firstValue));
+                var time = _time?.Read(new Record<SqlKey, object?[]>(new SqlKey(key), value, record.Timestamp), default) ?? record.Timestamp;
+                if (time >= DateTimeOffset.UnixEpoch)
+                {
+                    AddRecordColumns(record, time, row);
+                    return row;
+                }
+
+                RowProblems.Report(new RowProblem(DropCauses.NoTime(_source), null, row));
+            }
+            catch (Exception e) when (!_failsOnUnreadable && !FailureClassifier.SparesRecord(e))
+            {
+                RowProblems.Report(new RowProblem(DropCauses.Unreadable(_source, isKey: key is null, e), e, row));
+            }
+
+            return null;
+        }
+
+        private object?[] ReadKey(in Record<byte[], byte[]> record, object?[] row)
+        {
+            var (bytes, count) = (record.Key ?? [], _source.Keys.Count);
+            if (_source.Window is { } window)
+            {
+                var windowed = WindowedKey.Read(bytes, window);
+                (bytes, row[count], row[count + 1]) = (windowed.Key, windowed.Start, windowed.End);
+            }
+
+            var values = count == 0 ? [] : record.HasKey ? _keys.Read(bytes) : new object?[count];
+            values.AsSpan().CopyTo(row);
+            return values;
+        }
+
+        private void AddRecordColumns(in Record<byte[], byte[]> record, DateTimeOffset time, object?[] row)
+        {
+            for (var i = 0; i < _source.Headers.Count; i++)
+            {
+                var name = _source.Headers[i].Header;
+                row[_firstValue + _source.Values.Count + i] = name is null
+                    ? record.Headers.Select(header => (object?)new object?[] { header.Key, header.Value }).ToList()
+                    : record.Headers.LastOrDefault(header => header.Key == name).Value;
+            }
+
+            row[_rowTime] = _node.IsNeeded(_rowTime) ? time.ToUnixTimeMilliseconds() : null;
+            if (row.Length > _rowTime + 1 && (_node.IsNeeded(_rowTime + 1) || _node.IsNeeded(_rowTime + 2)))
+            {
+                (row[_rowTime + 1], row[_rowTime + 2]) = (Context.Partition?.Partition, Context.Offset);
+            }
+        }
+    }
+}

@@ -1,0 +1,244 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Collections;
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace Milena.Sql.Views;
+
+/// <summary>Writes the values of views for their state and repartition topics. A value reads back exactly as it was.</summary>
+/// <remarks>A tag, and then: a zigzag varint for an integer; 8 bytes for a double; a varint length and the bytes or items for the others.</remarks>
+internal sealed class ValueCodec(IViewDialect dialect)
+{
+    private const int MaxNumberBytes = 11;
+
+    private static readonly object True = true, False = false;
+
+    /// <summary>Stored for good: add new ones at the end.</summary>
+    private enum Tag : byte
+    {
+        Null,
+        False,
+        True,
+        Integer,
+        Bigint,
+        Double,
+        Utf8,
+        Utf16,
+        Bytes,
+        Decimal,
+        WideDecimal,
+        Array,
+        Struct,
+        Map,
+        OfDialect,
+    }
+
+    public static void WriteNumber(long number, IBufferWriter<byte> to) => to.Advance(Put(number, to.GetSpan(MaxNumberBytes)));
+
+    public static long ReadNumber(ref ReadOnlySpan<byte> from)
+    {
+        var (bits, length) = (0UL, 0);
+        do
+        {
+            bits |= (ulong)(from[length] & 0x7F) << (7 * length);
+        }
+        while (from[length++] > 0x7F);
+
+        from = from[length..];
+        return (long)(bits >> 1) ^ -(long)(bits & 1);
+    }
+
+    /// <param name="isKey">Whether equal values get equal bytes, such as 1.0 and 1.00.</param>
+    public void Write(object? value, IBufferWriter<byte> to, bool isKey = false)
+    {
+        switch (value)
+        {
+            case null:
+                Write(Tag.Null, to);
+                break;
+            case long number:
+                Write(Tag.Bigint, number, to);
+                break;
+            case string text:
+                WriteText(text, to);
+                break;
+            case int number:
+                Write(Tag.Integer, number, to);
+                break;
+            case bool flag:
+                Write(flag ? Tag.True : Tag.False, to);
+                break;
+            case double number:
+                Write(Tag.Double, to);
+                BinaryPrimitives.WriteDoubleLittleEndian(to.GetSpan(sizeof(double)), double.IsNaN(number) ? double.NaN : isKey ? number + 0.0 : number);
+                to.Advance(sizeof(double));
+                break;
+            case decimal number:
+                WriteDecimal(isKey ? number / 1.0000000000000000000000000000m : number, to);
+                break;
+            default:
+                WriteOther(value, to, isKey);
+                break;
+        }
+    }
+
+    public object? Read(ref ReadOnlySpan<byte> from)
+    {
+        var tag = (Tag)from[0];
+        from = from[1..];
+        switch (tag)
+        {
+            case Tag.Null:
+                return null;
+            case Tag.False or Tag.True:
+                return tag == Tag.True ? True : False;
+            case Tag.Integer:
+                return (int)ReadNumber(ref from);
+            case Tag.Bigint:
+                return ReadNumber(ref from);
+            case Tag.Double:
+                var number = BinaryPrimitives.ReadDoubleLittleEndian(from);
+                from = from[sizeof(double)..];
+                return number;
+            case Tag.Utf8:
+                return Encoding.UTF8.GetString(ReadBytes(ref from));
+            case Tag.Utf16:
+                return MemoryMarshal.Cast<byte, char>(ReadBytes(ref from)).ToString();
+            case Tag.Bytes:
+                return ReadBytes(ref from).ToArray();
+            case Tag.Decimal:
+                var (flags, low, high) = (ReadNumber(ref from), ReadNumber(ref from), ReadNumber(ref from));
+                return new decimal((int)low, (int)(low >> 32), (int)high, flags % 2 == 1, (byte)(flags / 2));
+            case Tag.WideDecimal:
+                var scale = (int)ReadNumber(ref from);
+                return new WideDecimal(new(ReadBytes(ref from)), scale);
+            case Tag.Array:
+                return ReadItems(ref from).ToList();
+            case Tag.Struct:
+                return ReadItems(ref from);
+            case Tag.Map:
+                return ReadItems(ref from).Chunk(2).ToDictionary(entry => entry[0]!, entry => entry[1]);
+            default:
+                return tag == Tag.OfDialect ? dialect.Read(ref from) : throw new InvalidDataException($"{tag} is no tag of a value.");
+        }
+    }
+
+    /// <summary>The same value, which shares no collection with it.</summary>
+    public object? Copy(object? value)
+    {
+        if (value is not ICollection)
+        {
+            return value;
+        }
+
+        var bytes = new ArrayBufferWriter<byte>();
+        Write(value, bytes);
+        var written = bytes.WrittenSpan;
+        return Read(ref written);
+    }
+
+    private static int Put(long number, Span<byte> to)
+    {
+        var (rest, length) = ((ulong)((number << 1) ^ (number >> 63)), 0);
+        for (; rest > 0x7F; rest >>= 7)
+        {
+            to[length++] = (byte)(rest | 0x80);
+        }
+
+        to[length] = (byte)rest;
+        return length + 1;
+    }
+
+    private static void Write(Tag tag, IBufferWriter<byte> to)
+    {
+        to.GetSpan(1)[0] = (byte)tag;
+        to.Advance(1);
+    }
+
+    private static void Write(Tag tag, long number, IBufferWriter<byte> to)
+    {
+        var bytes = to.GetSpan(MaxNumberBytes);
+        bytes[0] = (byte)tag;
+        to.Advance(1 + Put(number, bytes[1..]));
+    }
+
+    private static void WriteText(string text, IBufferWriter<byte> to)
+    {
+        // UTF-8 cannot hold half of a surrogate pair, which SUBSTRING may leave.
+        if (text.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF'))
+        {
+            Write(Tag.Utf16, text.Length * 2L, to);
+            to.Write(MemoryMarshal.AsBytes(text.AsSpan()));
+            return;
+        }
+
+        var length = Encoding.UTF8.GetByteCount(text);
+        Write(Tag.Utf8, length, to);
+        to.Advance(Encoding.UTF8.GetBytes(text, to.GetSpan(length)));
+    }
+
+    private static void WriteDecimal(decimal number, IBufferWriter<byte> to)
+    {
+        Span<int> bits = stackalloc int[4];
+        decimal.GetBits(number, bits);
+        Write(Tag.Decimal, (number.Scale * 2) + (number < 0 ? 1 : 0), to);
+        WriteNumber((uint)bits[0] | ((long)bits[1] << 32), to);
+        WriteNumber(bits[2], to);
+    }
+
+    private static ReadOnlySpan<byte> ReadBytes(scoped ref ReadOnlySpan<byte> from)
+    {
+        var length = (int)ReadNumber(ref from);
+        var bytes = from[..length];
+        from = from[length..];
+        return bytes;
+    }
+
+    private void WriteOther(object value, IBufferWriter<byte> to, bool isKey)
+    {
+        switch (value)
+        {
+            case byte[] bytes:
+                Write(Tag.Bytes, bytes.Length, to);
+                to.Write(bytes);
+                break;
+            case WideDecimal wide:
+                Write(Tag.WideDecimal, wide.Scale, to);
+                WriteNumber(wide.Unscaled.GetByteCount(), to);
+                to.Write(wide.Unscaled.ToByteArray());
+                break;
+            case IDictionary<object, object?> map:
+                var entries = isKey ? map.OrderBy(entry => entry.Key, Comparer<object>.Create(Values.Compare)) : map.AsEnumerable();
+                WriteItems(Tag.Map, entries.SelectMany(entry => new[] { entry.Key, entry.Value }).ToList(), to, isKey);
+                break;
+            case IList items:
+                WriteItems(items is object?[] ? Tag.Struct : Tag.Array, items, to, isKey);
+                break;
+            default:
+                Write(Tag.OfDialect, to);
+                dialect.Write(value, to, isKey);
+                break;
+        }
+    }
+
+    private void WriteItems(Tag tag, IList items, IBufferWriter<byte> to, bool isKey)
+    {
+        Write(tag, items.Count, to);
+        foreach (var item in items)
+        {
+            Write(item, to, isKey);
+        }
+    }
+
+    private object?[] ReadItems(ref ReadOnlySpan<byte> from)
+    {
+        var items = new object?[ReadNumber(ref from)];
+        for (var i = 0; i < items.Length; i++)
+        {
+            items[i] = Read(ref from);
+        }
+
+        return items;
+    }
+}

@@ -1,0 +1,122 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Execution;
+using Milena.Sql.Functions;
+using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
+
+namespace Milena.Sql.Views;
+
+/// <summary>A compiled expression over the rows of a step.</summary>
+/// <param name="Uses">The columns that it reads.</param>
+/// <param name="Column">The column that it is; -1 for any other expression.</param>
+internal sealed record RowValue(Compiled Compiled, int[] Uses, int Column = -1, ColumnFact Fact = default)
+{
+    public SqlType Type => Compiled.Type ?? SqlType.String;
+
+    /// <summary>Null for a value that cannot be computed, which is reported. A view must outlive one bad row, and meets it again as a removal.</summary>
+    public static object? Evaluate(Compiled value, object?[] row)
+    {
+        try
+        {
+            return value.EvaluateOrNull(row, value.Source);
+        }
+        catch (SqlException e) when (IsOfData(e))
+        {
+            RowProblems.Failed(e, row, value.Source);
+            return null;
+        }
+    }
+
+    /// <summary>Whether the values are at fault: SQLSTATE class 21 or 22.</summary>
+    public static bool IsOfData(SqlException error) => error.State is ['2', '1' or '2', ..];
+
+    /// <summary>The same value after a cast.</summary>
+    public RowValue As(Compiled cast) => cast.Type == Compiled.Type ? this : new RowValue(cast, Uses);
+}
+
+/// <summary>When the groups of a step close.</summary>
+/// <param name="At">The latest time of a record that can change the group of a key.</param>
+internal sealed record Closing(Func<RowKey, long> At);
+
+/// <summary>What the planners of one view share.</summary>
+internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReference, Source> find, ViewOptions options, Run run, RankLimits ranks)
+{
+    public const string Unbounded = "so its state grows without a bound";
+
+    private int _names;
+
+    public FunctionCatalog Functions => functions;
+
+    public IViewDialect Dialect { get; } = functions.Dialect.Views;
+
+    public ValueCodec Codec { get; } = new(functions.Dialect.Views);
+
+    public ViewOptions Options => options;
+
+    /// <summary>For the parts that pull queries lend. It reads no topic.</summary>
+    public Run Run => run;
+
+    public QueryPlanner PullQueries { get; } = new(find, _ => true, functions, run);
+
+    public RankLimits Ranks => ranks;
+
+    public List<Source> Sources { get; } = [];
+
+    /// <summary>The subqueries in expressions, by the text of their placeholders.</summary>
+    public Dictionary<string, JoinedSubquery> Subqueries { get; } = [];
+
+    public static SqlException Unsupported(string what, string instead) =>
+        SqlError.Of(SqlError.FeatureNotSupported, $"A query cannot be kept current with {what}. {instead}");
+
+    public Source Find(SourceReference reference)
+    {
+        var source = find(reference);
+        if (!Sources.Exists(known => known.Name == source.Name))
+        {
+            Sources.Add(source);
+        }
+
+        return source;
+    }
+
+    /// <summary>A column that no query can name.</summary>
+    public ScopeColumn NewColumn(SqlType type) => new(null, $"$V{_names++}", type);
+
+    public RowValue Compile(Expression expression, ViewNode node, bool isCondition = false)
+    {
+        var compiler = functions.CreateCompiler(node.Scope);
+        var compiled = isCondition ? compiler.Condition(expression) : compiler.Compile(expression);
+        int[] uses = [.. Names.ColumnsOf(expression).Select(node.Scope.Find).Distinct()];
+        return expression is ColumnReference
+            ? new RowValue(compiled, uses, uses[0], node.Facts[uses[0]])
+            : new RowValue(compiled with { Source = compiled.Source ?? expression }, uses, Fact: new ColumnFact(SlackOf(expression, node)));
+    }
+
+    /// <summary>The time of a value in a column that follows event time.</summary>
+    public long MillisecondsOf(object? time) => time is null ? long.MaxValue / 2 : Dialect.MillisecondsOf(time);
+
+    /// <summary>Groups close if there is a watermark, and a column of their key follows event time.</summary>
+    /// <param name="slacksMs">Of each key column.</param>
+    public Closing? ClosingOf(IEnumerable<long?> slacksMs) =>
+        options.Grace is not null && slacksMs.Index().Where(column => column.Item is not null).OrderBy(column => column.Item).ToList()
+            is [(var index, { } slackMs), ..]
+            ? new Closing(key => MillisecondsOf(key[index]) + slackMs)
+            : null;
+
+    public Closing? ClosingOf(ViewNode node, int[] key) => ClosingOf(key.Select(column => node.Facts[column].SlackMs));
+
+    /// <summary>The warning for groups that never close although their keys follow event time.</summary>
+    public string? WindowWarning(string step, ViewNode node, int[] key) =>
+        options.Grace is null && Array.Exists(key, column => node.Facts[column].SlackMs is not null)
+            ? $"{step} keeps all past windows for late records, {Unbounded}. Set grace_period to close them."
+            : null;
+
+    private long? SlackOf(Expression expression, ViewNode node) => expression switch
+    {
+        ColumnReference column => node.Facts[node.Scope.Find(column)].SlackMs,
+        _ when Dialect.FindShift(expression, node.Scope) is var (time, earlierMs) => SlackOf(time, node) + earlierMs,
+        Binary { Operator: "+" or "-", Right: Literal { Value: int or long } number } shift =>
+            SlackOf(shift.Left, node) + (Convert.ToInt64(number.Value, null) * (shift.Operator == "+" ? -1 : 1)),
+        _ => null,
+    };
+}

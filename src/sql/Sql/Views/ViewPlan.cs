@@ -1,0 +1,200 @@
+using System.Buffers;
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Security.Cryptography;
+using Milena.Client;
+using Milena.Sql.Execution;
+using Milena.Sql.Formats;
+using Milena.Sql.Functions;
+using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
+using Milena.Streams;
+
+namespace Milena.Sql.Views;
+
+/// <summary>What a view's plan depends on besides its query. All of it is saved with the statement.</summary>
+/// <param name="Partitions">The partition count of each topic that the query reads, when it was created.</param>
+/// <param name="Grace">How late a stream's records may be; null for no limit.</param>
+internal sealed record ViewOptions(Func<string, int> Partitions, TimeSpan? Grace)
+{
+    /// <summary>Whether key columns are moved to the front, as CREATE TABLE … AS does. Otherwise only leading columns become the key.</summary>
+    public bool MovesKeys { get; init; }
+}
+
+/// <summary>A query as operators of <see cref="KRelation{T}"/>, which keep its result current.</summary>
+/// <remarks>Stored state depends on the order of the steps and on their columns, so a saved query must always get the same plan.</remarks>
+internal sealed class ViewPlan
+{
+    private const int RowHashBytes = 16;
+
+    private readonly ViewContext _context;
+    private readonly ViewNode _root;
+    private readonly int[] _key;
+    private readonly int[] _values;
+
+    private ViewPlan(ViewNode results, ViewContext context)
+    {
+        var key = results.IsAppendOnly ? null : results.Keys.Where(unique => IsStorable(unique, results, context)).MaxBy(unique => unique.IsEnforced);
+        (_context, _key) = (context, [.. key?.Columns.Distinct().Order() ?? Enumerable.Empty<int>()]);
+        _values = [.. Enumerable.Range(0, results.Width).Except(_key)];
+        _root = key is { IsEnforced: false } ? new OrderSteps(context).First(results, _key, null) : results;
+        _root.Need(Enumerable.Range(0, results.Width));
+        Column ColumnOf(int index) => new(results.Selectable[index].Label ?? results.Selectable[index].Name, results.Selectable[index].Type);
+        (Keys, Values) = ([.. _key.Select(ColumnOf)], [.. _values.Select(ColumnOf)]);
+    }
+
+    /// <summary>False if rows are only ever added, so that the result is a stream without keys.</summary>
+    public bool IsTable => !_root.IsAppendOnly;
+
+    /// <summary>The unique key, whose values may be null. Empty for a stream, and for a table whose rows have no such key.</summary>
+    public IReadOnlyList<Column> Keys { get; }
+
+    /// <summary>The other columns.</summary>
+    public IReadOnlyList<Column> Values { get; }
+
+    public IReadOnlyList<Source> Sources => _context.Sources;
+
+    /// <summary>One sentence for each kind of step whose state grows without a bound.</summary>
+    public IReadOnlyList<string> Warnings => PlanText.Warnings(_root);
+
+    /// <param name="functions">With the query's dialect, which must outlive the statement.</param>
+    /// <param name="find">Finds a source in that dialect.</param>
+    /// <exception cref="SqlException">The query is invalid, or cannot be kept current.</exception>
+    public static ViewPlan Of(QueryExpression query, FunctionCatalog functions, Func<SourceReference, Source> find, ViewOptions options)
+    {
+        functions = functions.With(functions.Settings.Where(setting => !setting.Key.Contains(".pull.", StringComparison.Ordinal)).ToDictionary())
+            .With(functions.Dialect);
+        Validate(query, functions, find);
+        var (run, ranks) = (Run.Create(new NoTopics(), functions), new RankLimits());
+        try
+        {
+            var context = new ViewContext(functions, find, options, run, ranks);
+            var results = Plan(query, context);
+            if (ranks.Settle())
+            {
+                context = new ViewContext(functions, find, options, run, ranks);
+                results = Plan(query, context);
+            }
+
+            // Only subqueries that read no source have anything to begin, so this does not block.
+            run.BeginAsync(CancellationToken.None).GetAwaiter().GetResult();
+            return context.Sources.Count > 0
+                ? new ViewPlan(results, context)
+                : throw SqlError.Of(SqlError.FeatureNotSupported, "The query reads no stream or table, so nothing could change it. Ask it once.");
+        }
+        finally
+        {
+            run.End();
+        }
+    }
+
+    /// <summary>The plan as indented lines, with the state of each step.</summary>
+    public IReadOnlyList<string> Explain() =>
+    [
+        !IsTable ? "Append to a stream"
+            : Keys.Count > 0 ? $"Upsert by {string.Join(", ", Keys.Select(column => column.Name))}"
+            : "Upsert by the whole row [state: a count for each row]",
+        .. PlanText.Lines(_root).Select(line => $"  {line}"),
+    ];
+
+    /// <summary>Adds the steps. They need exactly-once processing. A record without a value deletes the row of its key.</summary>
+    /// <returns>A stream has no keys. The key of a table without key columns is one opaque string.</returns>
+    public KStream<SqlKey, object?[]> Build(StreamsBuilder builder)
+    {
+        var topology = new ViewTopology(builder, _context);
+        var rows = topology.Of(_root).Map(row => row, topology.FormatOf(_root));
+        if (!IsTable)
+        {
+            return rows.ToChanges<SqlKey>().FlatMapValues(change => Enumerable.Repeat(change.Row, checked((int)change.Count)));
+        }
+
+        if (_key.Length == 0)
+        {
+            var format = topology.FormatOf(_root);
+            return rows.NumberCopies((row, copy) => (object?[])[.. row, $"{HashOf(row, format)}-{copy.ToString(CultureInfo.InvariantCulture)}"], format)
+                .ToUpserts(row => (string)row[^1]!, Serdes.For<string>())
+                .Map((key, row) => (new SqlKey([key]), row?[..^1]!));
+        }
+
+        return rows.ToUpserts(row => new RowKey(row, _key), topology.Keys)
+            .Map((key, row) => (new SqlKey(Pick(key.Row, _key)), row is null ? null! : Pick(row, _values)));
+    }
+
+    /// <summary>Each change as its row's columns, followed by the number of copies that are added; negative for those that are removed.</summary>
+    public KStream<SqlKey, object?[]> BuildChanges(StreamsBuilder builder) => new ViewTopology(builder, _context).Of(_root)
+        .ToChanges<SqlKey>()
+        .MapValues(change => (object?[])[.. change.Row, change.Count]);
+
+    private static object?[] Pick(object?[] row, int[] columns) => Array.ConvertAll(columns, column => row[column]);
+
+    private static string HashOf(object?[] row, RowCodec format)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        format.Write(row, bytes);
+        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
+        SHA256.HashData(bytes.WrittenSpan, hash);
+        return Convert.ToHexStringLower(hash[..RowHashBytes]);
+    }
+
+    /// <summary>A record's key needs one form for equal values, and its value at least one column.</summary>
+    private static bool IsStorable(UniqueKey key, ViewNode results, ViewContext context)
+    {
+        var dialect = context.Functions.Dialect;
+        SqlType[] types =
+            [SqlType.Boolean, SqlType.Integer, SqlType.Bigint, SqlType.String, SqlType.Date, SqlType.Time, SqlType.Timestamp, dialect.TimeType];
+        var count = key.Columns.Distinct().Count();
+        return count > 0 && count < results.Width
+            && Array.TrueForAll(key.Columns, column =>
+                (context.Options.MovesKeys || column < count) && types.Contains(dialect.RecordTypeOf(results.Selectable[column].Type)));
+    }
+
+    /// <summary>A query that is asked once gives the errors for invalid SQL.</summary>
+    private static void Validate(QueryExpression query, FunctionCatalog functions, Func<SourceReference, Source> find)
+    {
+        var run = Run.Create(new NoTopics(), functions);
+        try
+        {
+            new QueryPlanner(find, _ => true, functions, run).Plan(query, new PlannerScope(ImmutableDictionary<string, SharedRows>.Empty, null));
+        }
+        finally
+        {
+            run.End();
+        }
+
+        foreach (var part in QueryParts.Of(query))
+        {
+            if (part is Parameter)
+            {
+                throw ViewContext.Unsupported("a parameter", "Write its value into the query.");
+            }
+
+            if (part is Call call && (call is { Name: "RANDOM" or "UUID" or "UNIX_DATE" or "UNIX_TIMESTAMP", Arguments: [] }
+                || functions.Dialect.Views.IsVolatile(call)))
+            {
+                throw ViewContext.Unsupported(
+                    $"{functions.Dialect.NameOf(call.Name)}(), whose value changes without a record", "Use it in the query that reads the result.");
+            }
+        }
+    }
+
+    private static ViewNode Plan(QueryExpression query, ViewContext context)
+    {
+        try
+        {
+            return new ViewPlanner(context).Plan(query, ImmutableDictionary<string, NamedView>.Empty, null);
+        }
+        catch (SqlException e) when (e.State is null or SqlError.UndefinedColumn or SqlError.UndefinedTable
+            && QueryParts.Of(query).Any(part => part is SubQuery or SourceReference { IsLateral: true }))
+        {
+            // The query is valid, so a name that is missing here is one of an outer query.
+            throw ViewContext.Unsupported(
+                "a subquery that names the outer row elsewhere than in its own WHERE, or in a UNION", $"Write it as a join. ({e.Message})");
+        }
+    }
+
+    private sealed class NoTopics : ITopicReader
+    {
+        public IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, CancellationToken cancellation) =>
+            throw new InvalidOperationException($"Planning a view reads no topic, and {source.Topic} was asked for.");
+    }
+}
