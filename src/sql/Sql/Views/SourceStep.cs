@@ -39,8 +39,8 @@ internal static class SourceStep
                 var decoded = topology.Records(source).ProcessValues(() => new Decoder(source, node, context));
                 if (source.IsTable)
                 {
-                    return decoded.ToTable(new Materialized<byte[], object?[]> { Keys = Serdes.For<byte[]>(), Values = format })
-                        .ToRelation(partitions, (_, row) => row, format);
+                    var store = new Materialized<byte[], object?[]> { Name = topology.NewTableName(), Keys = Serdes.For<byte[]>(), Values = format };
+                    return decoded.ToTable(store).ToRelation(partitions, (_, row) => row, format);
                 }
 
                 var appended = decoded.ToRelation(partitions, format);

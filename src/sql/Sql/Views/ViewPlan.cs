@@ -110,8 +110,9 @@ internal sealed class ViewPlan
 
         if (_key.Length == 0)
         {
-            var format = topology.FormatOf(_root);
-            return rows.NumberCopies((row, copy) => (object?[])[.. row, $"{HashOf(row, format)}-{copy.ToString(CultureInfo.InvariantCulture)}"], format)
+            var (format, closing) = (topology.FormatOf(_root), _context.ClosingOf(_root, _values));
+            object?[] Numbered(object?[] row, long copy) => [.. row, string.Create(CultureInfo.InvariantCulture, $"{HashOf(row, format)}-{copy}")];
+            return rows.NumberCopies(Numbered, format, closing is null ? null : row => closing.At(new RowKey(row, _values)))
                 .ToUpserts(row => (string)row[^1]!, Serdes.For<string>())
                 .Map((key, row) => (new SqlKey([key]), row?[..^1]!));
         }

@@ -9,8 +9,12 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
 {
     private readonly Dictionary<ViewNode, KRelation<object?[]>> _built = [];
     private readonly Dictionary<string, KStream<byte[], byte[]>> _topics = [];
+    private int _tables;
 
     public KeyCodec Keys { get; } = new(context.Codec);
+
+    /// <summary>A generated name would change with the number of steps before it.</summary>
+    public string NewTableName() => $"TABLE-STORE-{_tables++}";
 
     public KRelation<object?[]> Of(ViewNode node)
     {

@@ -74,9 +74,10 @@ public sealed class KRelation<T>
     public KRelation<T> Distinct() => GroupBy(row => row, Rows).First();
 
     /// <summary>Gives each copy of a row a number from 1, so that the results are all different.</summary>
-    /// <inheritdoc cref="Map" path="/param"/>
-    public KRelation<TResult> NumberCopies<TResult>(Func<T, long, TResult> select, ISerde<TResult>? rows = null) =>
-        GroupBy(row => row, Rows).Number(select, rows, onlyFirst: false);
+    /// <param name="rows">The format of the results; null for the builder's.</param>
+    /// <param name="closesAtMs">As in <see cref="GroupBy"/>, for the copies of a row.</param>
+    public KRelation<TResult> NumberCopies<TResult>(Func<T, long, TResult> select, ISerde<TResult>? rows = null, Func<T, long>? closesAtMs = null) =>
+        GroupBy(row => row, Rows, closesAtMs).Number(select, rows, onlyFirst: false);
 
     /// <summary>A record without a key for each change.</summary>
     public KStream<TKey, RowChange<T>> ToChanges<TKey>() => Node.ToStream<TKey, RowChange<T>>("CHANGES", () => new ChangeRecords<T, TKey>(), null, null);
@@ -104,7 +105,8 @@ internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Defin
     /// <param name="create">Gets the name of the step's store too.</param>
     public RelationNode ThenStored<TResult>(string kind, Func<RowOutput<TResult>, string, Node> create)
     {
-        var store = Builder.NewStoreName($"KRELATION-{kind}-");
+        // Only stores are counted, so that a new step without state renames none of them.
+        var store = $"KRELATION-{kind}-STORE-{Builder.Topology.Stores.Count}";
         var next = Then<TResult>(kind, output => create(output, store));
         Builder.Topology.AddStore(RelationStore.Define(store), next.Definition);
         return next;
@@ -125,7 +127,7 @@ internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Defin
             return this;
         }
 
-        var topic = Builder.NewName("KRELATION-") + "-repartition";
+        var topic = $"KRELATION-{Builder.Topology.InternalTopics.Count}-repartition";
         Builder.Topology.AddInternalTopic(topic, Partitions);
         var writer = Add("SEND", () => new ExchangeWriter<T>(topic, Partitions, key(), rows));
         var (targets, entries) = (Serdes.For<int>(), Serdes.For<byte[]>());
