@@ -1,0 +1,109 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text;
+using Milena.Support;
+
+namespace Milena.Sql.Tests.Views;
+
+/// <summary>Random views on random input, with updates, deletions, late records, several partitions and killed tasks.</summary>
+public sealed class ViewOracleTests
+{
+    private const int QueriesPerSeed = 25;
+    private const int InputRows = 70;
+    private const string Separator = "end of result";
+
+    public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 6, nightly: 200)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void A_view_equals_its_query_asked_once(int seed) => Compare(seed, isPostgres: true);
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void A_query_in_the_dialect_of_ksqlDB_equals_itself_asked_once(int seed) => Compare(seed, isPostgres: false);
+
+    [SkippableFact]
+    [Trait("Set", "Full")]
+    public void Views_have_the_results_of_PostgreSQL()
+    {
+        Skip.IfNot(PostgreSqlServer.IsInstalled, "PostgreSQL is not installed.");
+        using var server = new PostgreSqlServer();
+        foreach (var seed in TestProfile.Seeds(usual: 4, nightly: 200).Select(seed => 1000 + seed))
+        {
+            var (inputs, results) = Compare(seed, isPostgres: true);
+            var script = LoadOf(inputs) + string.Concat(results.Select(result => $"{result.Sql};\nSELECT '{Separator}';\n"));
+            var psql = ExternalProgram.Run(
+                new ProcessStartInfo("psql", ["-XqAt", "-P", "null=null", "-v", "ON_ERROR_STOP=1", $"postgres://postgres@127.0.0.1:{server.Port}"]),
+                Encoding.UTF8.GetBytes(script));
+            Assert.True(psql.ExitCode == 0, psql.Error);
+            foreach (var ((sql, rows), text) in results.Zip(psql.Output.Split($"{Separator}\n")))
+            {
+                AssertEqual([.. text.Split('\n').SkipLast(1).Order(StringComparer.Ordinal)], rows, $"Seed {seed}, beside PostgreSQL: {sql}");
+            }
+        }
+    }
+
+    private static (List<InputRow> Inputs, List<(string Sql, List<string> Rows)> Results) Compare(int seed, bool isPostgres)
+    {
+        var random = new Random(seed);
+        var views = new RandomViews(random);
+        var (inputs, results) = (views.Inputs(InputRows), new List<(string, List<string>)>());
+        foreach (var sql in Enumerable.Range(0, QueriesPerSeed).Select(_ => isPostgres ? views.Postgres() : views.Ksql()).ToList())
+        {
+            int[] partitions = random.Next(3) == 0 ? [1, 1, 1] : [random.Next(1, 4), random.Next(1, 4), random.Next(1, 4)];
+            TimeSpan? grace = random.Next(2) == 0 ? TimeSpan.FromMilliseconds(RandomViews.MaxLateMs) : null;
+            var what = $"Seed {seed}, partitions {string.Join(' ', partitions)}, grace {grace}: {sql}";
+            try
+            {
+                using var view = new SimulatedView(sql, partitions, grace, random, isPostgres);
+                foreach (var (index, row) in inputs.Index())
+                {
+                    view.Write(row);
+                    view.Tasks.Stir(random.Next(4));
+                    if (index == InputRows / 2)
+                    {
+                        AssertEqual(view.AskOnce(), view.Settle(), what);
+                    }
+                }
+
+                results.Add((sql, view.Settle()));
+                AssertEqual(view.AskOnce(), results[^1].Item2, what);
+            }
+            catch (Exception e) when (e is not Xunit.Sdk.XunitException)
+            {
+                throw new InvalidOperationException(what, e);
+            }
+        }
+
+        return (inputs, results);
+    }
+
+    private static void AssertEqual(List<string> wanted, List<string> actual, string what)
+    {
+        static string Only(List<string> rows, List<string> others) => string.Join(
+            "\n", rows.Distinct().Where(row => rows.Count(row.Equals) > others.Count(row.Equals)).Take(5).Select(row => row.Replace("xxxxxxxxxx", "").Replace("yyyyyyyyyy", "")));
+        if (!wanted.SequenceEqual(actual))
+        {
+            Assert.Fail($"{what}\nThe view lacks:\n{Only(wanted, actual)}\nIt has too many of:\n{Only(actual, wanted)}");
+        }
+    }
+
+    private static string LoadOf(List<InputRow> inputs)
+    {
+        var script = new StringBuilder("SET jit = off;\n");
+        foreach (var source in new[] { "s", "r", "u" })
+        {
+            script.Append(CultureInfo.InvariantCulture, $"CREATE TEMPORARY TABLE {source} (k int, g text, v bigint, t timestamp);\n");
+            var rows = inputs.Where(row => row.Source == source);
+            foreach (var row in source == "u" ? rows.GroupBy(row => row.Id).Select(same => same.Last()).Where(row => !row.IsDeletion) : rows)
+            {
+                script.Append(
+                    CultureInfo.InvariantCulture,
+                    $"INSERT INTO {source} SELECT \"K\", \"G\", \"V\", timestamp 'epoch' + \"T\" * interval '1 ms' "
+                        + $"FROM json_to_record('{row.Json}') AS x (\"K\" int, \"G\" text, \"V\" bigint, \"T\" bigint);\n");
+            }
+        }
+
+        return script.ToString();
+    }
+}
