@@ -29,7 +29,27 @@ internal interface IPgSession
 
     /// <param name="isLocal">Whether the value ends with the transaction.</param>
     void Set(string name, string value, bool isLocal);
+
+    PgStyles Styles => PgStyles.Default;
+
+    /// <summary>The start of the text of the statement that runs.</summary>
+    string Query => "";
+
+    IReadOnlyList<PreparedInfo> Statements => [];
+
+    IReadOnlyList<CursorInfo> Cursors => [];
+
+    SettingInfo? Describe(string name) => null;
 }
+
+/// <param name="Default">Null for a setting that PostgreSQL lacks.</param>
+/// <param name="Initial">The value to which RESET returns.</param>
+internal sealed record SettingInfo(string? Default, string? Initial, bool IsFlag, bool IsFixed);
+
+/// <param name="Results">Null for a statement without rows.</param>
+internal sealed record PreparedInfo(string Name, string Text, IReadOnlyList<SqlType> Parameters, IReadOnlyList<SqlType>? Results);
+
+internal sealed record CursorInfo(string Name, string Text, bool IsHeld, bool IsBinary);
 
 /// <summary>Resolves the names in one user's statement.</summary>
 internal interface IPgCatalog

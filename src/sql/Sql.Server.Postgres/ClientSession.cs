@@ -40,6 +40,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         Database = startup.GetValueOrDefault("database") is { Length: > 0 } database ? database : user;
         _settings = _committed = SessionSettings.Of(user, startup);
         Zone = PgZones.Find(_settings[SessionSettings.TimeZone]!);
+        Styles = _settings.Styles;
     }
 
     public SqlNode Node { get; }
@@ -56,6 +57,23 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     public string Database { get; }
 
     public TimeZoneInfo Zone { get; private set; }
+
+    public PgStyles Styles { get; private set; }
+
+    public string Query { get; set; } = "";
+
+    // Copies, because a cursor may read them while later statements run.
+    public IReadOnlyList<PreparedInfo> Statements =>
+    [
+        .. _statements.Where(named => named.Key.Length > 0).Select(named => new PreparedInfo(
+            named.Key, named.Value.Statement.Sql, named.Value.Types, named.Value.Columns?.Select(column => column.Type).ToList())),
+    ];
+
+    public IReadOnlyList<CursorInfo> Cursors =>
+    [
+        .. _portals.Where(named => named.Key.Length > 0)
+            .Select(named => new CursorInfo(named.Key, named.Value.Statement.Sql, named.Value.IsHeld, named.Value.Formats is [1])),
+    ];
 
     public DateTimeOffset TransactionStart { get; private set; } = DateTimeOffset.UtcNow;
 
@@ -77,11 +95,14 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
                 Zone = PgZones.Find(zone);
             }
 
+            Styles = ReferenceEquals(value.Current, _settings.Current) ? Styles : value.Styles;
             _settings = value;
         }
     }
 
     public string? Setting(string name) => _settings[name];
+
+    public SettingInfo? Describe(string name) => _settings.Describe(name);
 
     public void Set(string name, string value, bool isLocal) => Change(name, value, isLocal);
 
@@ -233,6 +254,15 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
                 await (portal.IsCommitted ? Task.CompletedTask : CloseAsync(name));
             }
         }
+    }
+
+    /// <summary>Ends the transaction, and begins another with the same modes.</summary>
+    public async Task ChainAsync(bool commits, CancellationToken closing)
+    {
+        var ended = _settings;
+        await FinishAsync(commits, closing);
+        IsInBlock = true;
+        Array.ForEach([SessionSettings.ReadOnly, SessionSettings.Isolation], mode => Change(mode, ended[mode], isLocal: true));
     }
 
     /// <summary>Called after an error.</summary>

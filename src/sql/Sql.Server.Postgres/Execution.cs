@@ -41,6 +41,7 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
             Fetch move => Tag(
                 "MOVE", await SendAsync(planner.CursorOf(move.Name), move.Count ?? long.MaxValue, move, _ => { }, cancellation)),
             Declare declare => await DeclareAsync(declare, portal.Arguments, cancellation),
+            LockTables locks => await LockAsync(locks, cancellation),
             Define define => await DefineAsync(define, cancellation),
             var other => await ChangeSessionAsync(other, cancellation),
         };
@@ -104,6 +105,21 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         return Tag("COPY", count);
     }
 
+    private async Task<string> LockAsync(LockTables locks, CancellationToken cancellation)
+    {
+        if (!IsInScript)
+        {
+            RequireBlock("LOCK TABLE");
+        }
+
+        foreach (var table in locks.Tables)
+        {
+            await planner.PrepareAsync(table with { Sql = locks.Sql }, [], length: 0, cancellation);
+        }
+
+        return "LOCK TABLE";
+    }
+
     private async Task<string> DeclareAsync(Declare declare, Arguments arguments, CancellationToken cancellation)
     {
         if (!declare.IsHeld && !IsInScript)
@@ -111,8 +127,9 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
             RequireBlock("DECLARE CURSOR");
         }
 
+        var query = declare.Query with { Sql = declare.Sql };
         await session.AddAsync(declare.Name, async () =>
-            new Portal(declare.Query, arguments, await planner.OpenAsync(declare.Query, arguments, cancellation), declare.IsBinary ? [1] : [])
+            new Portal(query, arguments, await planner.OpenAsync(query, arguments, cancellation), declare.IsBinary ? [1] : [])
             {
                 IsHeld = declare.IsHeld,
             });
@@ -167,9 +184,14 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
                 session.IsInBlock = true;
                 return await ChangeSessionAsync(begin.Modes, cancellation);
             case Finish finish:
+                if (finish.Chains)
+                {
+                    RequireBlock("AND CHAIN");
+                }
+
                 Warn(!session.IsInBlock, States.NoTransaction, "no transaction is open, so there is none to end");
                 var commits = finish.Commits && !session.HasFailed;
-                await session.FinishAsync(commits, closing);
+                await (finish.Chains ? session.ChainAsync(commits, closing) : session.FinishAsync(commits, closing));
                 return commits ? "COMMIT" : "ROLLBACK";
             case Savepoint savepoint:
                 RequireBlock("SAVEPOINT");
@@ -188,7 +210,8 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
                 await session.CloseAsync(close.Name);
                 return close.Name is null ? "CLOSE CURSOR ALL" : "CLOSE CURSOR";
             case Prepare prepare:
-                session.Add(prepare.Name, await planner.PrepareAsync(prepare.Statement, prepare.Types, prepare.Length, cancellation));
+                var target = prepare.Statement with { Sql = prepare.Sql };
+                session.Add(prepare.Name, await planner.PrepareAsync(target, prepare.Types, prepare.Length, cancellation));
                 return "PREPARE";
             case Deallocate deallocate:
                 _ = deallocate.Name is null ? null : session.StatementOf(deallocate.Name);

@@ -5,6 +5,9 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>A statement of a client that speaks PostgreSQL's protocol.</summary>
 internal abstract record PgStatement
 {
+    /// <summary>The start of its text, for <c>current_query()</c> and the catalog.</summary>
+    public string Sql { get; init; } = "";
+
     /// <summary>A text without a statement.</summary>
     public sealed record Empty : PgStatement;
 
@@ -39,7 +42,14 @@ internal abstract record PgStatement
     /// <param name="Modes">As settings of the transaction.</param>
     public sealed record Begin(SetValues Modes) : PgStatement;
 
-    public sealed record Finish(bool Commits) : PgStatement;
+    public sealed record Finish(bool Commits) : PgStatement
+    {
+        /// <summary>AND CHAIN: another transaction begins at once, with the same modes.</summary>
+        public bool Chains { get; init; }
+    }
+
+    /// <param name="Tables">A query of each table. Planning it checks that the table exists, and that the user may read it.</param>
+    public sealed record LockTables(IReadOnlyList<Pull> Tables) : PgStatement;
 
     public sealed record Savepoint(string Name) : PgStatement;
 

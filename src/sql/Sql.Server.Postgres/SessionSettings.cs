@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Postgres.Types;
 using Milena.Sql.Server.Running;
 
@@ -24,26 +26,7 @@ internal sealed partial record SessionSettings(
     private const int MaxNames = 1000;
     private const int MaxLength = 10_000;
 
-    /// <summary>Settings that cannot be set.</summary>
-    private static readonly ImmutableDictionary<string, string> Facts = Table(
-        "server_version=16.4", "server_version_num=160004", "server_encoding=UTF8", "integer_datetimes=on", "is_superuser=off", "in_hot_standby=off",
-        "max_identifier_length=63", "max_index_keys=32", "max_function_args=100", "block_size=8192", "lc_collate=C", "lc_ctype=C.UTF-8",
-        $"max_connections={PostgresListener.Limits.MaxConnections}");
-
-    /// <summary>Settings that can only be set to the value that they have.</summary>
-    private static readonly ImmutableDictionary<string, string> Fixed = Table(
-        "client_encoding=UTF8", "DateStyle=ISO, MDY", "IntervalStyle=postgres", "standard_conforming_strings=on", "bytea_output=hex", "role=none");
-
-    /// <summary>Settings that can be set. Those from the third line on are kept because tools set them, and have no effect.</summary>
-    private static readonly ImmutableDictionary<string, string> Free = Table(
-        $"{TimeZone}=UTC", $"{StatementTimeout}=0", $"{ReadOnly}=off", $"{DefaultPrefix}{ReadOnly}=off",
-        "application_name=", "search_path=\"$user\", public",
-        $"{Isolation}=read committed", $"{DefaultPrefix}{Isolation}=read committed", "transaction_deferrable=off",
-        "default_transaction_deferrable=off", "extra_float_digits=1", "client_min_messages=notice", "lock_timeout=0", "idle_session_timeout=0",
-        "idle_in_transaction_session_timeout=0", "transaction_timeout=0", "row_security=on", "jit=off", "geqo=on", "work_mem=4MB",
-        "synchronous_commit=on", "synchronize_seqscans=on", "enable_seqscan=on", "enable_nestloop=on", "enable_mergejoin=on", "enable_hashjoin=on",
-        "max_parallel_workers_per_gather=2", "escape_string_warning=on", "check_function_bodies=on", "xmloption=content", "lc_messages=C",
-        "lc_monetary=C", "lc_numeric=C", "lc_time=C", "default_tablespace=", "default_table_access_method=heap");
+    private static readonly string[] Levels = ["read uncommitted", "read committed", "repeatable read", "serializable"];
 
     /// <summary>The settings whose values a client is sent at the start and after each change.</summary>
     public static IReadOnlyList<string> Reported { get; } =
@@ -54,6 +37,8 @@ internal sealed partial record SessionSettings(
 
     /// <summary>The settings for queries, by ksqlDB's names.</summary>
     public IReadOnlyDictionary<string, string> OfQueries => Current.Where(pair => KnownSettings.Has(pair.Key)).ToDictionary();
+
+    public PgStyles Styles => PgStyles.Of(name => Current[name]);
 
     public string? this[string name] => Current.GetValueOrDefault(name);
 
@@ -66,18 +51,18 @@ internal sealed partial record SessionSettings(
             throw SqlError.Of(SqlError.FeatureNotSupported, "replication is not supported");
         }
 
-        var all = Facts.AddRange(Fixed).AddRange(Free).Add("session_authorization", user);
+        var all = KnownParameters.All.Add("session_authorization", user);
         var settings = new SessionSettings(all, all, all);
         var options = Option().Matches(startup.GetValueOrDefault("options") ?? "")
             .Select(option => KeyValuePair.Create(option.Groups[1].Value.Replace('-', '_'), Escape().Replace(option.Groups[2].Value, "$1")));
-        // Clients propose their own encoding and styles, and follow those that the server reports.
         foreach (var (name, value) in options.Concat(startup)
-            .Where(option => option.Key is not ("user" or "database" or "options" or "replication") && !Fixed.ContainsKey(option.Key)))
+            .Where(option => option.Key is not ("user" or "database" or "options" or "replication")))
         {
-            settings = settings.With(name, value, isLocal: false);
+            settings = settings.WithProposed(name, value);
         }
 
-        return (settings with { Initial = settings.Lasting }).AfterTransaction();
+        var initial = Dumps.IsDump(settings["application_name"]) ? settings.Lasting.SetItems(Dumps.Version) : settings.Lasting;
+        return new SessionSettings(initial, initial, initial).AfterTransaction();
     }
 
     /// <summary>A duration such as 500, 500ms, 30s or 2min; a bare number is in milliseconds.</summary>
@@ -85,7 +70,7 @@ internal sealed partial record SessionSettings(
     public static TimeSpan DurationOf(string name, string text)
     {
         var parts = Duration().Match(text);
-        var unit = parts.Groups[2].Value switch { "s" => 1000, "min" => 60_000, "h" => 3_600_000, "d" => 86_400_000, _ => 1 };
+        var unit = parts.Groups[2].Value switch { "us" => 0.001, "s" => 1000, "min" => 60_000, "h" => 3_600_000, "d" => 86_400_000, _ => 1 };
         return parts.Success && double.Parse(parts.Groups[1].Value, CultureInfo.InvariantCulture) * unit is <= int.MaxValue and var ms
             ? TimeSpan.FromMilliseconds(Math.Ceiling(ms))
             : throw Invalid(name, text);
@@ -128,6 +113,12 @@ internal sealed partial record SessionSettings(
             value is null ? all.Remove(known) : all.SetItem(known, value);
     }
 
+    public SettingInfo Describe(string name) => new(
+        KnownParameters.All.GetValueOrDefault(name),
+        Initial.GetValueOrDefault(name),
+        KnownParameters.IsFlag(name),
+        IsFixed: KnownParameters.Facts.ContainsKey(name));
+
     public SessionSettings Reset() => this with { Lasting = Initial, Current = Initial.SetItem(ReadOnly, Current[ReadOnly]) };
 
     /// <summary>Drops the local values, and gives the next transaction its modes.</summary>
@@ -138,42 +129,52 @@ internal sealed partial record SessionSettings(
 
     private string Checked(string name, string value)
     {
-        if (Facts.ContainsKey(name))
+        if (KnownParameters.Facts.ContainsKey(name))
         {
             throw SqlError.Of(States.FixedSetting, $"parameter \"{name}\" cannot be changed");
         }
 
-        switch (name)
+        var word = value.ToLowerInvariant();
+        var spelled = name switch
         {
-            case TimeZone:
-                PgZones.Find(value);
-                return value;
-            case StatementTimeout:
-                DurationOf(name, value);
-                return value;
-            case ReadOnly or DefaultPrefix + ReadOnly:
-                return FlagOf(name, value) ? "on" : "off";
-            case "session_authorization":
-                return value == Current[name]
-                    ? value
-                    : throw SqlError.Of(SqlError.InsufficientPrivilege, "a session cannot change its user; connect again as that user");
-            case var _ when Fixed.TryGetValue(name, out var only):
-                return Plain(value) == Plain(only) || (name, Plain(value)) is ("DateStyle", "ISO") or ("client_encoding", "UNICODE" or "SQLASCII")
-                    ? only
-                    : throw SqlError.Of(SqlError.FeatureNotSupported, $"parameter \"{name}\" can only be \"{only}\"");
-            default:
-                return value;
+            TimeZone => PgZones.NameOfSetting(value),
+            PgStyles.DateStyle or PgStyles.IntervalStyle or PgStyles.ByteaOutput or PgStyles.ExtraFloatDigits =>
+                PgStyles.Checked(name, value, Current[name]) ?? throw Invalid(name, value),
+            Isolation or DefaultPrefix + Isolation => Levels.Contains(word) ? word : throw Invalid(name, value),
+            "role" when word == "none" => word,
+            "session_authorization" or "role" => value == Current["session_authorization"]
+                ? value
+                : throw SqlError.Of(SqlError.InsufficientPrivilege, "a session cannot change its user; connect again as that user"),
+            _ when KnownParameters.IsFlag(name) => FlagOf(name, value) ? "on" : "off",
+            _ => value,
+        };
+        if (KnownParameters.All.ContainsKey(name) && name.EndsWith("_timeout", StringComparison.Ordinal))
+        {
+            DurationOf(name, value);
         }
+
+        return !KnownParameters.Fixed.TryGetValue(name, out var only) ? spelled
+            : Plain(spelled) == Plain(only) || (name, Plain(value)) is ("client_encoding", "UNICODE" or "SQLASCII") ? only
+            : throw SqlError.Of(SqlError.FeatureNotSupported, $"parameter \"{name}\" can only be \"{only}\"");
 
         static string Plain(string text) => string.Concat(text.Where(char.IsLetterOrDigit)).ToUpperInvariant();
     }
 
+    /// <summary>Clients propose their own encoding and date style when they connect, and follow those that the server reports.</summary>
+    private SessionSettings WithProposed(string name, string value)
+    {
+        try
+        {
+            return With(name, value, isLocal: false);
+        }
+        catch (SqlException e) when (e.State == SqlError.FeatureNotSupported)
+        {
+            return this;
+        }
+    }
+
     private static SqlException Invalid(string name, string value) =>
         SqlError.Of(SqlError.InvalidParameterValue, $"invalid value for parameter \"{name}\": \"{value}\"");
-
-    private static ImmutableDictionary<string, string> Table(params string[] settings) =>
-        settings.Select(setting => setting.Split('=', 2))
-            .ToImmutableDictionary(items => items[0], items => items[1], StringComparer.OrdinalIgnoreCase);
 
     [GeneratedRegex(@"(?:-c\s*|--)([^\s=]+)=((?:\\.|[^\s\\])*)")]
     private static partial Regex Option();
@@ -181,6 +182,6 @@ internal sealed partial record SessionSettings(
     [GeneratedRegex(@"\\(.)")]
     private static partial Regex Escape();
 
-    [GeneratedRegex(@"^\s*([0-9]{1,12}(?:\.[0-9]+)?)\s*(ms|s|min|h|d)?\s*$")]
+    [GeneratedRegex(@"^\s*([0-9]{1,12}(?:\.[0-9]+)?)\s*(us|ms|s|min|h|d)?\s*$")]
     private static partial Regex Duration();
 }

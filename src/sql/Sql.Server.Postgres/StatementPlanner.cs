@@ -40,6 +40,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
     public async Task<Prepared> PrepareAsync(PgStatement statement, IReadOnlyList<SqlType?> types, int length, CancellationToken cancellation)
     {
         CheckAccepted(statement);
+        session.Query = statement.Sql;
         // The plan is not kept.
         using var budget = StatementBudget.Begin(cancellation);
         var context = ContextOf(new PgParameters(types), cancellation);
@@ -51,6 +52,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
     public async Task<Portal> BindAsync(PgStatement statement, Arguments arguments, IReadOnlyList<ushort>? formats, CancellationToken cancellation)
     {
         CheckAccepted(statement);
+        session.Query = statement.Sql;
         if (statement is Execute execute)
         {
             var prepared = TargetOf(execute);

@@ -6,11 +6,11 @@ using static Milena.Sql.Server.Postgres.PgStatement;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>Reads the statements around queries: those of sessions, transactions and cursors, COPY and INSERT.</summary>
-internal sealed class StatementReader : PgParser
+internal sealed partial class StatementReader : PgParser
 {
     private static readonly string[] Unsupported =
     [
-        "UPDATE", "DELETE", "MERGE", "TRUNCATE", "EXPLAIN", "LISTEN", "NOTIFY", "GRANT", "REVOKE", "COMMENT", "LOCK", "VACUUM", "ANALYZE", "CALL",
+        "UPDATE", "DELETE", "MERGE", "TRUNCATE", "EXPLAIN", "LISTEN", "NOTIFY", "GRANT", "REVOKE", "COMMENT", "VACUUM", "ANALYZE", "CALL",
         "DO", "PRINT",
     ];
 
@@ -29,7 +29,7 @@ internal sealed class StatementReader : PgParser
         var reader = new StatementReader(text);
         var statement = reader.ReadStatement();
         reader.ExpectEnd();
-        return statement;
+        return statement with { Sql = text[..Math.Min(text.Length, MaxShownLength)] };
     }
 
     private PgStatement ReadStatement()
@@ -65,7 +65,9 @@ internal sealed class StatementReader : PgParser
             case "COPY":
                 return ReadCopy();
             case "SET":
-                return ReadSet();
+                return !Peek().Is(".") && TryTake("CONSTRAINTS") ? ReadSetConstraints() : ReadSet();
+            case "LOCK":
+                return ReadLock();
             case "RESET":
                 return TryTake("ALL") ? new ResetAll() : new SetValues([(SettingName(), null)], IsLocal: false, "RESET");
             case "SHOW":
@@ -80,7 +82,7 @@ internal sealed class StatementReader : PgParser
                 return new Begin(new SetValues(Modes(""), IsLocal: true, word == "BEGIN" ? word : "START TRANSACTION"));
             case "COMMIT" or "END" or "ROLLBACK" or "ABORT":
                 Skip("TRANSACTION", "WORK");
-                return word == "ROLLBACK" && TryTake("TO") ? new RollbackTo(NameAfter("SAVEPOINT")) : new Finish(word is "COMMIT" or "END");
+                return word == "ROLLBACK" && TryTake("TO") ? new RollbackTo(NameAfter("SAVEPOINT")) : ReadFinish(word is "COMMIT" or "END");
             case "SAVEPOINT":
                 return new Savepoint(Name());
             case "RELEASE":
@@ -91,6 +93,8 @@ internal sealed class StatementReader : PgParser
                 return ReadFetch(skips: word == "MOVE");
             case "CLOSE":
                 return new Close(TryTake("ALL") ? null : Name());
+            case "PREPARE" when Current.Is("TRANSACTION") && Peek().Kind == TokenKind.Text:
+                throw Missing("a two-phase commit");
             case "PREPARE":
                 var (name, types) = (Name(), ListInParentheses(Type));
                 Expect("AS");
@@ -192,11 +196,16 @@ internal sealed class StatementReader : PgParser
         _ = !Peek().Is("AUTHORIZATION") && TryTake("SESSION");
         if (TryTake("TRANSACTION"))
         {
-            return new SetValues(Modes(""), IsLocal: true);
+            return Current.Is("SNAPSHOT") ? throw Missing("a snapshot") : new SetValues(Modes(""), IsLocal: true);
         }
 
-        var isPhrase = Current.Is("TIME") || Current.Is("NAMES") || Current.Is("SCHEMA") || Current.Is("SESSION") || Current.Is("ROLE");
+        var isPhrase = Array.Exists(["TIME", "NAMES", "SCHEMA", "SESSION", "ROLE", "XML"], Current.Is);
         var name = SettingName();
+        if (name == SessionSettings.TimeZone && Current.Is("INTERVAL"))
+        {
+            return new SetValues([(name, ReadZoneOffset())], isLocal);
+        }
+
         if (!TryTake("TO") && !TryTake("=") && !isPhrase)
         {
             throw Wrong();
@@ -212,6 +221,7 @@ internal sealed class StatementReader : PgParser
         TryTake("TIME", "ZONE") ? SessionSettings.TimeZone
         : TryTake("TRANSACTION", "ISOLATION", "LEVEL") ? SessionSettings.Isolation
         : TryTake("SESSION", "AUTHORIZATION") ? "session_authorization"
+        : TryTake("XML", "OPTION") ? "xmloption"
         : TryTake("NAMES") ? "client_encoding"
         : TryTake("SCHEMA") ? "search_path"
         : Current.Kind == TokenKind.Text ? Take().Text
@@ -282,6 +292,7 @@ internal sealed class StatementReader : PgParser
 
     /// <summary>A text, a number or a word.</summary>
     private string PlainValue() => TryTake("-") ? "-" + Take().Text
+        : TryTake("+") ? Take().Text
         : Current.Kind is TokenKind.Text or TokenKind.Integer or TokenKind.Decimal ? Take().Text
         : Label();
 

@@ -43,7 +43,7 @@ internal sealed partial class PgCompiler
             throw SqlError.Of(SqlError.FeatureNotSupported, $"the set-returning function {name} is not allowed here");
         }
 
-        Compiled[] arguments = [.. call.Arguments.Select(Compile)];
+        Compiled[] arguments = [.. call.Arguments.Select(Operand)];
         return (call.Name, arguments) switch
         {
             ("COALESCE", [_, ..]) => Coalesce(arguments),
@@ -52,7 +52,7 @@ internal sealed partial class PgCompiler
             ("MOD", [var left, var right]) => Operator("%", left, right),
             ("PG_TYPEOF", [var value]) => Constant(PgTypes.RegType, context.Catalog.OidOf(PgTypes.RegType, PgTypes.NameOf(Settled(value).Type!))),
             _ when PgFunctions.All.Has(call.Name) => Apply(call.Name, arguments) ?? throw NoFunction(call.Name, arguments),
-            (_, [var value]) when PgTypes.Find(name) is { } type => Cast(value, type),
+            (_, [var value]) when PgTypes.Find(name) is { } type && !PgTypes.IsAbsent(type) => Cast(value, type),
             _ => Other(call.Name, arguments),
         };
     }

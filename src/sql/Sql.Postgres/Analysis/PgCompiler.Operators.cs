@@ -118,7 +118,8 @@ internal sealed partial class PgCompiler
             case { Left: RowOf left, Right: RowOf right }:
                 return Rows(binary.Operator, [.. left.Items.Select(Compile)], [.. right.Items.Select(Compile)]);
             default:
-                return Operator(binary.Operator, Compile(binary.Left), Compile(binary.Right));
+                return Operator(
+                    binary.Operator, binary.Right is Literal ? Compile(binary.Left) : Operand(binary.Left), Operand(binary.Right));
         }
     }
 
@@ -213,7 +214,7 @@ internal sealed partial class PgCompiler
 
     private Compiled Between(Expression subject, Expression from, Expression to, bool isSymmetric)
     {
-        Compiled[] parts = [Compile(subject), Compile(from), Compile(to)];
+        Compiled[] parts = [Compile(subject), Operand(from), Operand(to)];
         var isCheap = !isSymmetric && (subject is ColumnReference || parts[0].IsConstant);
         var slots = parts.Select((part, index) => isCheap ? part : SlotFor(part, index)).ToArray();
         Compiled Within(int low, int high) => Logic(false, Operator(">=", slots[0], slots[low]), Operator("<=", slots[0], slots[high]));

@@ -34,7 +34,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
             Binary binary => Binary(binary),
             Between between => Between(between.Value, between.Low, between.High, isSymmetric: false),
             In { Value: RowOf row } @in when @in.Values.All(value => value is RowOf) => RowIn(row, [.. @in.Values.Cast<RowOf>()]),
-            In @in => In(Compile(@in.Value), [.. @in.Values.Select(Compile)]),
+            In @in => In(Compile(@in.Value), [.. @in.Values.Select(Operand)]),
             Quantified any => Quantified(any),
             IsNull isNull => IsNull(isNull.Value, isNull: true),
             Case @case => Case(@case),
@@ -149,7 +149,11 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     private Compiled Literal(object? value) => value switch
     {
         null => Constant(null, null) with { Typed = type => Constant(type, null) },
-        string text => Constant(SqlType.String, text) with { Typed = type => Constant(type, Read(text, type)) },
+        // Columns of the types that Milena lacks are always null. A comparison with one never needs its literal, which could not be read.
+        string text => Constant(SqlType.String, text) with
+        {
+            Typed = type => PgTypes.IsAbsent(type) ? new Compiled(type, _ => Read(text, type)) : Constant(type, Read(text, type)),
+        },
         bool => Constant(SqlType.Boolean, value),
         int => Constant(SqlType.Integer, value),
         long => Constant(SqlType.Bigint, value),
@@ -182,7 +186,29 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     private Compiled Column(ColumnReference reference)
     {
         var found = Enumerable.Range(0, scope.Columns.Count).Where(at => scope.Columns[at].IsNamedBy(reference)).ToList();
-        return found is [var index] ? new Compiled(scope.Columns[index].Type, row => row[index]) : throw Unresolved(scope, reference);
+        return found is [var index] ? new Compiled(scope.Columns[index].Type, row => row[index])
+            : scope.Columns.Count == 0 ? throw WithQuoteAdvice(reference)
+            : throw Unresolved(scope, reference);
+    }
+
+    /// <summary>Compiles an expression in a place where a string would fit.</summary>
+    private Compiled Operand(Expression expression) =>
+        expression is ColumnReference reference && !scope.Columns.Any(column => column.IsNamedBy(reference))
+            ? throw WithQuoteAdvice(reference)
+            : Compile(expression);
+
+    /// <summary>Other dialects write strings in double quotes. The syntax tree does not keep them, so the statement's text tells.</summary>
+    private SqlException WithQuoteAdvice(ColumnReference reference)
+    {
+        var (error, name) = (Unresolved(scope, reference), reference.Name);
+        var isQuoted = name.Any(char.IsUpper)
+            || context.Session.Query.Contains($"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"", StringComparison.Ordinal);
+        return isQuoted && reference.Source is null && !scope.Columns.Any(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+            ? SqlError.Of(
+                SqlError.UndefinedColumn,
+                $"{error.Message}; double quotes are for names, and a string needs single quotes: "
+                    + $"'{name.Replace("'", "''", StringComparison.Ordinal)}'")
+            : error;
     }
 
     /// <summary>The error for a name that stands for no column, or for several.</summary>
@@ -230,9 +256,9 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     private Compiled Case(Case @case)
     {
         var subject = @case.Value is null ? null : Settled(Compile(@case.Value));
-        var whens = @case.Cases.Select(entry => subject is null ? Condition(entry.When, "CASE/WHEN") : Compile(entry.When)).ToArray();
+        var whens = @case.Cases.Select(entry => subject is null ? Condition(entry.When, "CASE/WHEN") : Operand(entry.When)).ToArray();
         var tests = subject is null ? null : System.Array.ConvertAll(whens, when => Test("=", subject, when));
-        var (type, results) = Unify([.. @case.Cases.Select(entry => Compile(entry.Then)), Compile(@case.Else ?? new Literal(null))], "CASE");
+        var (type, results) = Unify([.. @case.Cases.Select(entry => Operand(entry.Then)), Operand(@case.Else ?? new Literal(null))], "CASE");
         return Of(type, [.. whens, .. results, subject ?? whens[0]], row =>
         {
             var (value, index) = (subject?.Evaluate(row), 0);
@@ -293,6 +319,13 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         if (value.Type is StructType || value.Type == PgTypes.Jsonb)
         {
             return Operator("->", value, index);
+        }
+
+        if (value.Type == PgTypes.Name)
+        {
+            // A name is also an array of its letters, from the index 0.
+            return Strict(PgTypes.Char, value, Assign(index, SqlType.Integer), (name, at) =>
+                (int)at < 0 ? null : CodePoints.Part((string)name, (int)at, (int)at + 1L));
         }
 
         var first = PgTypes.FirstIndexOf(value.Type);

@@ -8,31 +8,11 @@ namespace Milena.Sql.Postgres.Catalogs;
 /// <summary>The functions that tools call in their queries of the catalogue.</summary>
 internal static class CatalogFunctions
 {
-    /// <summary>Definitions of things that Milena lacks. PostgreSQL too returns null for an OID that is no such thing.</summary>
-    private static readonly string[] OfAbsentThings =
-    [
-        "pg_get_triggerdef(oid) text", "pg_get_triggerdef(oid, bool) text", "pg_get_ruledef(oid) text", "pg_get_ruledef(oid, bool) text",
-        "pg_get_partkeydef(oid) text", "pg_get_partition_constraintdef(oid) text", "pg_get_statisticsobjdef(oid) text",
-        "pg_get_statisticsobjdef_columns(oid) text", "pg_get_functiondef(oid) text", "pg_get_function_result(oid) text",
-        "pg_get_function_arguments(oid) text", "pg_get_function_identity_arguments(oid) text", "pg_get_function_sqlbody(oid) text",
-        "pg_get_serial_sequence(text, text) text", "shobj_description(oid, name) text", "pg_ts_config_is_visible(oid) bool",
-        "pg_statistics_obj_is_visible(oid) bool", "pg_conversion_is_visible(oid) bool", "pg_operator_is_visible(oid) bool",
-    ];
+    /// <summary>The bit of INSERT in the result of <c>pg_relation_is_updatable</c>.</summary>
+    private const int Insertable = 8;
 
-    /// <summary>The data is in topics on other nodes, so its size is not known here. Tools show null as an empty field.</summary>
-    private static readonly string[] UnknownSizes =
-    [
-        "pg_relation_size(regclass) int8", "pg_relation_size(regclass, text) int8", "pg_table_size(regclass) int8", "pg_indexes_size(regclass) int8",
-        "pg_total_relation_size(regclass) int8", "pg_database_size(name) int8", "pg_database_size(oid) int8", "pg_tablespace_size(name) int8",
-        "pg_tablespace_size(oid) int8", "pg_stat_get_numscans(oid) int8",
-    ];
-
-    /// <summary>Milena has no standbys, publications, temporary schemas or UPDATE.</summary>
-    private static readonly string[] NeverTrue =
-    [
-        "pg_is_in_recovery() bool", "pg_is_wal_replay_paused() bool", "pg_relation_is_publishable(regclass) bool",
-        "pg_is_other_temp_schema(oid) bool", "pg_column_is_updatable(regclass, int2, bool) bool",
-    ];
+    /// <summary>The number of the session among those that the user sees, which are no others.</summary>
+    private const int Backend = 1;
 
     public static void AddTo(PgFunctions all)
     {
@@ -44,24 +24,25 @@ internal static class CatalogFunctions
         Define("current_schema() name", (catalog, _) => catalog.SearchPath(withImplicit: false).FirstOrDefault());
         Define("current_schemas(bool) name[]", (catalog, a) => catalog.SearchPath((bool)a[0]!).ToList<object?>());
         Define("pg_my_temp_schema() oid", (_, _) => 0L);
-        Define("pg_postmaster_start_time() timestamptz", (_, _) => StartOfProcess());
-
-        // Transactions have no numbers. Tools then read the whole catalogue each time, as they do from a standby.
-        Define("txid_current() int8", (_, _) => null);
-        Define("age(xid) int4", (_, _) => null);
+        Define("pg_postmaster_start_time|pg_conf_load_time() timestamptz", (_, _) => StartOfProcess());
+        Define("pg_trigger_depth() int4", (_, _) => 0);
+        Define("pg_notification_queue_usage() float8", (_, _) => 0d);
 
         // Pools send this when they reuse a connection. No function takes such a lock, so there is none to release.
         Define("pg_advisory_unlock_all() void", (_, _) => "");
         Define("pg_encoding_to_char(int4) name", (_, a) => a[0] is ServerRows.Utf8 ? "UTF8" : "");
         Define("pg_char_to_encoding(name) int4", (_, a) => "UTF8".Equals((string)a[0]!, StringComparison.OrdinalIgnoreCase) ? ServerRows.Utf8 : -1);
-        Define("pg_blocking_pids(int4) int4[]", (_, _) => new List<object?>());
+        Define("pg_encoding_max_length(int4) int4", (_, a) => a[0] is ServerRows.Utf8 ? 4 : null);
+        Define("pg_blocking_pids|pg_safe_snapshot_blocking_pids(int4) int4[]", (_, _) => new List<object?>());
         Define("getdatabaseencoding() name", (_, _) => "UTF8");
         Define("pg_client_encoding() name", (_, _) => "UTF8");
         Define("pg_tablespace_location(oid) text", (_, _) => "");
+        Define("pg_tablespace_databases(oid) setof oid", (_, a) => a[0] is ServerRows.Tablespace ? new object?[] { PgCatalog.DatabaseOid } : null);
+        Define("oidvectortypes(oidvector) text", (_, a) => string.Join(", ", ((List<object?>)a[0]!).Select(oid => PgOids.Format((long)oid!, -1))));
         Define("pg_get_userbyid(oid) name", (catalog, a) =>
             catalog.Roles.FirstOrDefault(role => role.Oid == (long)a[0]!).Name ?? $"unknown (OID={a[0]})");
         Define("format_type(oid, int4) text", (_, a) => a[0] is long oid ? PgOids.Format(oid, a[1] as int? ?? -1) : null, takesNull: true);
-        foreach (var type in new[] { PgTypes.RegClass, PgTypes.RegType, PgTypes.RegProc, PgTypes.RegNamespace, PgTypes.RegRole })
+        foreach (var type in PgTypes.RegTypes)
         {
             Define($"to_{PgTypes.NameOf(type)}(text) {PgTypes.NameOf(type)}", (catalog, a) => catalog.FindOid(type, (string)a[0]!));
         }
@@ -69,7 +50,7 @@ internal static class CatalogFunctions
         Define("pg_table_is_visible(oid) bool", (catalog, a) =>
             (catalog.Find((long)a[0]!) ?? catalog.FindByIndex((long)a[0]!)) is { } relation ? catalog.IsVisible(relation) : null);
         Define("pg_type_is_visible(oid) bool", (_, a) => PgOids.Find((long)a[0]!) is null ? null : true);
-        Define("pg_function_is_visible(oid) bool", (_, a) => TypeRows.FunctionName((long)a[0]!) is null ? null : true);
+        Define("pg_function_is_visible(oid) bool", (_, a) => Routines.Find((long)a[0]!) is null ? null : true);
         Define("pg_collation_is_visible(oid) bool", (_, _) => true);
 
         Define("obj_description(oid) text", (catalog, a) => catalog.Find((long)a[0]!)?.Comment ?? SchemaComment((long)a[0]!));
@@ -88,30 +69,56 @@ internal static class CatalogFunctions
                 catalog.FindByConstraint((long)a[0]!) is { } table ? $"PRIMARY KEY ({table.KeyList})" : null);
         }
 
+        Define("pg_get_viewdef(oid, int4) text", (catalog, a) => catalog.Find((long)a[0]!)?.Definition);
         Define("pg_get_indexdef(oid) text", (catalog, a) => catalog.FindByIndex((long)a[0]!)?.IndexDefinition);
         Define("pg_get_indexdef(oid, int4, bool) text", (catalog, a) => catalog.FindByIndex((long)a[0]!) is not { } table ? null
             : a[1] is 0 ? table.IndexDefinition
             : table.Columns.Take(table.KeyCount).ElementAtOrDefault((int)a[1]! - 1) is { } column ? PgNames.Quoted(column.Name)
             : "");
 
-        Array.ForEach([.. OfAbsentThings, .. UnknownSizes], signature => Define(signature, (_, _) => null));
-        Array.ForEach(NeverTrue, signature => Define(signature, (_, _) => false));
+        Define("pg_get_function_arguments|pg_get_function_identity_arguments(oid) text", (_, a) => Routines.Find((long)a[0]!)?.Arguments);
+        Define("pg_get_function_result(oid) text", (_, a) => Routines.Find((long)a[0]!)?.Returns);
+        Define("pg_relation_is_updatable(regclass, bool) int4", (catalog, a) =>
+            catalog.Find((long)a[0]!)?.Source is { IsReadOnly: false } ? Insertable : 0);
+
+        Define("pg_stat_get_backend_idset() setof int4", (_, _) => new object?[] { Backend });
+        foreach (var (function, column) in new[]
+        {
+            ("pid(int4) int4", "pid"), ("dbid(int4) oid", "datid"), ("userid(int4) oid", "usesysid"), ("activity(int4) text", "query"),
+            ("xact_start(int4) timestamptz", "xact_start"),
+        })
+        {
+            Define($"pg_stat_get_backend_{function}", (catalog, a) =>
+                a[0] is Backend ? ServerRows.Of("pg_stat_activity", catalog).Single().Single(cell => cell.Column == column).Value : null);
+        }
+
         Privileges.AddTo((signature, body) => Define(signature, body));
+        AclItems.AddTo((signature, body) => Define(signature, body));
+        IndexProperties.AddTo((signature, body) => Define(signature, body));
+        ObjectAddresses.AddTo((signature, body) => Define(signature, body));
         AddTables(all);
     }
 
     private static void AddTables(PgFunctions all)
     {
-        var settings = SystemTable.All[(PgSchemas.Catalog, "pg_settings")];
-        all.Define(
-            "pg_show_all_settings() setof any",
-            (call, _) => ServerRows.Of("pg_settings", (PgCatalog)call.Context.Catalog).Select(object? (cells) => settings.RowOf(cells)),
-            result: _ => new StructType([.. settings.Relation.Columns.Select(column => (column.Name, column.Type))]));
-        all.Define(
-            "aclexplode(aclitem[]) setof any",
-            (call, values) => Privileges.Explode((PgCatalog)call.Context.Catalog, (List<object?>)values[0]!),
-            result: _ => new StructType(
-                [("grantor", PgTypes.Oid), ("grantee", PgTypes.Oid), ("privilege_type", SqlType.String), ("is_grantable", SqlType.Boolean)]));
+        foreach (var (signature, name) in new[]
+        {
+            ("pg_show_all_settings()", "pg_settings"), ("pg_cursor()", "pg_cursors"), ("pg_prepared_statement()", "pg_prepared_statements"),
+            ("pg_timezone_names()", "pg_timezone_names"), ("pg_timezone_abbrevs()", "pg_timezone_abbrevs"),
+            ("pg_stat_get_activity(int4)", "pg_stat_activity"),
+        })
+        {
+            // The tables are read only when a statement calls such a function.
+            SystemTable Table() => SystemTable.All[(PgSchemas.Catalog, name)];
+            all.Define(
+                $"{signature} setof any",
+                (call, values) => values is [int pid] && pid != call.Context.Session.ProcessId
+                    ? null
+                    : ServerRows.Of(name, (PgCatalog)call.Context.Catalog).Select(object? (cells) => Table().RowOf(cells)),
+                takesNull: true,
+                result: _ => new StructType([.. Table().Relation.Columns.Select(column => (column.Name, column.Type))]));
+        }
+
         all.Define(
             "pg_get_keywords() setof any",
             (_, _) => PgNames.Reserved.Select(word => word.ToLowerInvariant()).Order(StringComparer.Ordinal)

@@ -14,8 +14,11 @@ internal sealed record CatalogColumn(string Name, SqlType Type)
 /// <summary>A stream, table, topic or system table, as PostgreSQL's clients see it.</summary>
 internal sealed record CatalogRelation(long Oid, string Schema, string Name)
 {
-    /// <summary>False for a view.</summary>
     public bool IsTable { get; init; }
+
+    public bool IsMaterialized { get; init; }
+
+    public bool IsView => !IsTable && !IsMaterialized;
 
     /// <summary>Empty for a topic: <see cref="PgCatalog.DescribeAsync"/> guesses its columns.</summary>
     public IReadOnlyList<CatalogColumn> Columns { get; init; } = [];
@@ -43,11 +46,16 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
     public string IndexDefinition =>
         $"CREATE UNIQUE INDEX {PgNames.Quoted(KeyName)} ON {Schema}.{PgNames.Quoted(Name)} USING btree ({KeyList})";
 
-    /// <summary>The statement that created a stream; for other views, what they show.</summary>
-    public string? Definition => IsTable ? null : Source?.Text ?? (Topic is null ? "-- Built in." : $"-- The records of the topic {Topic}.");
+    /// <summary>The query of a materialized view; the statement that created a stream; for other views, what they show.</summary>
+    public string? Definition => IsTable ? null
+        : Source?.View?.Text ?? Source?.Text ?? (Topic is null ? "-- Built in." : $"-- The records of the topic {Topic}.");
 
-    public static CatalogRelation Of(long oid, string name, Source source)
+    /// <param name="isAlwaysTable">Whether streams and materialized views are shown as tables without a key.</param>
+    public static CatalogRelation Of(long oid, string name, Source source, bool isAlwaysTable = false)
     {
+        // As in PostgreSQL, a materialized view has no primary key: its groups may be null.
+        var hasKey = source is { IsTable: true, View: null };
+        var kind = source.View is not null ? "Materialized view" : source.IsTable ? "Table" : "Stream";
         static CatalogColumn Shown(Column column, string? comment) => new(PgNames.Shown(column.Name), column.Type) { Comment = comment };
         List<CatalogColumn> keys = [.. source.Keys.Select(column => Shown(column, "From the key of the record"))];
         if (source.Window is not null)
@@ -58,14 +66,15 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
 
         return new CatalogRelation(oid, PgSchemas.Public, name)
         {
-            IsTable = source.IsTable,
-            KeyCount = source.IsTable ? keys.Count : 0,
+            IsTable = hasKey || isAlwaysTable,
+            IsMaterialized = source.View is not null && !isAlwaysTable,
+            KeyCount = hasKey ? keys.Count : 0,
             Topic = source.Topic,
             Source = source,
-            Comment = $"{(source.IsTable ? "Table" : "Stream")} on the topic {source.Topic} ({source.ValueFormat})",
+            Comment = $"{kind} on the topic {source.Topic} ({source.ValueFormat})",
             Columns =
             [
-                .. keys.Select(key => key with { IsRequired = source.IsTable }),
+                .. keys.Select(key => key with { IsRequired = hasKey }),
                 .. source.Values.Select(column => Shown(column, null)),
                 .. source.Headers.Select(header =>
                     Shown(header.Column, header.Header is null ? "The headers of the record" : $"From the header {header.Header}")),

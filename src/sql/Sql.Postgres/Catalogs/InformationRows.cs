@@ -19,14 +19,15 @@ internal static class InformationRows
         ],
     ];
 
-    public static IEnumerable<Cells> Tables(PgCatalog catalog, IEnumerable<CatalogRelation> relations) => relations.Select(Cells (relation) =>
-    [
-        .. NameOf(catalog, relation), ("table_type", relation.IsTable ? "BASE TABLE" : "VIEW"), ("is_insertable_into", TakesRows(relation)),
-        ("is_typed", "NO"),
-    ]);
+    public static IEnumerable<Cells> Tables(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
+        Standard(relations).Select(Cells (relation) =>
+        [
+            .. NameOf(catalog, relation), ("table_type", relation.IsTable ? "BASE TABLE" : "VIEW"), ("is_insertable_into", TakesRows(relation)),
+            ("is_typed", "NO"),
+        ]);
 
     public static IEnumerable<Cells> Views(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
-        relations.Where(relation => !relation.IsTable).Select(Cells (view) =>
+        relations.Where(relation => relation.IsView).Select(Cells (view) =>
         [
             .. NameOf(catalog, view), ("view_definition", view.Definition), ("check_option", "NONE"), ("is_updatable", "NO"),
             ("is_insertable_into", TakesRows(view)), ("is_trigger_updatable", "NO"), ("is_trigger_deletable", "NO"),
@@ -34,7 +35,7 @@ internal static class InformationRows
         ]);
 
     public static IEnumerable<Cells> Columns(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
-        relations.SelectMany(relation => relation.Columns.Select(Cells (column, index) =>
+        Standard(relations).SelectMany(relation => relation.Columns.Select(Cells (column, index) =>
         [
             .. NameOf(catalog, relation), ("column_name", column.Name), ("ordinal_position", index + 1),
             ("is_nullable", column.IsRequired ? "NO" : "YES"), .. TypeOf(column.Type), ("udt_catalog", catalog.Session.Database),
@@ -51,13 +52,30 @@ internal static class InformationRows
             : [.. KeyOf(catalog, table), ("column_name", column.Name)]));
 
     public static IEnumerable<Cells> Privileges(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
-        relations.SelectMany(relation => new[] { catalog.MayRead(relation) ? "SELECT" : null, catalog.MayInsert(relation) ? "INSERT" : null }
-            .OfType<string>()
-            .Select(Cells (privilege) =>
-            [
-                ("grantor", PgCatalog.Owner), ("grantee", catalog.Session.User), .. NameOf(catalog, relation), ("privilege_type", privilege),
-                ("is_grantable", "NO"), ("with_hierarchy", privilege == "SELECT" ? "YES" : "NO"),
-            ]));
+        Standard(relations)
+            .SelectMany(relation => new[] { catalog.MayRead(relation) ? "SELECT" : null, catalog.MayInsert(relation) ? "INSERT" : null }
+                .OfType<string>()
+                .Select(Cells (privilege) =>
+                [
+                    ("grantor", PgCatalog.Owner), ("grantee", catalog.Session.User), .. NameOf(catalog, relation), ("privilege_type", privilege),
+                    ("is_grantable", "NO"), ("with_hierarchy", privilege == "SELECT" ? "YES" : "NO"),
+                ]));
+
+    public static IEnumerable<Cells> ColumnPrivileges(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
+        relations.SelectMany(relation => Privileges(catalog, [relation]).SelectMany(right => relation.Columns.Select(
+            Cells (column) => [.. right.Where(cell => cell.Column != "with_hierarchy"), ("column_name", column.Name)])));
+
+    public static IEnumerable<Cells> KeyTables(PgCatalog catalog) => catalog.Keyed.Select(table => KeyOf(catalog, table));
+
+    public static IEnumerable<Cells> Collations(PgCatalog catalog) => ServerRows.Collations.Select(Cells (collation) =>
+    [
+        ("collation_catalog", catalog.Session.Database), ("collation_schema", PgSchemas.Catalog), ("collation_name", collation.Name),
+        ("pad_attribute", "NO PAD"),
+    ]);
+
+    /// <summary>The SQL standard has no materialized views, so PostgreSQL leaves them out of this schema.</summary>
+    private static IEnumerable<CatalogRelation> Standard(IEnumerable<CatalogRelation> relations) =>
+        relations.Where(relation => !relation.IsMaterialized);
 
     private static string TakesRows(CatalogRelation relation) => relation.Source is { IsReadOnly: false } ? "YES" : "NO";
 

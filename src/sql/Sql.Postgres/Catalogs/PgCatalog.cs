@@ -41,9 +41,9 @@ internal sealed class PgCatalog : IPgCatalog
 
         // A table uses three OIDs: for itself, its index and its key.
         _public = new(() => Number(
-            sources.Sources.Keys, FirstSourceOid, step: 4, (oid, name) => CatalogRelation.Of(oid, ShownName(name), sources.Sources[name])));
+            sources.Sources.Keys, FirstSourceOid, step: 4, (oid, name) => CatalogRelation.Of(oid, ShownName(name), sources.Sources[name], IsDump)));
         _topics = new(async () => Number(
-            await host.ListTopicsAsync(),
+            IsDump ? [] : await host.ListTopicsAsync(),
             FirstTopicOid,
             step: 1,
             (oid, name) => new CatalogRelation(oid, PgSchemas.Topics, name) { Topic = name, Comment = $"The records of the topic {name}" }));
@@ -53,7 +53,14 @@ internal sealed class PgCatalog : IPgCatalog
 
     public ICatalogHost Host { get; }
 
-    public IReadOnlyList<(long Oid, string Name)> Roles => Session.User == Owner ? [(OwnerOid, Owner)] : [(OwnerOid, Owner), (UserOid, Session.User)];
+    public bool IsDump => Dumps.IsDump(Session.Setting("application_name"));
+
+    /// <summary>The last one is the user.</summary>
+    public IReadOnlyList<(long Oid, string Name)> Roles => IsDump ? [Dumps.SchemaOwner, (OwnerOid, Session.User)]
+        : Session.User == Owner ? [(OwnerOid, Owner)]
+        : [(OwnerOid, Owner), (UserOid, Session.User)];
+
+    public IReadOnlyList<(long Oid, string Name, string? Comment)> Schemas => IsDump ? Dumps.Schemas : PgSchemas.All;
 
     /// <summary>The streams and tables.</summary>
     public IEnumerable<CatalogRelation> Sources => _public.Value.Values;
@@ -97,11 +104,7 @@ internal sealed class PgCatalog : IPgCatalog
             candidate == PgSchemas.Public ? FindDeclared(name) : candidate == PgSchemas.Topics ? Guess(name)?.ToSource(Host.Schemas) : null)
         .FirstOrDefault(source => source is not null);
 
-    public long OidOf(SqlType regType, string name) => FindOid(regType, name) ?? throw (
-        regType == PgTypes.RegClass ? SqlError.Of("42P01", $"relation \"{string.Join('.', PgSchemas.Split(name, '.'))}\" does not exist")
-        : regType == PgTypes.RegNamespace ? SqlError.Of("3F000", $"schema \"{name}\" does not exist")
-        : regType == PgTypes.RegProc ? SqlError.Of("42883", $"function \"{name}\" does not exist")
-        : SqlError.Of("42704", $"{(regType == PgTypes.RegRole ? "role" : "type")} \"{name}\" does not exist"));
+    public long OidOf(SqlType regType, string name) => FindOid(regType, name) ?? throw ObjectNames.Unknown(regType, name);
 
     /// <returns>Null if nothing has this name.</returns>
     public long? FindOid(SqlType regType, string text)
@@ -114,19 +117,11 @@ internal sealed class PgCatalog : IPgCatalog
         var parts = PgSchemas.Split(text, '.');
         var (schema, name) = (parts.Count > 1 ? parts[^2] : null, parts[^1]);
         return regType == PgTypes.RegClass ? Candidates(schema).Select(candidate => FindOid(candidate, name)).FirstOrDefault(oid => oid is not null)
-            : regType == PgTypes.RegType ? TypeNames.Find(text)?.Oid
-            : regType == PgTypes.RegProc ? TypeRows.FindFunction(name)
-            : (regType == PgTypes.RegRole ? Roles.FirstOrDefault(role => role.Name == name).Oid : PgSchemas.OidOf(name)) is > 0 and var oid ? oid
-            : null;
+            : ObjectNames.Find(this, regType, text);
     }
 
     public string NameOf(SqlType regType, long oid) =>
-        (oid == 0 ? "-"
-            : regType == PgTypes.RegClass ? RelationName(oid)
-            : regType == PgTypes.RegType ? PgOids.Find(oid)?.Shown
-            : regType == PgTypes.RegProc ? TypeRows.FunctionName(oid)
-            : regType == PgTypes.RegRole ? Roles.Where(role => role.Oid == oid).Select(role => PgNames.Quoted(role.Name)).FirstOrDefault()
-            : PgSchemas.All.FirstOrDefault(schema => schema.Oid == oid).Name)
+        (oid == 0 ? "-" : regType == PgTypes.RegClass ? RelationName(oid) : ObjectNames.NameOf(this, regType, oid))
         ?? oid.ToString(CultureInfo.InvariantCulture);
 
     public CatalogRelation? Find(long oid) =>
@@ -160,8 +155,7 @@ internal sealed class PgCatalog : IPgCatalog
 
     /// <summary>
     /// Tools ask for a relation by the OID that an earlier response had, maybe from another node. So the OID is a hash of the name (FNV-1a). Where
-    /// two
-    /// names have the same hash, the second takes the next free number.
+    /// two names have the same hash, the second takes the next free number.
     /// </summary>
     private static Dictionary<long, CatalogRelation> Number(
         IEnumerable<string> names, long first, int step, Func<long, string, CatalogRelation> create)

@@ -50,13 +50,20 @@ internal static class PgOids
         new(1184, "timestamptz", 8, 'D', 1185, "timestamp with time zone"),
         new(1186, "interval", 16, 'T', 1187, "interval"),
         new(1700, "numeric", -1, 'N', 1231, "numeric"),
+        new(2202, "regprocedure", 4, 'N', 2207, "regprocedure"),
+        new(2203, "regoper", 4, 'N', 2208, "regoper"),
+        new(2204, "regoperator", 4, 'N', 2209, "regoperator"),
         new(2205, "regclass", 4, 'N', 2210, "regclass"),
         new(2206, "regtype", 4, 'N', 2211, "regtype"),
         new(2278, "void", 4, 'P', 0, "void"),
         new(2950, "uuid", 16, 'U', 2951, "uuid"),
+        new(3734, "regconfig", 4, 'N', 3735, "regconfig"),
+        new(3769, "regdictionary", 4, 'N', 3770, "regdictionary"),
         new(3802, "jsonb", -1, 'U', 3807, "jsonb"),
         new(4089, "regnamespace", 4, 'N', 4090, "regnamespace"),
         new(4096, "regrole", 4, 'N', 4097, "regrole"),
+        new(4191, "regcollation", 4, 'N', 4192, "regcollation"),
+        .. AbsentTypes.All,
     ];
 
     public static IReadOnlyList<PgTypeEntry> All { get; } =
@@ -77,7 +84,7 @@ internal static class PgOids
 
     public static PgTypeEntry? Find(string name) => ByName.GetValueOrDefault(name);
 
-    /// <returns>Null for 0, for the type unknown, and for types that Milena lacks.</returns>
+    /// <returns>Null for 0, for the type unknown, and for numbers that are not built into PostgreSQL.</returns>
     public static SqlType? TypeOf(int oid) => Find(oid) is { Name: not "unknown" } type ? PgTypes.Find(type.Name) : null;
 
     /// <summary>The <c>atttypmod</c> of a column: the precision and scale of a decimal, and otherwise -1.</summary>

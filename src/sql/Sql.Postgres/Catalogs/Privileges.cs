@@ -1,12 +1,9 @@
-using Milena.Sql.Postgres.Parsing;
-
 namespace Milena.Sql.Postgres.Catalogs;
 
 /// <summary>The functions has_…_privilege. SELECT is the right to read a topic, and INSERT the right to write it.</summary>
 internal static class Privileges
 {
-    private static readonly string[] Known =
-        ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "CREATE", "CONNECT", "TEMP", "TEMPORARY", "USAGE", "EXECUTE"];
+    private const string GrantOption = " WITH GRANT OPTION";
 
     /// <param name="define">Takes a signature and a body.</param>
     public static void AddTo(Action<string, Func<PgCatalog, object?[], object?>> define)
@@ -37,28 +34,26 @@ internal static class Privileges
         Add("database", "", (_, _, privilege) => privilege == "CONNECT");
         Add("type", "", (_, _, privilege) => privilege == "USAGE");
         Add("function", "", (_, _, privilege) => privilege == "EXECUTE");
-        Add("sequence", "", (_, _, _) => null);
+        Add("language", "", (_, _, privilege) => privilege == "USAGE");
+        Add("parameter", "", (catalog, name, privilege) =>
+            privilege == "SET" && name is string setting && catalog.Session.Describe(setting) is not { IsFixed: true });
+        Array.ForEach(["sequence", "server", "foreign_data_wrapper"], kind => Add(kind, "", (_, _, _) => null));
         Add("tablespace", "", (_, _, _) => false);
         foreach (var role in new[] { "name", "oid" })
         {
             define($"pg_has_role({role}, text) bool", (catalog, args) => IsUser(catalog, args[0]!));
-            define($"pg_has_role(name, {role}, text) bool", (catalog, args) => IsUser(catalog, args[0]!) ? IsUser(catalog, args[1]!) : null);
+            foreach (var user in new[] { "name", "oid" })
+            {
+                define($"pg_has_role({user}, {role}, text) bool", (catalog, args) => IsUser(catalog, args[0]!) ? IsUser(catalog, args[1]!) : null);
+            }
         }
     }
 
     /// <summary>The user's rights as <c>relacl</c> has them. Null there would tell tools that the owner may update and delete.</summary>
-    public static List<object?> ListOf(PgCatalog catalog, CatalogRelation relation) =>
-        $"{(catalog.MayInsert(relation) ? "a" : "")}{(catalog.MayRead(relation) ? "r" : "")}" is { Length: > 0 } letters
-            ? [ItemOf(catalog, letters)]
-            : [];
-
-    /// <summary>The rows of <c>aclexplode</c> for such a list: grantor, grantee, privilege, and whether it may be passed on.</summary>
-    public static IEnumerable<object?> Explode(PgCatalog catalog, List<object?> items) => items
-        .SelectMany(item => Array.Find(["a", "r", "ar"], letters => ItemOf(catalog, letters).Equals(item))
-            ?? throw SqlError.Of("0A000", $"aclexplode takes only the rights that the catalogue shows, and not {item}"))
-        .Select(object? (letter) => new object?[] { PgCatalog.OwnerOid, catalog.Roles[^1].Oid, letter == 'a' ? "INSERT" : "SELECT", false });
-
-    private static string ItemOf(PgCatalog catalog, string letters) => $"{PgNames.Quoted(catalog.Session.User)}={letters}/{PgCatalog.Owner}";
+    public static List<object?>? ListOf(PgCatalog catalog, CatalogRelation relation) => catalog.IsDump ? null
+        : $"{(catalog.MayInsert(relation) ? "a" : "")}{(catalog.MayRead(relation) ? "r" : "")}" is { Length: > 0 } letters
+            ? [AclItems.Of(catalog, catalog.Roles[^1].Oid, letters, PgCatalog.OwnerOid)]
+        : [];
 
     /// <summary>The rights of other users are not shown: for them the functions give null.</summary>
     private static bool IsUser(PgCatalog catalog, object role) => role.Equals(catalog.Session.User) || role.Equals(catalog.Roles[^1].Oid);
@@ -71,8 +66,8 @@ internal static class Privileges
     /// <param name="list">Privileges with commas between them. Nobody may grant any.</param>
     private static bool? HoldsAny(object list, Func<string, bool?> holds) =>
         ((string)list).ToUpperInvariant().Split(',', StringSplitOptions.TrimEntries)
-            .Select(privilege => Known.Contains(privilege.Replace(" WITH GRANT OPTION", "", StringComparison.Ordinal))
-                ? holds(privilege)
-                : throw SqlError.Of("22023", $"unrecognized privilege type: \"{privilege}\""))
+            .Select(privilege => privilege.EndsWith(GrantOption, StringComparison.Ordinal)
+                ? holds(AclItems.Checked(privilege[..^GrantOption.Length]) + GrantOption)
+                : holds(AclItems.Checked(privilege)))
             .Aggregate((left, right) => left | right);
 }

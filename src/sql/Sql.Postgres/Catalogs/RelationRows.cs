@@ -20,8 +20,8 @@ internal static class RelationRows
             ];
             yield return
             [
-                .. both, ("oid", relation.Oid), ("relname", relation.Name), ("relkind", relation.IsTable ? "r" : "v"),
-                ("relam", relation.IsTable ? Heap : 0L), ("relnatts", relation.Columns.Count), ("relhasindex", relation.KeyCount > 0),
+                .. both, ("oid", relation.Oid), ("relname", relation.Name), ("relkind", relation.IsTable ? "r" : relation.IsView ? "v" : "m"),
+                ("relam", relation.IsView ? 0L : Heap), ("relnatts", relation.Columns.Count), ("relhasindex", relation.KeyCount > 0),
                 ("relreplident", relation.KeyCount > 0 ? "d" : "n"), ("relacl", Privileges.ListOf(catalog, relation)),
             ];
             if (relation.KeyCount > 0)
@@ -42,16 +42,23 @@ internal static class RelationRows
         table => table.Columns.Take(table.KeyCount).Select((column, index) => Attribute(table.IndexOid, column with { IsRequired = false }, index)));
 
     /// <summary>The comments of topics' columns are left out, so that a list of tables with their comments samples no records.</summary>
-    public static IEnumerable<Cells> Descriptions(IEnumerable<CatalogRelation> relations) =>
+    public static IEnumerable<Cells> Descriptions(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
         relations.SelectMany(relation => relation.Columns.Select(column => column.Comment).Prepend(relation.Comment)
                 .Select((comment, number) => (relation.Oid, Of: "pg_class", Number: number, Comment: comment)))
-            .Concat(PgSchemas.All.Select(schema => (schema.Oid, Of: "pg_namespace", Number: 0, schema.Comment)))
+            .Concat(catalog.Schemas.Select(schema => (schema.Oid, Of: "pg_namespace", Number: 0, schema.Comment)))
             .Where(entry => entry.Comment is not null)
             .Select(Cells (entry) =>
                 [("objoid", entry.Oid), ("classoid", SystemTable.OidOf(entry.Of)), ("objsubid", entry.Number), ("description", entry.Comment)]);
 
-    public static IEnumerable<Cells> Views(IEnumerable<CatalogRelation> relations) => relations.Where(relation => !relation.IsTable).Select(
+    public static IEnumerable<Cells> Views(IEnumerable<CatalogRelation> relations) => relations.Where(relation => relation.IsView).Select(
         Cells (view) => [("schemaname", view.Schema), ("viewname", view.Name), ("viewowner", PgCatalog.Owner), ("definition", view.Definition)]);
+
+    public static IEnumerable<Cells> MaterializedViews(PgCatalog catalog) => catalog.Sources.Where(relation => relation.IsMaterialized).Select(
+        Cells (view) =>
+        [
+            ("schemaname", view.Schema), ("matviewname", view.Name), ("matviewowner", PgCatalog.Owner), ("hasindexes", false), ("ispopulated", true),
+            ("definition", view.Definition),
+        ]);
 
     public static IEnumerable<Cells> Tables(IEnumerable<CatalogRelation> relations) => relations.Where(relation => relation.IsTable).Select(
         Cells (table) =>
@@ -62,6 +69,9 @@ internal static class RelationRows
 
     /// <summary>Nothing is counted, so all counters are null.</summary>
     public static Cells Statistics(CatalogRelation table) => [("relid", table.Oid), ("schemaname", table.Schema), ("relname", table.Name)];
+
+    public static Cells IndexStatistics(CatalogRelation table) =>
+        [.. Statistics(table), ("indexrelid", table.IndexOid), ("indexrelname", table.KeyName)];
 
     public static Cells Index(CatalogRelation table) =>
     [

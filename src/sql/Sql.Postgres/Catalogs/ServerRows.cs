@@ -2,37 +2,45 @@ using Cells = (string Column, object? Value)[];
 
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>The rows of pg_catalog that describe the server and the session. A user sees no other users and no other sessions.</summary>
+/// <summary>The rows of pg_catalog that describe the server. A user sees no other users.</summary>
 internal static class ServerRows
 {
     /// <summary>PostgreSQL's number for the encoding UTF8.</summary>
     public const int Utf8 = 6;
 
-    private const long Tablespace = 1663;
+    public const long Tablespace = 1663;
+
+    public static IReadOnlyList<(long Oid, string Name)> Collations { get; } = [(TypeRows.DefaultCollation, "default"), (950, "C"), (951, "POSIX")];
 
     public static IEnumerable<Cells> Of(string table, PgCatalog catalog) => table switch
     {
-        "pg_namespace" =>
-            PgSchemas.All.Select(Cells (schema) => [("oid", schema.Oid), ("nspname", schema.Name), ("nspowner", PgCatalog.OwnerOid)]),
+        "pg_namespace" => catalog.Schemas.Select(schema => Schema(catalog, schema.Oid, schema.Name)),
         "pg_database" => [Database(catalog)],
         "pg_tablespace" => [[("oid", Tablespace), ("spcname", "pg_default"), ("spcowner", PgCatalog.OwnerOid)]],
         "pg_am" =>
             [[("oid", RelationRows.Heap), ("amname", "heap"), ("amtype", "t")], [("oid", RelationRows.Btree), ("amname", "btree"), ("amtype", "i")]],
         "pg_language" => [[("oid", TypeRows.InternalLanguage), ("lanname", "internal"), ("lanowner", PgCatalog.OwnerOid)]],
-        "pg_collation" => [Collation(TypeRows.DefaultCollation, "default", "d"), Collation(950, "C", "c"), Collation(951, "POSIX", "c")],
-        "pg_roles" => catalog.Roles.Select(role => Role(role.Oid, role.Name, role.Name == catalog.Session.User)),
-        "pg_user" => catalog.Roles.Select(Cells (role) =>
+        "pg_collation" => Collations.Select(entry => Collation(entry.Oid, entry.Name, entry.Oid == TypeRows.DefaultCollation ? "d" : "c")),
+        "pg_roles" or "pg_authid" => catalog.Roles.Select(role => Role(role.Oid, role.Name, role.Name == catalog.Session.User)),
+        "pg_user" or "pg_shadow" => catalog.Roles.Select(Cells (role) =>
         [
             ("usename", role.Name), ("usesysid", role.Oid), ("usecreatedb", false), ("usesuper", false), ("userepl", false), ("usebypassrls", false),
         ]),
-        "pg_settings" => catalog.Session.SettingNames.Order(StringComparer.OrdinalIgnoreCase).Select(Cells (name) =>
-            [("name", name), ("setting", catalog.Session.Setting(name)), ("vartype", "string"), ("pending_restart", false)]),
-        "pg_stat_activity" => [Activity(catalog)],
-        "pg_stat_database" => [[("datid", PgCatalog.DatabaseOid), ("datname", catalog.Session.Database)]],
-        "pg_stat_gssapi" => [[("pid", catalog.Session.ProcessId), ("gss_authenticated", false), ("encrypted", false)]],
+        "pg_stat_database" or "pg_stat_database_conflicts" => [[("datid", PgCatalog.DatabaseOid), ("datname", catalog.Session.Database)]],
+        "pg_timezone_abbrevs" => PgZones.Abbreviations.Select(Cells (zone) =>
+            [("abbrev", zone.Key), ("utc_offset", new Interval(0, 0, zone.Value * PgTimes.Minute)), ("is_dst", IsSummerTime(zone.Key))]),
         "pg_timezone_names" => TimeZoneInfo.GetSystemTimeZones(skipSorting: true).Select(zone => Zone(zone, catalog.Session.TransactionStart)),
-        _ => [],
+        _ => SessionRows.Of(table, catalog),
     };
+
+    private static bool IsSummerTime(string abbreviation) => abbreviation is [.., 'D', 'T'] or "WEST" or "CEST" or "EEST" or "BST";
+
+    private static Cells Schema(PgCatalog catalog, long oid, string name)
+    {
+        var owner = name == PgSchemas.Public && catalog.IsDump ? Dumps.SchemaOwner.Oid : PgCatalog.OwnerOid;
+        List<object?> rights = [AclItems.Of(catalog, owner, "UC", owner), AclItems.Of(catalog, 0, "U", owner)];
+        return [("oid", oid), ("nspname", name), ("nspowner", owner), ("nspacl", name == PgSchemas.Public ? rights : null)];
+    }
 
     private static Cells Database(PgCatalog catalog) =>
     [
@@ -50,13 +58,6 @@ internal static class ServerRows
     [
         ("oid", oid), ("rolname", name), ("rolsuper", false), ("rolinherit", true), ("rolcreaterole", false), ("rolcreatedb", false),
         ("rolcanlogin", canLogIn), ("rolreplication", false), ("rolconnlimit", -1), ("rolbypassrls", false),
-    ];
-
-    private static Cells Activity(PgCatalog catalog) =>
-    [
-        ("datid", PgCatalog.DatabaseOid), ("datname", catalog.Session.Database), ("pid", catalog.Session.ProcessId),
-        ("usesysid", catalog.Roles[^1].Oid), ("usename", catalog.Session.User), ("application_name", catalog.Session.Setting("application_name")),
-        ("xact_start", catalog.Session.TransactionStart.ToUnixTimeMilliseconds()), ("state", "active"), ("backend_type", "client backend"),
     ];
 
     private static Cells Zone(TimeZoneInfo zone, DateTimeOffset now) =>

@@ -32,13 +32,15 @@ internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
             "pg_attribute" => RelationRows.Attributes(await catalog.DescribeAsync(await WantedAsync()))
                 .Concat(RelationRows.IndexAttributes(catalog)),
             "pg_class" => RelationRows.Classes(catalog, await catalog.ListAsync()),
-            "pg_description" => RelationRows.Descriptions(await catalog.ListAsync()),
+            "pg_description" => RelationRows.Descriptions(catalog, await catalog.ListAsync()),
             "pg_views" => RelationRows.Views(await catalog.ListAsync()),
             "pg_tables" => RelationRows.Tables(await catalog.ListAsync()),
             "columns" => InformationRows.Columns(catalog, await catalog.DescribeAsync(await WantedAsync())),
             "tables" => InformationRows.Tables(catalog, await catalog.ListAsync()),
             "views" => InformationRows.Views(catalog, await catalog.ListAsync()),
             "table_privileges" or "role_table_grants" => InformationRows.Privileges(catalog, await catalog.ListAsync()),
+            "column_privileges" or "role_column_grants" =>
+                InformationRows.ColumnPrivileges(catalog, await catalog.DescribeAsync(await WantedAsync())),
             _ => WithoutTopics(name),
         };
         foreach (var cells in rows)
@@ -50,11 +52,20 @@ internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
     private IEnumerable<Cells> WithoutTopics(string name) => name switch
     {
         "pg_type" => TypeRows.Types(),
-        "pg_proc" => TypeRows.Procedures(),
+        "pg_range" => TypeRows.Ranges(),
+        "pg_proc" => Routines.Rows(),
+        "pg_matviews" => RelationRows.MaterializedViews(catalog),
         "pg_index" => catalog.Keyed.Select(RelationRows.Index),
         "pg_indexes" => catalog.Keyed.Select(RelationRows.IndexByName),
         "pg_constraint" => catalog.Keyed.Select(RelationRows.Constraint),
-        "pg_stat_user_tables" => catalog.Sources.Where(relation => relation.IsTable).Select(RelationRows.Statistics),
+        "pg_stat_user_tables" or "pg_stat_all_tables" or "pg_statio_user_tables" or "pg_statio_all_tables" or "pg_stat_xact_user_tables"
+            or "pg_stat_xact_all_tables" => catalog.Sources.Where(relation => !relation.IsView).Select(RelationRows.Statistics),
+        "pg_stat_user_indexes" or "pg_stat_all_indexes" or "pg_statio_user_indexes" or "pg_statio_all_indexes" =>
+            catalog.Keyed.Select(RelationRows.IndexStatistics),
+        "information_schema_catalog_name" => [[("catalog_name", catalog.Session.Database)]],
+        "enabled_roles" => [[("role_name", catalog.Session.User)]],
+        "collations" => InformationRows.Collations(catalog),
+        "constraint_table_usage" => InformationRows.KeyTables(catalog),
         "schemata" => InformationRows.Schemas(catalog),
         "character_sets" => InformationRows.CharacterSets(catalog),
         "table_constraints" => InformationRows.Constraints(catalog),

@@ -16,7 +16,7 @@ internal sealed class SystemTable
         var words = entry.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var name = words[0].Split('.');
         var columns = words.Skip(2).Select(word => word.Split(':'))
-            .Select(parts => new CatalogColumn(parts[0], TypeOf(parts[1].TrimEnd('!'))) { IsRequired = parts[1][^1] == '!' })
+            .Select(parts => new CatalogColumn(parts[0], DefinitionFile.TypeOf(parts[1].TrimEnd('!'))) { IsRequired = parts[1][^1] == '!' })
             .ToList();
         Relation = new CatalogRelation(long.Parse(words[1], CultureInfo.InvariantCulture), name[0], name[1])
         {
@@ -31,7 +31,9 @@ internal sealed class SystemTable
         _defaults = [.. columns.Select(column => column.IsRequired ? DefaultOf(column.Type) : null), .. hidden.Select(item => item.Value)];
     }
 
-    public static IReadOnlyDictionary<(string Schema, string Name), SystemTable> All { get; } = Load();
+    public static IReadOnlyDictionary<(string Schema, string Name), SystemTable> All { get; } =
+        DefinitionFile.Entries("SystemTables.txt").Select(entry => new SystemTable(entry))
+            .ToDictionary(table => (table.Relation.Schema, table.Relation.Name));
 
     public CatalogRelation Relation { get; }
 
@@ -52,10 +54,6 @@ internal sealed class SystemTable
         return row;
     }
 
-    private static SqlType TypeOf(string name) =>
-        name.EndsWith("[]", StringComparison.Ordinal) ? new ArrayType(TypeOf(name[..^2]))
-        : PgTypes.Find(name) ?? throw new InvalidOperationException($"There is no type {name}.");
-
     private static object? DefaultOf(SqlType type) => PgOids.Of(type) switch
     {
         { Name: "bool" } => false,
@@ -66,14 +64,4 @@ internal sealed class SystemTable
         { Category: 'S' or 'Z' } => "",
         _ => null,
     };
-
-    private static Dictionary<(string, string), SystemTable> Load()
-    {
-        using var text = new StreamReader(typeof(SystemTable).Assembly.GetManifestResourceStream("SystemTables.txt")!);
-        return text.ReadToEnd().ReplaceLineEndings("\n").Replace("\n ", " ", StringComparison.Ordinal)
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Where(entry => entry[0] != '#')
-            .Select(entry => new SystemTable(entry))
-            .ToDictionary(table => (table.Relation.Schema, table.Relation.Name));
-    }
 }

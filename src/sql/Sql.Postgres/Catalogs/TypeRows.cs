@@ -2,24 +2,11 @@ using Cells = (string Column, object? Value)[];
 
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>The rows of pg_type, and of pg_proc the functions that they name. Drivers recognize arrays by these functions.</summary>
+/// <summary>The rows of pg_type and pg_range.</summary>
 internal static class TypeRows
 {
     public const long DefaultCollation = 100;
     public const long InternalLanguage = 12;
-
-    /// <summary>PostgreSQL leaves these numbers unused.</summary>
-    private const long FirstFunctionOid = 8000;
-
-    private static readonly string[] Suffixes = ["in", "out", "recv", "send"];
-
-    private static readonly List<string> Functions =
-        [.. PgOids.All.SelectMany(type => Suffixes.Select(suffix => FunctionOf(type, suffix))).Distinct()];
-
-    public static long? FindFunction(string name) => Functions.IndexOf(name) is >= 0 and var index ? FirstFunctionOid + index : null;
-
-    public static string? FunctionName(long oid) =>
-        oid >= FirstFunctionOid && oid < FirstFunctionOid + Functions.Count ? Functions[(int)(oid - FirstFunctionOid)] : null;
 
     public static long CollationOf(PgTypeEntry type) => (type.IsArray ? PgOids.Find(type.ItemOid)! : type).Category == 'S' ? DefaultCollation : 0;
 
@@ -32,22 +19,20 @@ internal static class TypeRows
     public static IEnumerable<Cells> Types() => PgOids.All.Select(Cells (type) =>
     [
         ("oid", (long)type.Oid), ("typname", type.Name), ("typnamespace", PgSchemas.OidOf(PgSchemas.Catalog)), ("typowner", PgCatalog.OwnerOid),
-        ("typlen", (int)type.Length), ("typbyval", IsByValue(type)), ("typtype", type.Category is 'P' or 'X' ? "p" : "b"),
+        ("typlen", (int)type.Length), ("typbyval", IsByValue(type)), ("typtype", KindOf(type)),
         ("typcategory", type.Category.ToString()), ("typisdefined", true), ("typdelim", ","), ("typelem", (long)type.ItemOid),
-        ("typarray", (long)type.ArrayOid), ("typinput", FindFunction(FunctionOf(type, "in"))), ("typoutput", FindFunction(FunctionOf(type, "out"))),
-        ("typreceive", FindFunction(FunctionOf(type, "recv"))), ("typsend", FindFunction(FunctionOf(type, "send"))),
+        ("typarray", (long)type.ArrayOid), ("typinput", Routines.OidOf(type, "in")), ("typoutput", Routines.OidOf(type, "out")),
+        ("typreceive", Routines.OidOf(type, "recv")), ("typsend", Routines.OidOf(type, "send")),
         ("typalign", AlignmentOf(type)), ("typstorage", StorageOf(type)), ("typtypmod", -1), ("typcollation", CollationOf(type)),
     ]);
 
-    public static IEnumerable<Cells> Procedures() => Functions.Select(Cells (name, index) =>
-    [
-        ("oid", FirstFunctionOid + index), ("proname", name), ("pronamespace", PgSchemas.OidOf(PgSchemas.Catalog)), ("proowner", PgCatalog.OwnerOid),
-        ("prolang", InternalLanguage), ("prokind", "f"), ("provolatile", "i"), ("proparallel", "s"),
-        ("prorettype", (long)PgOids.Find("void")!.Oid), ("prosrc", name),
-    ]);
+    public static IEnumerable<Cells> Ranges() => AbsentTypes.Ranges.Select(
+        Cells (type) => [("rngtypid", type.Range), ("rngsubtype", type.Bound), ("rngmultitypid", type.Multirange)]);
 
-    private static string FunctionOf(PgTypeEntry type, string suffix) =>
-        type.IsArray ? $"array_{suffix}"
-        : type.Category is 'D' or 'T' or 'P' || type.Name is "numeric" or "json" or "jsonb" or "uuid" or "pg_node_tree" ? $"{type.Name}_{suffix}"
-        : type.Name + suffix;
+    private static string KindOf(PgTypeEntry type) => type.Category switch
+    {
+        'P' or 'X' => "p",
+        'R' => type.Name.EndsWith("multirange", StringComparison.Ordinal) ? "m" : "r",
+        _ => "b",
+    };
 }

@@ -23,7 +23,8 @@ internal sealed record PgForm(SqlType[] Parameters, bool IsVariadic, SqlType Res
 /// <remarks>
 /// A signature is written as <c>lpad(text, int4) text</c>, with <c>|</c> between several names of a function. <c>anyelement</c> and
 /// <c>anyarray</c> stand for one type and its array, and <c>any</c> and <c>anynonarray</c> for each argument's own. Three dots make the last
-/// parameter variadic. After <c>setof</c>, the body returns an <c>IEnumerable&lt;object?&gt;</c>.
+/// parameter variadic. After <c>setof</c>, the body returns an <c>IEnumerable&lt;object?&gt;</c>. A result such as <c>a:text b:oid</c> is a
+/// row with these fields.
 /// </remarks>
 internal sealed class PgFunctions
 {
@@ -54,6 +55,13 @@ internal sealed class PgFunctions
     {
         var (open, close) = (signature.IndexOf('(', StringComparison.Ordinal), signature.IndexOf(')', StringComparison.Ordinal));
         var (parameters, returns) = (signature[(open + 1)..close], signature[(close + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        if (returns[^1].Contains(':', StringComparison.Ordinal))
+        {
+            var row = new StructType(
+                [.. returns.Where(word => word != "setof").Select(field => field.Split(':')).Select(parts => (parts[0], TypeOf(parts[1])))]);
+            result = _ => row;
+        }
+
         var form = new PgForm(
             [.. parameters.TrimEnd('.').Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(TypeOf)],
             parameters.EndsWith('.'),
@@ -128,6 +136,7 @@ internal sealed class PgFunctions
         var all = new PgFunctions();
         PgArrayFunctions.AddTo(all);
         PgBytesFunctions.AddTo(all);
+        PgInputFunctions.AddTo(all);
         PgJsonFunctions.AddTo(all);
         PgNumberFunctions.AddTo(all);
         PgPatternFunctions.AddTo(all);
@@ -137,6 +146,7 @@ internal sealed class PgFunctions
         PgSets.AddTo(all);
         PgSessionFunctions.AddTo(all);
         Catalogs.CatalogFunctions.AddTo(all);
+        Catalogs.AbsentFunctions.AddTo(all);
         return all;
     }
 
@@ -186,6 +196,7 @@ internal sealed class PgFunctions
         {
             null when parameter == operandType => 0,
             null when parameter == SqlType.String => 25,
+            null when parameter == PgTypes.Name => 30,
             null => isPreferred ? 50 : 55,
             _ when argument == parameter || (argument is DecimalType && parameter is DecimalType) => 0,
             _ when PgCasts.IsImplicit(argument, parameter) => isPreferred ? 1000 : 1010 + PgTypes.RankOf(parameter),

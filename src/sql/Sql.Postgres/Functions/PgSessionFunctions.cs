@@ -5,12 +5,20 @@ internal static class PgSessionFunctions
 {
     public static void AddTo(PgFunctions all)
     {
-        all.Define("current_user|current_role|session_user|user() name", (call, _) => call.Context.Session.User);
+        all.Define("current_user|current_role|session_user|user|getpgusername() name", (call, _) => call.Context.Session.User);
         all.Define("pg_backend_pid() int4", (call, _) => call.Context.Session.ProcessId);
         all.Define("current_setting(text) text", (call, values) => Setting(call, (string)values[0]!, mayLack: false));
         all.Define("current_setting(text, bool) text", (call, values) => Setting(call, (string)values[0]!, (bool)values[1]!));
         all.Define("set_config(text, text, bool) text", Set, isVolatile: true);
-        all.Define("pg_sleep(float8) void", Sleep, isVolatile: true);
+        all.Define("current_query() text", (call, _) => call.Context.Session.Query);
+        all.Define("pg_settings_get_flags(text) text[]", (call, values) =>
+            Setting(call, (string)values[0]!, mayLack: true) is null ? null : new List<object?>());
+        all.Define("pg_sleep(float8) void", (call, values) => Sleep(call, (double)values[0]!), isVolatile: true);
+        all.Define("pg_sleep_for(interval) void", (call, values) => Sleep(call, (double)((Interval)values[0]!).Span / 1e6), isVolatile: true);
+        all.Define(
+            "pg_sleep_until(timestamptz) void",
+            (call, values) => Sleep(call, (PgTimes.MicrosOf(values[0]!) / 1e6) - (TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() / 1e3)),
+            isVolatile: true);
         all.Define("gen_random_uuid() uuid", (_, _) => Guid.NewGuid().ToString(), isVolatile: true);
         all.Define("now|current_timestamp|transaction_timestamp() timestamptz", (call, _) => PgTimes.Timestamp(Now(call)));
         all.Define("current_timestamp(int4) timestamptz", (call, values) => PgTimes.Timestamp(Rounded(Now(call), values)));
@@ -42,10 +50,10 @@ internal static class PgSessionFunctions
     /// <summary>
     /// Expressions are evaluated synchronously, so this holds a thread. The limit keeps a forgotten statement from holding it for good.
     /// </summary>
-    private static string Sleep(PgCall call, object?[] values)
+    private static string Sleep(PgCall call, double wanted)
     {
         const int MaxSeconds = 600;
-        var seconds = (double)values[0]! is <= MaxSeconds and var wanted
+        var seconds = wanted <= MaxSeconds
             ? Math.Max(wanted, 0)
             : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"pg_sleep waits for at most {MaxSeconds} seconds");
         Task.Delay(TimeSpan.FromSeconds(seconds), call.Context.Cancellation).GetAwaiter().GetResult();

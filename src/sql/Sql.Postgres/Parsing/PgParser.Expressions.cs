@@ -369,11 +369,12 @@ internal partial class PgParser
         var literal = Current.Kind == TokenKind.Text ? Take().Text : throw Wrong();
         if (type == PgTypes.Interval && IntervalFields.Any(Current.Is))
         {
-            var field = Take().Text;
-            var isWhole = long.TryParse(literal, CultureInfo.InvariantCulture, out _);
-            literal = !Current.Is("TO") && (isWhole || field == "SECOND") ? isWhole ? $"{literal} {field}" : literal
-                : (field == "YEAR" && !isWhole && TryTake("TO", "MONTH")) || (field != "MINUTE" && TryTake("TO", "SECOND")) ? literal
-                : throw Missing($"an interval that is cut to {field}");
+            var first = Take().Text;
+            var last = !TryTake("TO") ? first
+                : IntervalFields.SkipWhile(field => field != first).Skip(1).Any(Current.Is) ? Take().Text
+                : throw Wrong();
+            modifier = last == "SECOND" && Current.Is("(") ? Math.Min(InParentheses(WholeNumber), 6) : modifier;
+            literal = IntervalTexts.OfFields(literal, first, last);
         }
 
         return new Cast(new Literal(literal), type) { Modifier = type == PgTypes.Bpchar && ahead == 1 ? null : modifier };

@@ -38,6 +38,16 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         return select;
     }
 
+    /// <returns>With a length or a number of digits, if the type has one.</returns>
+    /// <exception cref="SqlException">The text is not one type.</exception>
+    public static (SqlType Type, int? Modifier) ParseType(string text)
+    {
+        var parser = new PgParser(text);
+        var type = parser.TypeWithModifier();
+        parser.ExpectEnd();
+        return type;
+    }
+
     protected bool IsName => Current.Kind == TokenKind.QuotedName || (Current.Kind == TokenKind.Word && PgNames.IsColumnName(Current.Text));
 
     /// <summary>PostgreSQL's syntax errors name only the token, so <paramref name="problem"/> is left out.</summary>
@@ -123,7 +133,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
             Take();
         }
 
-        var (start, isWord) = (Current.Start, Current.Kind == TokenKind.Word && !Before.Is("."));
+        var (start, isWord) = (Current.Start, Current.Kind == TokenKind.Word && (At == 0 || !Before.Is(".")));
         var name = Label() switch
         {
             "double" when isWord && TryTake("PRECISION") => "float8",
@@ -140,6 +150,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
             ?? throw new SqlException($"type \"{name}\" does not exist") { State = SqlError.UndefinedObject, Position = start + 1 };
         return sizes switch
         {
+            _ when PgTypes.IsAbsent(type) => (type, null),
             [] => (type, name == "character" ? 1 : null),
             [>= 1 and <= Decimals.MaxDigits, ..] and ([_] or [_, _]) when type == PgTypes.Numeric && sizes.ElementAtOrDefault(1) <= sizes[0] =>
                 (new DecimalType(sizes[0], sizes.ElementAtOrDefault(1)), null),

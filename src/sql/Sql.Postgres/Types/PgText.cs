@@ -18,9 +18,12 @@ internal static class PgText
     {
         string text => text,
         bool flag => flag ? "t" : "f",
+        double number when context.Session.Styles.FloatDigits is <= 0 and var extra && double.IsFinite(number) =>
+            number.ToString($"g{Math.Max(1, (type == PgTypes.Real ? 6 : 15) + extra)}", CultureInfo.InvariantCulture),
         double number => Format(number, type == PgTypes.Real),
         decimal or WideDecimal => Decimals.TextOf(value, type is DecimalType digits && digits != PgTypes.Numeric ? digits.Scale : 0),
-        byte[] bytes => @"\x" + Convert.ToHexStringLower(bytes),
+        byte[] bytes => context.Session.Styles.EscapesBytes ? Escaped(bytes) : @"\x" + Convert.ToHexStringLower(bytes),
+        Interval span => IntervalTexts.Format(span, context.Session.Styles.Intervals),
         int or long when type == SqlType.Bigint || type == SqlType.Integer => Convert.ToString(value, CultureInfo.InvariantCulture)!,
         _ when type == SqlType.Date => PgTimeTexts.OfDate((int)value),
         _ when type == SqlType.Time => PgTimeTexts.OfTime(PgTimes.MicrosOf(value)),
@@ -44,12 +47,14 @@ internal static class PgText
         DecimalType digits => PgCasts.Fit(Numeric(text), digits),
         _ when PgTypes.IsNumber(type) => Float(text, type),
         _ when type == SqlType.Bytes => Bytes(text),
-        _ when type == PgTypes.Interval => Interval.Parse(text),
+        _ when type == PgTypes.Interval => IntervalTexts.Parse(text, context.Session.Styles.Intervals),
         _ when type == SqlType.Date || type == SqlType.Time || PgTypes.IsTimestamp(type) => PgTimeTexts.Parse(text, type, context),
         _ when type == PgTypes.Uuid => Guid.TryParse(text, out var id) ? id.ToString() : throw Invalid(text, type),
         _ when type == PgTypes.Jsonb => PgJson.Canonical(PgJson.Parse(text)),
         _ when type == PgTypes.Json => PgJson.Parse(text).GetRawText(),
         _ when PgTypes.IsShownAsJson(type) => PgJson.ValueOf(PgJson.Parse(text), type, context) ?? throw Invalid(text, type),
+        _ when PgTypes.IsAbsent(type) =>
+            throw SqlError.Of(SqlError.FeatureNotSupported, $"values of the type {PgTypes.Display(type)} are not supported"),
         ArrayType array => Items(text).ConvertAll(item => item is null ? null : Parse(item, array.Item, context)),
         _ => Allocations.Split(text, " ").Where(item => item.Length > 0)
             .Select(object? (item) => Integer(item, PgTypes.ItemOf(type)!)).ToList(),
@@ -97,6 +102,19 @@ internal static class PgText
         var (sign, size) = value < 0 ? ("-", text[1..]) : ("", text);
         var digits = size.Replace(".", "", StringComparison.Ordinal).TrimEnd('0');
         return $"{sign}{digits[0]}{(digits.Length > 1 ? "." : "")}{digits[1..]}e+{size.Split('.')[0].Length - 1:00}";
+    }
+
+    private static string Escaped(byte[] bytes)
+    {
+        CallGuard.ReserveText(8L * bytes.Length);
+        var text = new StringBuilder(bytes.Length);
+        foreach (var value in bytes)
+        {
+            _ = value is < 32 or > 126 ? text.Append('\\').Append(value >> 6).Append((value >> 3) & 7).Append(value & 7)
+                : text.Append((char)value, value == '\\' ? 2 : 1);
+        }
+
+        return text.ToString();
     }
 
     private static string Quoted(string item) =>

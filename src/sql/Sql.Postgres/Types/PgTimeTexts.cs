@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Sql.Postgres.Types;
 
-/// <summary>Dates and times as PostgreSQL writes and reads them with the date style <c>ISO, MDY</c>.</summary>
+/// <summary>Dates and times as PostgreSQL writes and reads them with the date style <c>ISO</c>.</summary>
 internal static partial class PgTimeTexts
 {
     private const string Clock = @"(?<hour>[0-9]{1,2}):(?<minute>[0-9]{1,2})(?::(?<second>[0-9]{1,2}(?:\.[0-9]*)?))?(?:\s*(?<half>[ap])m\b)?";
@@ -12,7 +12,7 @@ internal static partial class PgTimeTexts
 
     private const string Calendar = @"(?:(?<year>[0-9]{3,7})[-/.](?<month>[0-9]{1,2}|[a-z]{3,9})[-/.](?<day>[0-9]{1,2})"
         + @"|(?<year>[0-9]{4})(?<month>[0-9]{2})(?<day>[0-9]{2})"
-        + @"|(?<month>[0-9]{1,2})[-/.](?<day>[0-9]{1,2})[-/.](?<year>[0-9]{4})"
+        + @"|(?<month>[0-9]{1,2})[-/.](?<day>[0-9]{1,2})[-/.](?<year>[0-9]{4})(?<ambiguous>)"
         + @"|(?<month>[a-z]{3,9})[- ](?<day>[0-9]{1,2}),?[- ](?<year>[0-9]{4})"
         + @"|(?<day>[0-9]{1,2})[- ](?<month>[a-z]{3,9}),?[- ](?<year>[0-9]{4}))";
 
@@ -78,7 +78,13 @@ internal static partial class PgTimeTexts
 
         var month = char.IsAsciiDigit(parts.Groups["month"].Value[0]) ? Number(parts, "month") : MonthOf(parts.Groups["month"].Value);
         var year = parts.Groups["bc"].Success ? 1 - Number(parts, "year") : Number(parts, "year");
-        var days = month < 0 ? throw Invalid(text, type) : PgTimes.DateOf(year, month, Number(parts, "day"));
+        var day = Number(parts, "day");
+        if (parts.Groups["ambiguous"].Success && context.Session.Styles.IsDayFirst)
+        {
+            (day, month) = (month, day);
+        }
+
+        var days = month < 0 ? throw Invalid(text, type) : PgTimes.DateOf(year, month, day);
         var local = (days * PgTimes.Day) + time;
         if (type != PgTypes.TimestampTz)
         {

@@ -17,6 +17,7 @@ internal static class PgTypes
     public static readonly SqlType RegClass = new Own("regclass");
     public static readonly SqlType RegType = new Own("regtype");
     public static readonly SqlType RegProc = new Own("regproc");
+    public static readonly SqlType RegProcedure = new Own("regprocedure");
     public static readonly SqlType RegNamespace = new Own("regnamespace");
     public static readonly SqlType RegRole = new Own("regrole");
     public static readonly SqlType Name = new Own("name");
@@ -34,6 +35,13 @@ internal static class PgTypes
     public static readonly SqlType TimestampTz = new Own("timestamptz");
     public static readonly SqlType Interval = new Own("interval");
 
+    /// <summary>The types whose values are oids that are shown as the names of their objects.</summary>
+    public static readonly IReadOnlyList<SqlType> RegTypes =
+    [
+        RegClass, RegType, RegProc, RegProcedure, RegNamespace, RegRole, new Own("regoper"), new Own("regoperator"), new Own("regconfig"),
+        new Own("regdictionary"), new Own("regcollation"),
+    ];
+
     /// <summary>The names of each type: first its name in the catalogue, then its name in messages if that differs, then aliases.</summary>
     private static readonly (SqlType Type, string[] Names)[] All =
     [
@@ -43,10 +51,11 @@ internal static class PgTypes
         (Bpchar, ["bpchar", "character"]), (Char, ["char", "\"char\""]), (Name, ["name", "name", "sql_identifier"]), (SqlType.Bytes, ["bytea"]),
         (SqlType.Date, ["date"]), (SqlType.Time, ["time", "time without time zone"]),
         (SqlType.Timestamp, ["timestamp", "timestamp without time zone"]), (TimestampTz, ["timestamptz", "timestamp with time zone"]),
-        (Interval, ["interval"]), (Oid, ["oid"]), (Xid, ["xid"]), (RegClass, ["regclass"]), (RegType, ["regtype"]),
-        (RegProc, ["regproc", "regproc", "regprocedure"]), (RegNamespace, ["regnamespace"]), (RegRole, ["regrole"]), (Uuid, ["uuid"]),
+        (Interval, ["interval"]), (Oid, ["oid"]), (Xid, ["xid"]), (Uuid, ["uuid"]),
         (Json, ["json"]), (Jsonb, ["jsonb"]), (NodeTree, ["pg_node_tree"]), (AclItem, ["aclitem"]), (Void, ["void"]),
         (Int2Vector, ["int2vector"]), (OidVector, ["oidvector"]),
+        .. RegTypes.Select(type => (type, new[] { ((Own)type).TypeName })),
+        .. Catalogs.AbsentTypes.All.Select(entry => ((SqlType)new Own(entry.Name) { IsAbsent = true }, new[] { entry.Name, entry.Shown })),
     ];
 
     /// <summary>Finds a type by one of its names in lower case. An underscore before a name means an array.</summary>
@@ -87,14 +96,20 @@ internal static class PgTypes
     public static bool IsOid(SqlType type) => type == Oid || type == Xid || IsReg(type);
 
     /// <summary>Whether values are oids that are shown as the names of their objects.</summary>
-    public static bool IsReg(SqlType type) => type == RegClass || type == RegType || type == RegProc || type == RegNamespace || type == RegRole;
+    public static bool IsReg(SqlType type) => type is Own { TypeName: ['r', 'e', 'g', ..] };
+
+    /// <summary>Whether Milena knows only the name of the type. Its only value is null.</summary>
+    public static bool IsAbsent(SqlType type) => type is Own { IsAbsent: true };
 
     public static bool IsTimestamp(SqlType type) => type == SqlType.Timestamp || type == TimestampTz;
 
     public static bool IsJson(SqlType type) => type == Json || type == Jsonb;
 
     /// <returns>Null unless the type is an array or a vector.</returns>
-    public static SqlType? ItemOf(SqlType? type) => type == Int2Vector ? Smallint : type == OidVector ? Oid : (type as ArrayType)?.Item;
+    public static SqlType? ItemOf(SqlType? type) => type == Int2Vector ? Smallint
+        : type == OidVector ? Oid
+        : type is Own { TypeName: "anyarray" } ? SqlType.String
+        : (type as ArrayType)?.Item;
 
     /// <summary>The index of the first item.</summary>
     public static int FirstIndexOf(SqlType? type) => type == Int2Vector || type == OidVector ? 0 : 1;
@@ -116,6 +131,8 @@ internal static class PgTypes
 
     private sealed record Own(string TypeName) : SqlType
     {
+        public bool IsAbsent { get; init; }
+
         protected override string Text => TypeName;
 
         public bool Equals(Own? other) => ReferenceEquals(this, other);

@@ -9,7 +9,7 @@ namespace Milena.Sql.Postgres.Types;
 internal static partial class PgZones
 {
     /// <summary>Minutes east of UTC. An abbreviation has the same offset all year.</summary>
-    private static readonly Dictionary<string, int> Abbreviations =
+    public static readonly IReadOnlyDictionary<string, int> Abbreviations =
         ("UTC=0 GMT=0 Z=0 UT=0 WET=0 WEST=60 BST=60 CET=60 CEST=120 EET=120 EEST=180 MSK=180 IST=120 HKT=480 SGT=480 JST=540 KST=540 AEST=600 "
             + "AEDT=660 NZST=720 NZDT=780 BRT=-180 AST=-240 EST=-300 EDT=-240 CST=-360 CDT=-300 MST=-420 MDT=-360 PST=-480 PDT=-420 HST=-600")
         .Split(' ')
@@ -22,6 +22,26 @@ internal static partial class PgZones
     /// <exception cref="SqlException">There is no such zone.</exception>
     public static TimeZoneInfo Find(string name) => Known.Get(name) ?? OfAbbreviation(name)
         ?? throw SqlError.Of(SqlError.InvalidParameterValue, $"time zone \"{name}\" not recognized");
+
+    /// <summary>The value of the setting <c>TimeZone</c>. A number of hours and <c>interval '…'</c> count east of Greenwich.</summary>
+    /// <exception cref="SqlException">There is no such zone.</exception>
+    public static string NameOfSetting(string value)
+    {
+        const NumberStyles Plain = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint;
+        var east = value.StartsWith("interval", StringComparison.OrdinalIgnoreCase) ? Interval.Parse(value["interval".Length..].Trim(' ', '\''))
+            : decimal.TryParse(value, Plain, CultureInfo.InvariantCulture, out var hours) && Math.Abs(hours) < 24
+                ? new Interval(0, 0, (long)(hours * PgTimes.Hour))
+            : null;
+        if (east is not null)
+        {
+            value = east is { Months: 0, Days: 0, Micros: > -PgTimes.Day and < PgTimes.Day } && east.Micros % PgTimes.Minute == 0
+                ? $"<{PgTimeTexts.OfOffset(east.Micros)}>{(east.Micros < 0 ? '+' : '-')}{PgTimeTexts.OfOffset(east.Micros)[1..]}"
+                : throw SqlError.Of(SqlError.InvalidParameterValue, $"the offset of a time zone has only hours and minutes, and not {east}");
+        }
+
+        Find(value);
+        return value;
+    }
 
     /// <summary>Finds a zone that stands beside a time. There, CET is an offset and has no summer time.</summary>
     public static TimeZoneInfo OfTime(string name) => OfAbbreviation(name) ?? Find(name);

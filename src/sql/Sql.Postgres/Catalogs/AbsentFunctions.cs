@@ -1,0 +1,34 @@
+using Milena.Sql.Postgres.Functions;
+
+namespace Milena.Sql.Postgres.Catalogs;
+
+/// <summary>Defines the functions of AbsentFunctions.txt.</summary>
+/// <remarks>An unsupported one fails when it is called, not when it is planned, because tools name it in branches that they never take.</remarks>
+internal static class AbsentFunctions
+{
+    private const string Unsupported = "unsupported ";
+
+    public static void AddTo(PgFunctions all)
+    {
+        var section = "";
+        foreach (var entry in DefinitionFile.Entries("AbsentFunctions.txt"))
+        {
+            if (entry[0] == '[')
+            {
+                section = entry[1..^1];
+            }
+            else
+            {
+                all.Define(entry, BodyOf(section, entry[..entry.IndexOf('(', StringComparison.Ordinal)]));
+            }
+        }
+    }
+
+    private static Func<PgCall, object?[], object?> BodyOf(string section, string name) => section switch
+    {
+        "null" => (_, _) => null,
+        "false" => (_, _) => false,
+        "void" => (_, _) => "",
+        _ => (_, _) => throw SqlError.Of(SqlError.FeatureNotSupported, $"{name} is not supported: {section[Unsupported.Length..]}"),
+    };
+}

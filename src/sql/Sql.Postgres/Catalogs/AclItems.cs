@@ -1,0 +1,78 @@
+using System.Text.RegularExpressions;
+
+namespace Milena.Sql.Postgres.Catalogs;
+
+/// <summary>Values of the type <c>aclitem</c>, held as their text: <c>grantee=letters/grantor</c>. An empty grantee is everybody.</summary>
+internal static partial class AclItems
+{
+    /// <summary>The letters of <see cref="Privileges"/>.</summary>
+    private const string Letters = "arwdDxtXUCTcsA";
+
+    public static IReadOnlyList<string> Privileges { get; } =
+    [
+        "INSERT", "SELECT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "EXECUTE", "USAGE", "CREATE", "TEMPORARY", "CONNECT", "SET",
+        "ALTER SYSTEM",
+    ];
+
+    /// <param name="define">Takes a signature and a body.</param>
+    public static void AddTo(Action<string, Func<PgCatalog, object?[], object?>> define)
+    {
+        define("acldefault(char, oid) aclitem[]", (catalog, a) => Default(catalog, (string)a[0]!, (long)a[1]!));
+        define("makeaclitem(oid, oid, text, bool) aclitem", (catalog, a) =>
+        {
+            var wanted = ((string)a[2]!).Split(',').Select(Checked).ToList();
+            var letters = Letters.Where((_, index) => wanted.Contains(Privileges[index])).Select(letter => $"{letter}{((bool)a[3]! ? "*" : "")}");
+            return Of(catalog, (long)a[0]!, string.Concat(letters), (long)a[1]!);
+        });
+        define("aclexplode(aclitem[]) setof grantor:oid grantee:oid privilege_type:text is_grantable:bool", (catalog, a) =>
+            ((List<object?>)a[0]!).OfType<string>().SelectMany(item => Explode(catalog, item)).ToList());
+    }
+
+    /// <param name="grantee">0 for everybody.</param>
+    public static string Of(PgCatalog catalog, long grantee, string letters, long grantor) =>
+        $"{(grantee == 0 ? "" : catalog.NameOf(PgTypes.RegRole, grantee))}={letters}/{catalog.NameOf(PgTypes.RegRole, grantor)}";
+
+    /// <summary>The name of a privilege as <see cref="Privileges"/> has it.</summary>
+    /// <exception cref="SqlException">There is no such privilege.</exception>
+    public static string Checked(string privilege)
+    {
+        var name = privilege.Trim().ToUpperInvariant();
+        return name == "TEMP" ? "TEMPORARY"
+            : Privileges.Contains(name) ? name
+            : throw SqlError.Of(SqlError.InvalidParameterValue, $"unrecognized privilege type: \"{name}\"");
+    }
+
+    /// <summary>What a null list of rights stands for, for each kind of object.</summary>
+    private static List<object?> Default(PgCatalog catalog, string kind, long owner)
+    {
+        var (ofEverybody, ofOwner) = kind switch
+        {
+            "c" => ("", ""),
+            "r" => ("", "arwdDxt"),
+            "s" => ("", "rwU"),
+            "d" => ("Tc", "CTc"),
+            "f" => ("X", "X"),
+            "l" or "T" => ("U", "U"),
+            "L" => ("", "rw"),
+            "n" => ("", "UC"),
+            "p" => ("", "sA"),
+            "t" => ("", "C"),
+            "F" or "S" => ("", "U"),
+            _ => throw SqlError.Of(SqlError.InvalidParameterValue, $"no kind of object has the letter \"{kind}\""),
+        };
+        (long Role, string Letters)[] rights = [(0, ofEverybody), (owner, ofOwner)];
+        return [.. rights.Where(right => right.Letters.Length > 0).Select(right => Of(catalog, right.Role, right.Letters, owner))];
+    }
+
+    private static IEnumerable<object?> Explode(PgCatalog catalog, string item)
+    {
+        var parts = Item().Match(item) is { Success: true } match ? match.Groups : throw PgText.Invalid(item, PgTypes.AclItem);
+        var grantee = parts["grantee"].Length == 0 ? 0 : catalog.OidOf(PgTypes.RegRole, parts["grantee"].Value);
+        var (grantor, letters) = (catalog.OidOf(PgTypes.RegRole, parts["grantor"].Value), parts["letters"].Value);
+        return Letters.Zip(Privileges).Where(right => letters.Contains(right.First, StringComparison.Ordinal)).Select(
+            object? (right) => new object?[] { grantor, grantee, right.Second, letters.Contains($"{right.First}*", StringComparison.Ordinal) });
+    }
+
+    [GeneratedRegex($"""^(?<grantee>"(?:[^"]|"")*"|[^="]*)=(?<letters>[{Letters}*]*)/(?<grantor>.+)$""")]
+    private static partial Regex Item();
+}

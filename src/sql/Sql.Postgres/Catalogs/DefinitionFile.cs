@@ -1,0 +1,18 @@
+namespace Milena.Sql.Postgres.Catalogs;
+
+/// <summary>Reads the embedded lists of system tables and functions.</summary>
+internal static class DefinitionFile
+{
+    /// <summary>The entries without comments, each joined with its indented lines.</summary>
+    public static IEnumerable<string> Entries(string file)
+    {
+        using var text = new StreamReader(typeof(DefinitionFile).Assembly.GetManifestResourceStream(file)!);
+        return text.ReadToEnd().ReplaceLineEndings("\n").Replace("\n ", " ", StringComparison.Ordinal)
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Where(entry => entry[0] != '#');
+    }
+
+    public static SqlType TypeOf(string name) =>
+        name.EndsWith("[]", StringComparison.Ordinal) ? new ArrayType(TypeOf(name[..^2]))
+        : PgTypes.Find(name) ?? throw new InvalidOperationException($"There is no type {name}.");
+}

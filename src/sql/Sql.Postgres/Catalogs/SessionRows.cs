@@ -1,0 +1,47 @@
+using Cells = (string Column, object? Value)[];
+
+namespace Milena.Sql.Postgres.Catalogs;
+
+/// <summary>The rows of pg_catalog that describe the session. A user sees no other sessions.</summary>
+internal static class SessionRows
+{
+    public static IEnumerable<Cells> Of(string table, PgCatalog catalog) => table switch
+    {
+        "pg_settings" => catalog.Session.SettingNames.Order(StringComparer.OrdinalIgnoreCase).Select(name => Setting(catalog.Session, name)),
+        "pg_stat_activity" => [Activity(catalog)],
+        "pg_stat_gssapi" => [[("pid", catalog.Session.ProcessId), ("gss_authenticated", false), ("encrypted", false)]],
+        "pg_prepared_statements" => catalog.Session.Statements.Select(Cells (statement) =>
+        [
+            ("name", statement.Name), ("statement", statement.Text), ("parameter_types", OidsOf(statement.Parameters)),
+            ("result_types", statement.Results is null ? null : OidsOf(statement.Results)),
+            ("from_sql", statement.Text.StartsWith("PREPARE", StringComparison.OrdinalIgnoreCase)),
+        ]),
+        "pg_cursors" => catalog.Session.Cursors.Select(Cells (cursor) =>
+        [
+            ("name", cursor.Name), ("statement", cursor.Text), ("is_holdable", cursor.IsHeld), ("is_binary", cursor.IsBinary),
+            ("is_scrollable", false),
+        ]),
+        _ => [],
+    };
+
+    private static List<object?> OidsOf(IEnumerable<SqlType> types) => [.. types.Select(type => (long)PgOids.Of(type).Oid)];
+
+    private static Cells Setting(IPgSession session, string name)
+    {
+        var (value, info) = (session.Setting(name), session.Describe(name));
+        return
+        [
+            ("name", name), ("setting", value), ("context", info is { IsFixed: true } ? "internal" : "user"),
+            ("vartype", info is { IsFlag: true } ? "bool" : "string"), ("boot_val", info?.Default), ("reset_val", info?.Initial),
+            ("source", value != info?.Initial ? "session" : value != info?.Default ? "client" : "default"), ("pending_restart", false),
+        ];
+    }
+
+    private static Cells Activity(PgCatalog catalog) =>
+    [
+        ("datid", PgCatalog.DatabaseOid), ("datname", catalog.Session.Database), ("pid", catalog.Session.ProcessId),
+        ("usesysid", catalog.Roles[^1].Oid), ("usename", catalog.Session.User), ("application_name", catalog.Session.Setting("application_name")),
+        ("xact_start", catalog.Session.TransactionStart.ToUnixTimeMilliseconds()), ("state", "active"), ("query", catalog.Session.Query),
+        ("backend_type", "client backend"),
+    ];
+}

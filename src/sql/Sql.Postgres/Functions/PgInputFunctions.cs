@@ -1,0 +1,62 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Milena.Sql.Postgres.Parsing;
+
+namespace Milena.Sql.Postgres.Functions;
+
+/// <summary>PostgreSQL's system functions that check or split a text.</summary>
+internal static partial class PgInputFunctions
+{
+    private static readonly string[] SizeUnits = ["bytes", "kb", "mb", "gb", "tb", "pb"];
+
+    public static void AddTo(PgFunctions all)
+    {
+        all.Define("pg_input_is_valid(text, text) bool", (call, values) => ErrorOf(call, values) is null);
+        all.Define("pg_input_error_info(text, text) message:text detail:text hint:text sql_error_code:text", (call, values) =>
+            ErrorOf(call, values) is { } error ? new object?[] { error.Message, null, null, error.State } : new object?[4]);
+        all.Add("pg_size_bytes(text) int8", (string text) => BytesOf(text));
+        all.Add("pg_options_to_table(text[]) setof option_name:text option_value:text", (List<object?> options) =>
+            options.OfType<string>().Select(option => option.Split('=', 2))
+                .Select(object? (parts) => new object?[] { parts[0], parts.ElementAtOrDefault(1) }));
+        all.Define(
+            "pg_collation_for(any) text",
+            (call, _) => PgTypes.IsText(PgTypes.ItemOf(call.Types[0]) ?? call.Types[0])
+                ? "\"default\""
+                : throw SqlError.Of(SqlError.DatatypeMismatch, $"the type {PgTypes.Display(call.Types[0])} has no collation"),
+            takesNull: true);
+    }
+
+    private static SqlException? ErrorOf(PgCall call, object?[] values)
+    {
+        var (text, (type, length)) = ((string)values[0]!, PgParser.ParseType((string)values[1]!));
+        try
+        {
+            PgText.ParseConstant(text, type, call.Context);
+            return PgTypes.IsText(type) && text.TrimEnd(' ').EnumerateRunes().Count() > length
+                ? SqlError.Of("22001", $"the text has more than {length} characters")
+                : null;
+        }
+        catch (SqlException e) when (e.State is ['2', '2', ..] or ['4', '2', ..] or SqlError.InvalidSchemaName)
+        {
+            return e;
+        }
+        catch (Exception e) when (PgErrors.IsValueError(e))
+        {
+            return PgErrors.Of(e);
+        }
+    }
+
+    private static long BytesOf(string text)
+    {
+        var parts = Size().Match(text);
+        var unit = parts.Groups[2].Value.ToLowerInvariant();
+        var power = unit is "" or "b" ? 0 : Array.IndexOf(SizeUnits, unit);
+        return parts.Success && power >= 0
+            && decimal.TryParse(parts.Groups[1].ValueSpan, NumberStyles.Float, CultureInfo.InvariantCulture, out var size)
+            ? (long)Math.Round(size * (1L << (10 * power)), MidpointRounding.AwayFromZero)
+            : throw SqlError.Of(SqlError.InvalidParameterValue, $"\"{text}\" is no size; write a number with bytes, kB, MB, GB, TB or PB");
+    }
+
+    [GeneratedRegex(@"^\s*([+-]?[0-9.]{1,40}(?:[eE][+-]?[0-9]{1,3})?)\s*([A-Za-z]{0,5})\s*$")]
+    private static partial Regex Size();
+}

@@ -1,0 +1,54 @@
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Parsing;
+using static Milena.Sql.Server.Postgres.PgStatement;
+
+namespace Milena.Sql.Server.Postgres;
+
+/// <summary>LOCK, the ends of transactions, and the forms of SET that have keywords of their own.</summary>
+internal sealed partial class StatementReader
+{
+    /// <summary>A session keeps this much of its last statement's text, outside of the memory budget.</summary>
+    private const int MaxShownLength = 16_384;
+
+    /// <remarks>
+    /// Milena has no locks. It accepts the three modes that SELECT and INSERT take by themselves in PostgreSQL: those exclude only the other
+    /// modes, which no session can get here.
+    /// </remarks>
+    private LockTables ReadLock()
+    {
+        Skip("TABLE");
+        var tables = List(() =>
+        {
+            Skip("ONLY");
+            var table = RelationName();
+            Skip("*");
+            return new Pull(ParseSelect($"TABLE {(table.Schema is null ? "" : PgNames.Quoted(table.Schema) + ".")}{PgNames.Quoted(table.Name)}"));
+        });
+        var isWeak = TryTake("IN") && (TryTake("ACCESS", "SHARE") || TryTake("ROW", "SHARE") || TryTake("ROW", "EXCLUSIVE"));
+        if (!isWeak)
+        {
+            throw Rejected(
+                SqlError.FeatureNotSupported,
+                "a lock that keeps other sessions out is not supported; LOCK takes only ACCESS SHARE, ROW SHARE and ROW EXCLUSIVE");
+        }
+
+        Expect("MODE");
+        Skip("NOWAIT");
+        return new LockTables(tables);
+    }
+
+    private Finish ReadFinish(bool commits) => Current.Is("PREPARED")
+        ? throw Missing("a two-phase commit")
+        : new Finish(commits) { Chains = !TryTake("AND", "NO", "CHAIN") && TryTake("AND", "CHAIN") };
+
+    /// <summary>The only constraints are primary keys, where a new row replaces the old one. So there is no check to defer.</summary>
+    private Nothing ReadSetConstraints()
+    {
+        _ = TryTake("ALL") ? null : List(RelationName);
+        OneOf("DEFERRED", "IMMEDIATE");
+        return new Nothing("SET CONSTRAINTS");
+    }
+
+    /// <summary>Reads <c>INTERVAL '+02:00' HOUR TO MINUTE</c> as the text that the setting takes for it.</summary>
+    private string ReadZoneOffset() => Expression() is Cast { Value: Literal { Value: string offset } } ? $"interval '{offset}'" : throw Wrong();
+}
