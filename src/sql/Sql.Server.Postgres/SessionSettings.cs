@@ -28,6 +28,9 @@ internal sealed partial record SessionSettings(
 
     private static readonly string[] Levels = ["read uncommitted", "read committed", "repeatable read", "serializable"];
 
+    /// <summary>Every query needs them, and they seldom change.</summary>
+    private (object? Source, IReadOnlyDictionary<string, string> Values) _ofQueries;
+
     /// <summary>The settings whose values a client is sent at the start and after each change.</summary>
     public static IReadOnlyList<string> Reported { get; } =
     [
@@ -36,7 +39,18 @@ internal sealed partial record SessionSettings(
     ];
 
     /// <summary>The settings for queries, by ksqlDB's names.</summary>
-    public IReadOnlyDictionary<string, string> OfQueries => Current.Where(pair => KnownSettings.Has(pair.Key)).ToDictionary();
+    public IReadOnlyDictionary<string, string> OfQueries
+    {
+        get
+        {
+            if (!ReferenceEquals(_ofQueries.Source, Current))
+            {
+                _ofQueries = (Current, Current.Where(pair => KnownSettings.Has(pair.Key)).ToDictionary());
+            }
+
+            return _ofQueries.Values;
+        }
+    }
 
     public PgStyles Styles => PgStyles.Of(name => Current[name]);
 

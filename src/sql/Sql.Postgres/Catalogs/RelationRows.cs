@@ -22,7 +22,7 @@ internal static class RelationRows
             [
                 .. both, ("oid", relation.Oid), ("relname", relation.Name), ("relkind", relation.IsTable ? "r" : relation.IsView ? "v" : "m"),
                 ("relam", relation.IsView ? 0L : Heap), ("relnatts", relation.Columns.Count), ("relhasindex", relation.KeyCount > 0),
-                ("relreplident", relation.KeyCount > 0 ? "d" : "n"), ("relacl", Privileges.ListOf(catalog, relation)),
+                ("relreplident", relation.IsView ? "n" : "d"), ("relacl", Privileges.ListOf(catalog, relation)),
             ];
             if (relation.KeyCount > 0)
             {

@@ -41,4 +41,4 @@ public sealed class CatalogInTest : IAsyncLifetime
 }
 
 [CollectionDefinition(CatalogInTest.Collection)]
-public sealed class CatalogClients : ICollectionFixture<CatalogInTest>;
+public sealed class CatalogClients : ICollectionFixture<CatalogInTest>, ICollectionFixture<RealPostgres>;

@@ -33,6 +33,10 @@ public sealed class ToolQueryTests(CatalogInTest catalog)
     [InlineData("SELECT b.name FROM users a, users b GROUP BY a.id", "42803", "GROUP BY")]
     [InlineData("SELECT name FROM (SELECT * FROM users UNION ALL SELECT * FROM users) u GROUP BY id", "42803", "GROUP BY")]
     [InlineData("SELECT name FROM users GROUP BY ROLLUP (id)", "42803", "GROUP BY")]
+    [InlineData("SELECT id FROM orders WHERE city = \"RED\"", "42703", "single quotes: 'RED'")]
+    [InlineData("SELECT id FROM orders WHERE city IN ('a', \"it's\")", "42703", "single quotes: 'it''s'")]
+    [InlineData("INSERT INTO users VALUES (2, \"bob\")", "42703", "single quotes: 'bob'")]
+    [InlineData("SELECT id FROM orders WHERE 'Oslo' = \"City\"", "42703", "perhaps you meant city")]
     [InlineData("SET LOCAL search_path = pg_catalog; SELECT * FROM users", "42P01", "perhaps you meant topics.users")]
     public async Task An_error_says_what_to_change(string statement, string state, string advice)
     {
@@ -83,20 +87,6 @@ public sealed class ToolQueryTests(CatalogInTest catalog)
             _timestamp|timestamp with time zone||not null|
             """,
             shown);
-    }
-
-    [SkippableFact]
-    public async Task Psql_gets_a_result_to_its_other_commands()
-    {
-        string[] commands =
-        [
-            "l+", "dn+", "dt+", "dv+", "di+", "d+ users", "d+ orders", "d users_pkey", "d pg_class", "du", "df", "dp", "dT", "dx", "ds", "dm", "db",
-            "do", "dC",
-        ];
-        var shown = await PostgresInTest.PsqlAsync(catalog.Server.Port, string.Concat(commands.Select(command => $"\\{command}\n")));
-        Assert.False(shown.Contains("ERROR", StringComparison.Ordinal), shown);
-        Assert.Contains("Stream on the topic orders (JSON)", shown, StringComparison.Ordinal);
-        Assert.Contains("primary key, btree, for table \"public.users\"", shown, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -174,8 +174,10 @@ SELECT (SELECT l.transactionid::varchar::bigint FROM pg_catalog.pg_locks l ORDER
 => t|t|t
 
 -- DataGrip reads abbreviations of zones, casts and operators, and DBeaver aggregate functions
-SELECT abbrev FROM pg_timezone_abbrevs UNION SELECT castcontext::text FROM pg_cast UNION SELECT oprname::text FROM pg_operator
+SELECT abbrev FROM pg_timezone_abbrevs WHERE is_dst AND utc_offset = '2 hours'
+  UNION SELECT castcontext::text FROM pg_cast UNION SELECT oprname::text FROM pg_operator
   UNION SELECT opfname::text FROM pg_opfamily UNION SELECT p.proname::text FROM pg_aggregate a JOIN pg_proc p ON p.oid = a.aggfnoid
+=> CEST
 
 -- Django groups a table by its key alone
 SELECT u.*, count(g) FROM users u LEFT JOIN generate_series(1, 3) g ON g > u.id GROUP BY u.id HAVING u.name <> '' ORDER BY u."nickName"
@@ -204,3 +206,19 @@ SELECT 'PUBLIC.Orders'::regclass::oid::regclass::text, 'topics.orders'::regclass
 -- Every system table has columns of known types
 SELECT count(*) FROM pg_attribute a LEFT JOIN pg_type t ON t.oid = a.atttypid WHERE t.oid IS NULL
 => 0
+
+-- pgcli leaves out the functions of triggers
+SELECT proname, proargtypes::regtype[]::text[], prorettype::regtype::text FROM pg_proc WHERE prorettype <> 'trigger'::regtype AND proname = 'pg_sleep'
+=> pg_sleep|{"double precision"}|void
+
+-- pg_dump recognizes array types by the first letter of their name
+SELECT typname[0], acldefault('T', typowner) FROM pg_type WHERE oid = 1007
+=> _|{=U/milena,milena=U/milena}
+
+-- psql 18 looks for the keys of a table and of its parents
+SELECT conname FROM pg_constraint WHERE conrelid IN (SELECT pg_partition_ancestors('users') UNION ALL VALUES ('users'::regclass))
+=> users_pkey
+
+-- psql 18 asks whether it may show the size of a database
+SELECT pg_has_role('pg_read_all_stats', 'USAGE'), has_database_privilege('alice', 'milena', 'CONNECT')
+=> f|t
