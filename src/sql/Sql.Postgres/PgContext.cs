@@ -152,5 +152,7 @@ internal sealed class PgParameters(IEnumerable<SqlType?> types, IReadOnlyList<ob
     /// <returns>The type that the parameter has now. The first place that asks for one decides.</returns>
     public SqlType Infer(int number, SqlType type) => _types[number - 1] ??= type;
 
+    public IReadOnlyList<object?>? Values => values;
+
     public object? ValueOf(int number) => values?[number - 1];
 }

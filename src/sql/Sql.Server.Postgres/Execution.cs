@@ -27,6 +27,7 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
             var count = await SendAsync(rows, max, portal.Statement as Fetch, write, cancellation);
             portal.Remaining -= count;
             return count == max && portal.Remaining > 0 ? null
+                : portal.Statement is Returning ? Tag("INSERT 0", count)
                 : portal.Statement is Show ? "SHOW"
                 : Tag(portal.Statement is Fetch ? "FETCH" : "SELECT", count);
         }

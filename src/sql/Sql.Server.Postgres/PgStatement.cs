@@ -27,6 +27,8 @@ internal abstract record PgStatement
     public sealed record Insert(SourceReference Target, IReadOnlyList<string> Columns, IReadOnlyList<IReadOnlyList<Expression>> Rows, Select? Query)
         : PgStatement;
 
+    public sealed record Returning(Insert Target, IReadOnlyList<SelectItem> Items) : PgStatement;
+
     public sealed record Copy(PgStatement Query, CopyFormat Format) : PgStatement;
 
     /// <param name="Values">By name. Null stands for the session's default.</param>

@@ -62,6 +62,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
 
         return statement switch
         {
+            Returning => new Portal(statement, arguments, await OpenAsync(statement, arguments, cancellation), formats ?? []),
             Fetch { Skips: false } fetch => new Portal(fetch, arguments, CursorOf(fetch.Name), formats ?? session.PortalOf(fetch.Name).Formats),
             Pull or Push or Show => new Portal(statement, arguments, await OpenAsync(statement, arguments, cancellation), formats ?? []),
             _ => new Portal(statement, arguments, rows: null, []),
@@ -83,6 +84,12 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
             using var link = cancellation.Register(ending.Cancel);
             using var budget = StatementBudget.Begin(ending.Token);
             var context = ContextOf(arguments.Create(), ending.Token);
+            if (query is Returning returning)
+            {
+                var inserted = await new InsertedRows(session, this, returning).PlanAsync(context);
+                return new Cursor(inserted.Columns, inserted.Rows, context, ending);
+            }
+
             if (query is Pull pull)
             {
                 var access = new ReadAccess(session.Rights);
@@ -133,6 +140,8 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
             case Execute execute:
                 ValuesOf(execute, context);
                 return TargetOf(execute).Columns;
+            case Returning returning:
+                return (await new InsertedRows(session, this, returning).PlanAsync(context)).Columns;
             case Insert insert:
                 await new Insertion(session, this, insert).DescribeAsync(context);
                 return null;

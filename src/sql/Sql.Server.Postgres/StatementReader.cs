@@ -126,13 +126,16 @@ internal sealed partial class StatementReader : PgParser
     private bool Emits(int end) =>
         Enumerable.Range(At, end - At).Any(at => Tokens[at].Is("EMIT") && (Tokens[at + 1].Is("CHANGES") || Tokens[at + 1].Is("FINAL")));
 
-    private Insert ReadInsert()
+    private PgStatement ReadInsert()
     {
         Expect("INTO");
         var target = RelationName();
         var columns = IsQuery ? [] : ListInParentheses(Name);
         var insert = TryTake("VALUES") ? new Insert(target, columns, List(Row), null) : new Insert(target, columns, [], Selection());
-        return Current.Is("RETURNING") ? throw Missing("RETURNING") : Current.Is("ON") ? throw Missing("ON CONFLICT") : insert;
+        return Current.Is("ON") ? throw Missing("ON CONFLICT")
+            : !TryTake("RETURNING") ? insert
+            : insert.Query is null ? new Returning(insert, List(Item))
+            : throw Missing("RETURNING after INSERT … SELECT");
 
         // Columns have no defaults but null.
         IReadOnlyList<Expression> Row() =>

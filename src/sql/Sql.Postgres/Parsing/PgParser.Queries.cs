@@ -208,7 +208,7 @@ internal partial class PgParser
         };
     }
 
-    private SelectItem Item()
+    protected SelectItem Item()
     {
         var ahead = 0;
         while (Peek(ahead).Kind is TokenKind.Word or TokenKind.QuotedName && Peek(ahead + 1).Is("."))

@@ -93,11 +93,12 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
             db = User.connection
             puts db.tables, db.views, User.primary_key, User.find(1).name, Order.where(city: 'Oslo').sum(:amount).to_f
             puts User.select("interval '1 day 2 hours' AS span").take.span.to_i
-            User.transaction { User.insert_all!([{id: 2}], returning: false); raise ActiveRecord::Rollback }
+            User.transaction { puts User.create!(id: 2, name: 'Bo').id; raise ActiveRecord::Rollback }
             puts User.count, ActiveRecord::SchemaDumper.dump(db, StringIO.new).string[/create_table "users".*?,/]
             """;
         Assert.Equal(
-            "users\norders\nid\nAnn\n10.5\n93600\n1\ncreate_table \"users\",", await PostgresInTest.RunAsync(Program, "ruby", "-W0", "-", Address));
+            "users\norders\nid\nAnn\n10.5\n93600\n2\n1\ncreate_table \"users\",",
+            await PostgresInTest.RunAsync(Program, "ruby", "-W0", "-", Address));
     }
 
     [SkippableFact]
@@ -112,12 +113,15 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
             (async () => {
               console.log((await db.transaction(transaction => User.findByPk(1, {transaction}))).name, await User.count());
               console.log(await schema.showAllTables(), Object.keys(await schema.describeTable('users')), (await schema.showIndex('users'))[0].name);
+              const transaction = await db.transaction();
+              console.log((await User.create({id: 2, name: 'Bo'}, {transaction})).name);
+              await transaction.rollback();
               console.log((await db.query("SELECT timestamptz '2026-05-01 12:00Z'::text AS at", {plain: true})).at);
               await db.close();
             })();
             """;
         Assert.Equal(
-            "Ann 1\n[ 'users' ] [ 'id', 'name', 'nickName' ] users_pkey\n2026-05-01 14:00:00+02",
+            "Ann 1\n[ 'users' ] [ 'id', 'name', 'nickName' ] users_pkey\nBo\n2026-05-01 14:00:00+02",
             await PostgresInTest.RunAsync(Program, "env", $"NODE_PATH={modules}", "node", "-", Address));
     }
 

@@ -73,7 +73,7 @@ public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
         foreach (var call in calls)
         {
             var error = await Record.ExceptionAsync(() => catalog.QueryAsync($"SELECT pg_catalog.{call}"));
-            if (error is not (null or PostgresException { SqlState: not ("XX000" or "42601" or "42883") })
+            if (error is not (null or PostgresException { SqlState: not ("XX000" or "42883") })
                 && !error.Message.Contains("function \"0\"", StringComparison.Ordinal))
             {
                 failures.Add($"{call}: {error.Message}");

@@ -30,7 +30,7 @@ public sealed class PostgresClientTests(PostgresInTest server)
         (await PostgresInTest.PsqlAsync(server.Port, """
             DELETE FROM orders;
             COPY orders TO '/tmp/orders';
-            INSERT INTO orders VALUES (9) RETURNING id;
+            INSERT INTO orders SELECT 9 RETURNING id;
             INSERT INTO topics.orders VALUES (9);
             CREATE SOURCE CONNECTOR c WITH (a='b');
             FETCH BACKWARD 1 FROM c;
@@ -40,6 +40,30 @@ public sealed class PostgresClientTests(PostgresInTest server)
             BEGIN;
             DROP STREAM orders;
             """)).Split('\n').Select(line => line.Split(' ')[^1]));
+
+    [SkippableFact]
+    public async Task An_insert_returns_the_values_that_it_stores()
+    {
+        await server.CreateAsync("returned", "id STRING KEY, price DECIMAL(5, 1), seen TIMESTAMP, note STRING");
+        var lines = (await PostgresInTest.PsqlAsync(server.Port, """
+            \t on
+            INSERT INTO returned (seen, id, price) VALUES ('2026-05-01 12:00:00.0006', gen_random_uuid(), 1.26) RETURNING *;
+            SELECT * FROM returned;
+            PREPARE p AS INSERT INTO returned VALUES ($1), ('b') RETURNING upper(returned.id) || $2 AS big;
+            BEGIN; EXECUTE p('a', '!'); ROLLBACK;
+            INSERT INTO returned VALUES ('c', 1), ('d', 1 / 0) RETURNING id;
+            INSERT INTO returned VALUES ('e', 0) RETURNING 1 / price;
+            BEGIN READ ONLY; INSERT INTO returned VALUES ('f') RETURNING id; END;
+            SELECT count(*) FROM returned;
+            """)).Split('\n');
+        Assert.EndsWith("|1.3|2026-05-01 12:00:00.001|", lines[0], StringComparison.Ordinal);
+        Assert.Equal(
+            [
+                "INSERT 0 1", lines[0], "PREPARE", "BEGIN", "A!", "B!", "INSERT 0 2", "ROLLBACK", "ERROR:  22012", "ERROR:  22012", "BEGIN",
+                "ERROR:  25006", "ROLLBACK", "1",
+            ],
+            lines[1..]);
+    }
 
     [SkippableFact]
     public async Task Sessions_cursors_and_copies_respond_as_those_of_PostgreSQL()
