@@ -1,5 +1,4 @@
 using Milena.Sql.Analysis;
-using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;

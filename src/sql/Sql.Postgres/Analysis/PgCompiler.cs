@@ -69,7 +69,9 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     {
         value = value.Typed?.Invoke(PgTypes.Unlimited(type)) ?? value;
         var cast = value.Type is null ? PgCasts.Same : PgCasts.Find(value.Type, type, context)
-            ?? throw SqlError.Of(SqlError.CannotCoerce, $"cannot cast type {PgTypes.Display(value.Type)} to {PgTypes.Display(type)}");
+            ?? throw (PgTypes.IsAbsent(type)
+                ? PgText.Absent(type)
+                : SqlError.Of(SqlError.CannotCoerce, $"cannot cast type {PgTypes.Display(value.Type)} to {PgTypes.Display(type)}"));
         var growth = (PgTypes.ItemOf(type) ?? type) == PgTypes.Interval ? Growth.Parsing : Growth.Usual;
         return cast == PgCasts.Same ? value with { Type = type } : Strict(type, value, CallGuard.Around(value.Type, cast, growth));
     }

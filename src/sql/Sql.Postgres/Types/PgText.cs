@@ -53,8 +53,7 @@ internal static class PgText
         _ when type == PgTypes.Jsonb => PgJson.Canonical(PgJson.Parse(text)),
         _ when type == PgTypes.Json => PgJson.Parse(text).GetRawText(),
         _ when PgTypes.IsShownAsJson(type) => PgJson.ValueOf(PgJson.Parse(text), type, context) ?? throw Invalid(text, type),
-        _ when PgTypes.IsAbsent(type) =>
-            throw SqlError.Of(SqlError.FeatureNotSupported, $"values of the type {PgTypes.Display(type)} are not supported"),
+        _ when PgTypes.IsAbsent(type) => throw Absent(type),
         ArrayType array => Items(text).ConvertAll(item => item is null ? null : Parse(item, array.Item, context)),
         _ => Allocations.Split(text, " ").Where(item => item.Length > 0)
             .Select(object? (item) => Integer(item, PgTypes.ItemOf(type)!)).ToList(),
@@ -62,6 +61,9 @@ internal static class PgText
 
     public static SqlException Invalid(string text, SqlType type) =>
         SqlError.Of(SqlError.InvalidTextRepresentation, $"invalid input syntax for type {PgTypes.Display(type)}: \"{text}\"");
+
+    public static SqlException Absent(SqlType type) =>
+        SqlError.Of(SqlError.FeatureNotSupported, $"values of the type {PgTypes.Display(type)} are not supported");
 
     /// <summary>Parses a literal or parameter. Its memory stays reserved until the statement ends.</summary>
     public static object ParseConstant(string text, SqlType type, PgContext context) =>

@@ -124,6 +124,7 @@ public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
     [InlineData("SELECT pg_cancel_backend(1)")]
     [InlineData("SELECT pg_read_file('settings')")]
     [InlineData("SELECT '10.0.0.1'::inet")]
+    [InlineData("SELECT 1::money")]
     [InlineData("LOCK users")]
     [InlineData("LOCK TABLE users IN SHARE MODE")]
     [InlineData("SET TRANSACTION SNAPSHOT '1'")]
