@@ -1,3 +1,4 @@
+using System.Buffers;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
@@ -27,11 +28,18 @@ internal sealed class Assertions(TestHost host)
         var row = assert.IsGone && assert.Expected.Columns.Count == 0
             ? assert.Expected with { Columns = [.. source.Keys.Select(column => column.Name)] }
             : assert.Expected;
-        var plain = source with { Window = null, IsReadOnly = false };
+        var plain = source with { Window = null, IsReadOnly = false, IsMaintained = false };
         var expected = RowInsertion.RecordOf(row, plain, engine.Settings);
         var value = assert.IsGone ? null : expected.Value;
         var record = records[index];
         var key = record.Key is { } bytes && source.Window is { } window ? bytes[..^KeyWindow.LengthOf(window)] : record.Key;
+        if (source.IsMaintained)
+        {
+            // A view may write numbers in other forms than INSERT does, and a table without key columns has opaque keys.
+            key = source.Keys.Count == 0 ? null : Rewritten(key, source.CreateKeyFormat());
+            record = record with { Value = Rewritten(record.Value, source.CreateValueFormat()) };
+        }
+
         if (!AreEqual(expected.Key, key) || !AreEqual(value, record.Value) || (expected.TimestampMs ?? record.TimestampMs) != record.TimestampMs)
         {
             throw new SqlException(
@@ -80,6 +88,18 @@ internal sealed class Assertions(TestHost host)
                 throw new SqlException($"Expected the {what} of {source.Name} to be {expected}, and found {actual}.");
             }
         }
+    }
+
+    private static byte[]? Rewritten(byte[]? bytes, RowFormat format)
+    {
+        if (bytes is null)
+        {
+            return null;
+        }
+
+        var writer = new ArrayBufferWriter<byte>();
+        format.Write(format.Read(bytes), writer);
+        return writer.WrittenSpan.ToArray();
     }
 
     private static bool AreEqual(byte[]? left, byte[]? right) =>

@@ -16,7 +16,7 @@ public static class DryRun
             host.CreateTopic(topic, partitions);
         }
 
-        var engine = new Engine(host, new Dictionary<string, string>());
+        var engine = host.CreateEngine();
         return [.. statements.Select(Try)];
 
         string? Try(string text)

@@ -56,8 +56,8 @@ public static class SqlTests
             }
 
             var settings = (testCase.Properties ?? []).ToDictionary(property => property.Key, property => property.Value.ToString());
-            engine = new Engine(
-                host, settings, settings.GetValueOrDefault("ksql.extension.dir") is { } folder ? Functions.GetOrAdd(folder, Load) : null);
+            engine = host.CreateEngine(
+                settings, settings.GetValueOrDefault("ksql.extension.dir") is { } folder ? Functions.GetOrAdd(folder, Load) : null);
             error = Execute(testCase, engine, new Assertions(host)) ?? Send(testCase, engine, host);
         }
         catch (JsonException e)

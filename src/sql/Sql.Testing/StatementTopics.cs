@@ -13,7 +13,7 @@ public static class StatementTopics
     public static IReadOnlyList<string?> Find(IReadOnlyDictionary<string, string> settings, IReadOnlyList<string> statements)
     {
         using var host = new TestHost();
-        var engine = new Engine(host, settings);
+        var engine = host.CreateEngine(settings);
         return [.. statements.Select(TopicOf)];
 
         string? TopicOf(string text)
@@ -26,6 +26,8 @@ public static class StatementTopics
                         return new SourceProperties(create.Properties).Topic;
                     case [CreateAs create]:
                         return QueryCreation.TopicOf(create, engine.Settings);
+                    case [CreateView create]:
+                        return new ViewProperties(create).TopicOf(engine.Settings);
                     case [(CreateType or SetProperty) and var statement]:
                         engine.Execute(statement);
                         return null;

@@ -1,5 +1,7 @@
 using Milena.Schemas;
 using Milena.Sql.Execution;
+using Milena.Sql.Functions;
+using Milena.Sql.Postgres;
 using Milena.Sql.PullQueries;
 using Milena.Streams;
 using Milena.Streams.Testing;
@@ -30,10 +32,14 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
         _topics.Concat(
             _queries.SelectMany(query =>
                 query.Driver.InternalTopics.Select(topic =>
-                    KeyValuePair.Create(topic, query.Plan.Sources.Max(source => PartitionsOf(source.Topic) ?? 1)))));
+                    KeyValuePair.Create(topic, query.Plan.Sources.Max(source => PartitionsOf(source.Topic)) ?? 1))));
 
     /// <summary>All that was written, in order.</summary>
     public IReadOnlyList<TestRecord> Records => _records;
+
+    /// <summary>An engine on this host, with both dialects.</summary>
+    public Engine CreateEngine(IReadOnlyDictionary<string, string>? settings = null, FunctionCatalog? functions = null) =>
+        new(this, settings ?? new Dictionary<string, string>(), functions, PostgresViews.Instance);
 
     public int? PartitionsOf(string topic) => _topics.TryGetValue(topic, out var partitions) ? partitions : null;
 
@@ -52,12 +58,19 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
 
     public void Start(Plan plan)
     {
+        if (plan.View is not null && _records.Exists(record => record.Topic == plan.Sink.Topic))
+        {
+            throw ViewCreation.TopicHasRecords(plan.Sink);
+        }
+
         var driver = new TopologyTestDriver(
             plan.Topology, DateTimeOffset.UnixEpoch, $"_confluent-ksql-{plan.Settings["ksql.service.id"] ?? "default_"}query_{plan.Id}")
         {
             OnUnreadable = _ => ErrorResponse.Continue
         };
         _queries.Add((plan, driver));
+        // A query may have results before its first record, such as a count of 0.
+        Collect(plan, driver);
         var topics = plan.Sources.Select(source => source.Topic).ToHashSet();
         foreach (var record in _records.Where(record => topics.Contains(record.Topic)).ToList())
         {
@@ -127,6 +140,11 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
     private void Process(Plan plan, TopologyTestDriver driver, TestRecord record)
     {
         driver.Send(record.Topic, record.Key, record.Value, DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Headers);
+        Collect(plan, driver);
+    }
+
+    private void Collect(Plan plan, TopologyTestDriver driver)
+    {
         foreach (var written in driver.ReadAll<byte[], byte[]>(plan.Sink.Topic))
         {
             Write(new TestRecord(

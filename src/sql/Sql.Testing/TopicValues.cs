@@ -94,7 +94,7 @@ internal static class TopicValues
 
         switch (format)
         {
-            case "JSON":
+            case "JSON" or ExactColumns.Format:
                 writer.WriteRawValue(bytes);
                 break;
             case "DELIMITED":

@@ -22,6 +22,7 @@ internal static class SqlError
     public const string InvalidSchemaName = "3F000";
     public const string InsufficientPrivilege = "42501";
     public const string SyntaxError = "42601";
+    public const string DuplicateColumn = "42701";
     public const string AmbiguousColumn = "42702";
     public const string UndefinedColumn = "42703";
     public const string UndefinedObject = "42704";
@@ -31,6 +32,7 @@ internal static class SqlError
     public const string WrongObjectType = "42809";
     public const string CannotCoerce = "42846";
     public const string UndefinedFunction = "42883";
+    public const string ReservedName = "42939";
     public const string UndefinedTable = "42P01";
     public const string UndefinedParameter = "42P02";
     public const string InvalidColumnReference = "42P10";

@@ -39,11 +39,12 @@ internal static class QueryEndpoint
     /// <exception cref="ApiException">The text is not a valid query.</exception>
     /// <exception cref="RejectedException">The user may not read a topic that the query reads.</exception>
     public static async Task<RowStream> RequestAsync(
-        SqlNode node, string? text, IReadOnlyDictionary<string, string> settings, UserPermissions rights, CancellationToken cancellation)
+        SqlNode node, string? text, IReadOnlyDictionary<string, string> settings, UserPermissions rights, CancellationToken cancellation,
+        Select? parsed = null)
     {
         try
         {
-            return node.Engine.Parse(text ?? "") switch
+            return (parsed is null ? node.Engine.Parse(text ?? "") : [parsed]) switch
             {
                 [Select { Expression: null }] when node.Readers.Running.Count >= node.Options.MaxReaders =>
                     throw new ApiException(

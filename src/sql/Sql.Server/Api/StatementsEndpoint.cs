@@ -193,8 +193,9 @@ internal static class StatementsEndpoint
                     : null;
             default:
                 var outcome = await node.SubmitAsync(statement, session.Settings, rights, cancellation);
+                var warnings = outcome.Warning?.Split('\n') ?? [];
                 var ofSystem = statement is AlterSystem alter ? KnownSettings.CheckSystem(alter.Name) : null;
-                return EntityOf(statement, outcome, [outcome.Warning, ofSystem, .. KnownSettings.Session.Check(session.Settings.Keys)]);
+                return EntityOf(statement, outcome, [.. warnings, ofSystem, .. KnownSettings.Session.Check(session.Settings.Keys)]);
         }
     }
 

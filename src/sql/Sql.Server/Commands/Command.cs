@@ -23,6 +23,10 @@ internal sealed record Command(
         string statement, IReadOnlyDictionary<string, string> properties, IReadOnlyDictionary<string, string> serverProperties) =>
         new(statement.EndsWith(';') ? statement : statement + ";", ToJson(properties), ToJson(serverProperties), null, CurrentVersion);
 
+    /// <summary>What stands in the place of a statement that starts a view. The plan has the statement itself.</summary>
+    /// <remarks>Earlier versions skip what they cannot parse. They parse this, and then wait at the plan that they do not know.</remarks>
+    public static string PlaceholderFor(Source view) => $"DESCRIBE `{view.Name.Replace("`", "``", StringComparison.Ordinal)}`;";
+
     /// <summary>The settings that the statement is carried out with.</summary>
     public IEnumerable<KeyValuePair<string, string>> Settings =>
         (ServerProperties ?? Empty).Concat(Properties ?? Empty).Where(pair => pair.Value.ValueKind != JsonValueKind.Null)

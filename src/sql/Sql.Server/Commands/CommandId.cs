@@ -10,6 +10,7 @@ internal static class CommandId
     {
         CreateSource create => Of(create.IsTable, $"`{create.Name}`", "create"),
         CreateAs create => Of(create.IsTable, $"`{create.Name}`", "create"),
+        CreateView create => Of(create.IsTable ?? true, $"`{create.Name}`", "create"),
         InsertInto insert => Of(isTable: false, $"`{insert.Name}`", "create"),
         DropSource drop => Of(drop.IsTable, drop.Name, "drop"),
         AlterSource alter => Of(alter.IsTable, alter.Name, "alter"),

@@ -37,6 +37,7 @@ internal sealed record CommandRecord(Command Command, Statement Statement, Chang
             change = add with { Settings = add.Settings.With(QueryOptions.Guarantee, null) };
         }
 
+        statement.Text = change is AddQuery { View: not null } view ? view.Sink.Text : statement.Text;
         return new CommandRecord(command, statement, change);
     }
 }

@@ -8,7 +8,7 @@ namespace Milena.Sql.Server.Commands;
 /// <param name="QueryId">The id of the query that the statement started; null if it started none.</param>
 internal sealed record Outcome(string CommandId, long Number, string Status, string Message, string? QueryId = null)
 {
-    /// <summary>A warning for the user, although the statement succeeded.</summary>
+    /// <summary>Warnings for the user, one in each line, although the statement succeeded.</summary>
     public string? Warning { get; init; }
 
     public const string Success = "SUCCESS";

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.Server.Commands;
@@ -17,7 +18,7 @@ namespace Milena.Sql.Server.Commands;
 /// all earlier versions must stay readable.
 /// </remarks>
 /// <param name="Change">
-/// source, alter, query, replace, drop, terminate, pause, resume, type, drop-type or setting. "replace" is a query with
+/// source, alter, query, view, replace, drop, terminate, pause, resume, type, drop-type or setting. "replace" is a query with
 /// <see cref="AddQuery.KeepsColumns"/>. It is a separate kind so that a node of an earlier version refuses it and keeps running the replaced query.
 /// On such a node, the new query would have different columns. For the same reason, both kinds end with <see cref="ExactLiterals"/> if the query has
 /// a literal to which earlier versions gave another type.
@@ -36,6 +37,7 @@ namespace Milena.Sql.Server.Commands;
 /// As <see cref="PauseOrResume.NewGroups"/>. The kind is then <see cref="ResumeInNewGroups"/>, at which a node of an earlier version waits: it would
 /// run the query a second time in another group.
 /// </param>
+/// <param name="View">Null unless the kind is "view".</param>
 internal sealed record SavedPlan(
     [property: JsonRequired] string Change,
     string? Id = null,
@@ -55,7 +57,8 @@ internal sealed record SavedPlan(
     bool BindsAll = false,
     bool ExactNumbers = false,
     bool IsPaused = false,
-    IReadOnlyDictionary<string, string>? Groups = null)
+    IReadOnlyDictionary<string, string>? Groups = null,
+    SavedViewQuery? View = null)
 {
     /// <summary>The name of the record header that holds the plan.</summary>
     public const string Header = "milena.plan";
@@ -77,6 +80,7 @@ internal sealed record SavedPlan(
             ("query" or "replace" or $"query{ExactLiterals}" or $"replace{ExactLiterals}", CreateAs create) =>
                 plan.QueryOf(create.Query, statement.Text),
             ("query" or $"query{ExactLiterals}", InsertInto insert) => plan.QueryOf(insert.Query, statement.Text),
+            ("view", _) => plan.View!.ToChange(plan.QueryOf(QueryPlanner.Everything, plan.View.Statement)),
             ("alter", _) => new AlterColumns(plan.Sink!.ToSource(statement.Text)),
             ("pause" or "resume" or ResumeInNewGroups, _) => new PauseOrResume(plan.Id, plan.Change == "pause") { NewGroups = plan.Groups },
             ("setting", _) => new ChangeSetting(plan.Name!, plan.Value!),
@@ -105,7 +109,8 @@ internal sealed record SavedPlan(
             add.Settings.All,
             add.Begins?.ToDictionary(topic => topic.Key, topic => topic.Value.Offsets))
         {
-            Change = (add.KeepsColumns ? "replace" : "query") + (HasExactLiterals(add.Query) ? ExactLiterals : ""),
+            View = add.View is null ? null : SavedViewQuery.Of(add.View, add.Sink),
+            Change = add.View is not null ? "view" : (add.KeepsColumns ? "replace" : "query") + (HasExactLiterals(add.Query) ? ExactLiterals : ""),
             Topics = add.Begins?.Where(topic => topic.Value.Id is not null).ToDictionary(topic => topic.Key, topic => topic.Value.Id!.Value),
             Expected = add.Expected,
             MovesStreams = add.MovesStreams,
@@ -250,7 +255,9 @@ internal sealed record SavedSource(
     };
 
     /// <summary>Reads a type as SQL writes it.</summary>
-    public static SqlType TypeOf(string text) => ((CreateType)Parser.Parse($"CREATE TYPE t AS {text};", NoTypes)[0]).Type;
+    /// <param name="named">Other types, by name.</param>
+    public static SqlType TypeOf(string text, IReadOnlyDictionary<string, SqlType>? named = null) =>
+        ((CreateType)Parser.Parse($"CREATE TYPE t AS {text};", named ?? NoTypes)[0]).Type;
 
     private static SavedColumn Of(Column column) => new(column.Name, column.Type.ToString());
 

@@ -59,8 +59,9 @@ internal sealed class QueryResponses(IQueryView queries)
         return new QueryDescriptionEntity(text, statement switch
         {
             Select { Expression: { } expression } select => DescribeEnding(select, expression, catalog, settings),
-            Select select => DescribePush(select, new Planner(catalog.Find, settings.Functions).Plan(select.Query, isForReader: true)),
+            Select select => DescribePush(select, PushPlan.Of(select, catalog, settings.Functions)),
             CreateAs create => DescribePersistent($"{(create.IsTable ? "CTAS" : "CSAS")}_{create.Name}", create, creation.Prepare(create)),
+            CreateView create => DescribePersistent("", create, new ViewCreation(catalog, settings, new HostForPlans(schemas)).Prepare(create)),
             InsertInto insert => DescribePersistent($"INSERTQUERY_{insert.Name}", insert, creation.Prepare(insert)),
             _ => throw new SqlException("EXPLAIN takes the id of a query, or a statement that has a SELECT."),
         });
@@ -93,25 +94,24 @@ internal sealed class QueryResponses(IQueryView queries)
         static Column ColumnOf(PullQueryColumn column) => new(column.Name, column.Type);
     }
 
-    private static QueryDescription DescribePush(Select select, PlannedQuery planned)
+    private static QueryDescription DescribePush(Select select, PushPlan push)
     {
-        var results = new Source(
-            "", planned.IsTable, "", [], [.. planned.Values.Select((column, index) => column with { Name = planned.Names[index] })])
-        {
-            Window = planned.Window
-        };
-        return DescribePlan(
-            "",
-            select,
-            "PUSH",
-            planned.From.Sources,
-            results,
-            planned.Builder.Build().Describe(),
-            StepsText.Of(select.Query, planned.From.Sources, results));
+        var plan = push.Build("", select, new SqlSettings(), (_, _) => { });
+        var results = plan.Sink with { Keys = [], Values = push.Columns };
+        return DescribePlan("", select, "PUSH", plan.Sources, results, plan.Topology.Describe(), StepsOf(plan with { Sink = results }));
     }
+
+    private static string StepsOf(Plan query) => query.View is null ? StepsText.Of(query.Query, query.Sources, query.Sink) : LinesOf(query.Steps);
+
+    private static string LinesOf(IEnumerable<string> steps) => string.Concat(steps.Select(step => step + "\n"));
 
     private static QueryDescription DescribePersistent(string id, Statement statement, AddQuery add)
     {
+        if (add.PlannedView is var (view, topology))
+        {
+            return DescribePlan(id, statement, Persistent, view.Sources, add.Sink, topology.Describe(), LinesOf(view.Steps));
+        }
+
         var planned = add.Planned!;
         planned.Write(add.Sink);
         return DescribePlan(
@@ -144,7 +144,8 @@ internal sealed class QueryResponses(IQueryView queries)
             null);
 
     /// <summary>A user's view of a plan lacks the statement, and the sources that the user may not see.</summary>
-    private static bool HasHiddenSources(Plan query) => query.Text.Length == 0 && query.Sources.Count <= query.Query.Joins.Count;
+    private static bool HasHiddenSources(Plan query) =>
+        query.Text.Length == 0 && (query.View is not null || query.Sources.Count <= query.Query.Joins.Count);
 
     private static string TextOf(Plan query) => HasHiddenSources(query) ? "" : query.Text + ";";
 
@@ -179,7 +180,7 @@ internal sealed class QueryResponses(IQueryView queries)
             [.. query.Sources.Select(source => source.Name)],
             isPersistent ? [query.Sink.Name] : [],
             HasHiddenSources(query) ? "" : query.Topology.Describe(),
-            HasHiddenSources(query) ? "" : StepsText.Of(query.Query, query.Sources, query.Sink),
+            HasHiddenSources(query) ? "" : StepsOf(query),
             query.Settings.All.Where(setting => settings[setting.Key] != setting.Value && !Redactor.IsSecret(setting.Key, setting.Value))
                 .ToDictionary(),
             status?.ByNode ?? new Dictionary<string, string>(),

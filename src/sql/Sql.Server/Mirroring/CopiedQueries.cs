@@ -10,12 +10,22 @@ internal static class CopiedQueries
 {
     /// <summary>Names new groups for the queries that a RESUME starts for the first time.</summary>
     /// <remarks>The names are random, because the source may have got the query from another cluster in the same way.</remarks>
+    /// <exception cref="SqlException">It names a view. After RESUME ALL, such a query fails if its topic has rows.</exception>
     public static PauseOrResume WithNewGroups(PauseOrResume resume, Catalog catalog)
     {
+        if (catalog.Queries.FirstOrDefault(query => query is { IsUnstartedCopy: true, View: not null } && query.Id == resume.Id) is { } view)
+        {
+            throw new SqlException($"The query {view.Id} came by a mirror. {ViewAdvice(view)}");
+        }
+
         var groups = catalog.Queries.Where(query => NeedsNewGroup(query) && (resume.Id ?? query.Id) == query.Id)
             .ToDictionary(query => query.Id, query => $"{query.Group}_{RandomNumberGenerator.GetHexString(12, lowercase: true)}");
         return groups.Count > 0 ? resume with { NewGroups = groups } : resume;
     }
+
+    public static string ViewAdvice(Plan query) =>
+        $"Its state is not copied, and its rows cannot be continued without it. After the cutover of {query.Sink.Topic}, drop {query.Sink.Name} "
+            + "with its topic, and create it again.";
 
     /// <exception cref="SqlException">The statement replaces such a query, and would start in its group.</exception>
     public static void CheckReplacement(Statement statement, Catalog catalog)
@@ -28,5 +38,5 @@ internal static class CopiedQueries
     }
 
     private static bool NeedsNewGroup(Plan query) =>
-        query.IsUnstartedCopy && (query.Topology.Stores.Count > 0 || query.Topology.InternalTopics.Count > 0);
+        query.IsUnstartedCopy && (query.View is not null || query.Topology.Stores.Count > 0 || query.Topology.InternalTopics.Count > 0);
 }

@@ -224,6 +224,11 @@ public sealed class StatementMirror(
             return new(id, $"The query cannot run here. {problem}", NeedsUser: true);
         }
 
+        if (query.View is not null)
+        {
+            return new(id, $"The query stays paused. {CopiedQueries.ViewAdvice(query)}", isSwitched);
+        }
+
         if (query.Topology.Stores.Count > 0 || query.Topology.InternalTopics.Count > 0)
         {
             return new(

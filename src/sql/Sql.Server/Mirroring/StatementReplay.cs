@@ -4,6 +4,7 @@ using Milena.Model;
 using Milena.Schemas;
 using Milena.Sql.Execution;
 using Milena.Sql.Functions;
+using Milena.Sql.Postgres;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Running;
 
@@ -40,7 +41,7 @@ internal sealed class StatementReplay(
     /// <summary>The origins of the records that mirrors have written.</summary>
     public HashSet<string> Origins { get; } = [];
 
-    private Engine Engine => _engine ??= new Engine(this, settings, functions);
+    private Engine Engine => _engine ??= new Engine(this, settings, functions, PostgresViews.Instance);
 
     public static string NameOf(Plan query) => query.CreatesSink ? query.Sink.Name : $"query {query.Id}";
 

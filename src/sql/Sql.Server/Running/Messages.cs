@@ -11,6 +11,7 @@ internal static class Messages
     /// <param name="query">The query that the change started, if any.</param>
     public static string Of(Change change, Catalog before, Plan? query) => change switch
     {
+        _ when query?.Sink.View is not null => $"Created materialized view {query.Sink.Name}, which the query {query.Id} keeps current",
         _ when query is not null => $"Created query with ID {query.Id}",
         AddSource add => add.Source.IsTable ? "Table created" : "Stream created",
         RemoveSource remove => $"Source `{remove.Name}` (topic: {before.Find(remove.Name).Topic}) was dropped.",
@@ -23,10 +24,11 @@ internal static class Messages
         _ => "Statement executed",
     };
 
-    /// <summary>Warns if an INSERT INTO closes a loop. The loop is still accepted, as in ksqlDB, which gives no warning.</summary>
+    /// <summary>Warns of state without a bound, and if an INSERT INTO closes a loop. The loop is still accepted, as in ksqlDB.</summary>
     /// <returns>Null where there is nothing to warn of.</returns>
     public static string? WarningOf(Change change, Catalog before) =>
-        change is AddQuery { CreatesSink: false } insert
+        change is AddQuery { PlannedView.View.Plan.Warnings: { Count: > 0 } warnings } ? string.Join('\n', warnings)
+        : change is AddQuery { CreatesSink: false } insert
             && before.FindLoop(insert.Sink.Name, [.. insert.Planned!.From.Sources.Select(source => source.Name)]) is { } loop
             ? $"Records go round in a loop, {string.Join(" -> ", loop)}, until a WHERE stops them. If none does, the topics grow without an end: "
                 + $"TERMINATE {insert.Id};"
@@ -37,6 +39,7 @@ internal static class Messages
     {
         CreateSource create => Exists(create.Name, create.IsTable, catalog),
         CreateAs create => Exists(create.Name, create.IsTable, catalog),
+        CreateView create => Exists(create.Name, create.IsTable ?? true, catalog),
         DropSource drop => $"Source `{drop.Name}` does not exist.",
         DropType drop => $"Type '{drop.Name}' does not exist",
         CreateType create => $"Type '{create.Name}' already exists as {catalog.Types[create.Name]}",
@@ -45,6 +48,5 @@ internal static class Messages
 
     // ksqlDB's Java client knows the warning of IF NOT EXISTS by its beginning, "Cannot add".
     private static string Exists(string name, bool isTable, Catalog catalog) =>
-        $"Cannot add {(isTable ? "table" : "stream")} `{name}`: it already exists as a {(catalog.Find(name).IsTable ? "table" : "stream")}, which "
-            + "stays as it is.";
+        $"Cannot add {(isTable ? "table" : "stream")} `{name}`: it already exists as a {catalog.Find(name).Kind}, which stays as it is.";
 }

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Sql.Execution;
+using Milena.Sql.Parsing;
 using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
@@ -34,14 +35,23 @@ internal static class QueryOptions
     private const int MaxThreads = 100;
 
     /// <param name="server">The server's settings. Its processing guarantee applies to queries whose statement sets none.</param>
-    public static StreamsOptions Of(Plan plan, SqlSettings server, ILoggerFactory logs) =>
-        Of(plan.Settings[Guarantee] is null ? plan.Settings.With(Guarantee, server[Guarantee]) : plan.Settings, logs) with
+    public static StreamsOptions Of(Plan plan, SqlSettings server, ILoggerFactory logs) => plan.View is not null
+        ? Of(OfViews(plan.Settings), logs)
+        : Of(plan.Settings[Guarantee] is null ? plan.Settings.With(Guarantee, server[Guarantee]) : plan.Settings, logs) with
         {
             // A query taken over from ksqlDB has no saved start offsets. If it has state, it rebuilds the state from the earliest records.
             OffsetReset = plan.Begins is null && plan.Topology.Stores.Count == 0 && plan.Sources.Any(source => BeginsAtEnd(source, plan.Settings))
                 ? OffsetReset.Latest
                 : OffsetReset.Earliest,
         };
+
+    /// <summary>A view always runs exactly once: a record that counted twice would leave wrong rows for ever.</summary>
+    public static SqlSettings OfViews(SqlSettings settings) => settings.With(Guarantee, "exactly_once_v2");
+
+    /// <summary>The topics of which a new persistent query reads only new records. A materialized view has none.</summary>
+    public static IEnumerable<string> ReadFromEnd(AddQuery query) =>
+        (query.Planned?.From.Sources ?? query.PlannedView!.Value.View.Sources.Where(source => !source.IsTable && query.Sink.View is null))
+            .Where(source => BeginsAtEnd(source, query.Settings)).Select(source => source.Topic).Distinct();
 
     public static StreamsOptions Of(SqlSettings settings, ILoggerFactory logs) => new()
     {
@@ -79,6 +89,17 @@ internal static class QueryOptions
 
     private static bool FailsOnUnreadable(SqlSettings settings) =>
         "true".Equals(settings["ksql.fail.on.deserialization.error"], StringComparison.OrdinalIgnoreCase);
+
+    /// <inheritdoc cref="Check(SqlSettings)"/>
+    public static void Check(Statement statement, SqlSettings settings, Catalog catalog)
+    {
+        if (statement is CreateAs or InsertInto or CreateView)
+        {
+            var isView = statement is CreateView
+                || (statement is CreateAs create && ViewRouting.FindLimit(create.Query, catalog, settings.Functions, isPush: false) is not null);
+            Check(isView ? OfViews(settings) : settings);
+        }
+    }
 
     /// <summary>Validates a query's settings before its statement is stored. With invalid settings, the query would fail forever.</summary>
     /// <exception cref="SqlException">A query cannot run with these settings.</exception>
@@ -120,12 +141,12 @@ internal static class QueryOptions
     public static ConsumerOptions Reading { get; } = Usual.Consumer with { ReadCommitted = true };
 
     /// <summary>
-    /// Whether a query reads only new records. By default, tables are read from the beginning, because a table consists of all its records.
+    /// Whether a query reads only new records. By default, tables and views are read from the beginning: they consist of all their records.
     /// </summary>
     /// <exception cref="SqlException">The value of <c>auto.offset.reset</c> is invalid.</exception>
     public static bool BeginsAtEnd(Source source, SqlSettings settings) => settings["auto.offset.reset"]?.ToLowerInvariant() switch
     {
-        null => !source.IsTable,
+        null => !source.IsTable && source.View is null,
         "latest" => true,
         "earliest" => false,
         var other => throw new SqlException($"auto.offset.reset takes latest or earliest, and not '{other}'."),

@@ -38,13 +38,25 @@ internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processi
         return true;
     }
 
+    /// <exception cref="RejectedException">The user may not read all that the query reads.</exception>
+    /// <exception cref="SqlException">The query makes no sense.</exception>
+    public static PushPlan Prepare(Select select, Catalog catalog, SqlSettings settings, UserPermissions rights)
+    {
+        if (select.View is null)
+        {
+            rights.CheckReads(select.Query, catalog);
+        }
+
+        return PushPlan.Of(select, catalog, settings.Functions, new ReadAccess(rights).Require);
+    }
+
     /// <param name="rights">The client's rights. The client gets rows only as long as it may read the sources.</param>
     /// <exception cref="SqlException">The query makes no sense.</exception>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<RowStream> StartAsync(
         Select select, Catalog catalog, SqlSettings settings, UserPermissions rights, CancellationToken cancellation)
     {
-        var planned = new Planner(catalog.Find, settings.Functions).Plan(select.Query, isForReader: true);
+        var push = Prepare(select, catalog, settings, rights);
         var results = new Queue<ResultRow>();
         var budget = StatementBudget.Current ?? throw new InvalidOperationException("A push query needs the budget of its statement.");
         var buffers = new FetchBuffers(budget.Memory);
@@ -53,34 +65,24 @@ internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processi
         // One record can have any number of results, as with EXPLODE. The queue is emptied before the next record is processed.
         var queued = new CallGuard(Growth.None);
         var queuedBytes = 0L;
-        planned.Results.ForEach((key, row) =>
+        var id = string.Create(CultureInfo.InvariantCulture, $"transient_{push.Name}_{Random.Shared.NextInt64()}");
+        var plan = push.Build(id, select, settings, (row, isGone) =>
         {
-            if (row is not null)
-            {
-                queuedBytes = (results.Count == 0 ? 0 : queuedBytes) + Sizes.Entry + Sizes.Of(row);
-                queued.KeepBytes(queuedBytes);
-                results.Enqueue(new ResultRow(row));
-            }
-            else if (planned is { IsTable: true, Window: null } && key is not null)
-            {
-                results.Enqueue(new ResultRow([.. planned.KeyOfValue.Select(index => index is { } found ? key.Values[found] : null)], IsGone: true));
-            }
+            queuedBytes = (results.Count == 0 ? 0 : queuedBytes) + Sizes.Entry + Sizes.Of(row);
+            queued.KeepBytes(queuedBytes);
+            results.Enqueue(new ResultRow(row, isGone));
         });
-
-        var id = string.Create(CultureInfo.InvariantCulture, $"transient_{select.Query.From.Name}_{Random.Shared.NextInt64()}");
-        var sink = new Source(id, planned.IsTable, "", planned.Keys, planned.Values);
-        var plan =
-            new Plan(id, planned.Builder.Build(), sink, planned.From.Sources) { Query = select.Query, Text = select.Text, Settings = settings };
         var options = QueryOptions.Of(settings, logs) with { Consumer = buffers.Options, ReserveMemory = budget.Add };
         var drops = new QueryDrops(plan, processingLog, logs.CreateLogger("Milena.Sql")) { IsPush = true };
         var run = new SingleInstanceRun(plan.Topology, client, id, drops.Watch(options));
-        var atEnd = plan.Sources.Where(source => QueryOptions.BeginsAtEnd(source, settings)).Select(source => source.Topic).ToHashSet();
+        var atEnd = plan.Sources.Where(source => QueryOptions.BeginsAtEnd(source, settings) && (plan.View is null || !source.IsTable))
+            .Select(source => source.Topic).ToHashSet();
         try
         {
             // Fix the start offsets before responding: the client may write records at once, and expects to see them.
             var begins = await run.FindBeginAsync(topic => atEnd.Contains(topic) ? OffsetReset.Latest : OffsetReset.Earliest, cancellation);
             return new RowStream(
-                id, [.. planned.Values.Select((column, index) => new ResultColumn(planned.Names[index], column.Type))], IsPushQuery: true,
+                id, [.. push.Columns.Select(column => new ResultColumn(column.Name, column.Type))], IsPushQuery: true,
                 select.Query.Limit, RowsAsync(plan, rights, drops, () => run.Context, token => run.RunAsync(begins, results, token)), drops.Counter,
                 new ReadAccess(rights, plan.Sources.Select(source => source.Topic)));
         }

@@ -11,6 +11,7 @@ using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Functions.Extensions;
 using Milena.Sql.Parsing;
+using Milena.Sql.Postgres;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Entities;
 using Milena.Sql.Server.Mirroring;
@@ -81,7 +82,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _topic = new SharedTopic(client, following, partitions: 1, options.InternalReplicas, InfiniteRetention);
         _log = options.ReadProcessingLog() is { } logging ? new ProcessingLog(client, logging, _logger) : null;
         _host = new ClusterHost(client, schemas, options, address, _log, _changes.Notify, logs);
-        Engine = new Engine(_host, options.Settings, FunctionsOf(options, _logger));
+        Engine = new Engine(_host, options.Settings, FunctionsOf(options, _logger), PostgresViews.Instance);
         Readers = new ReaderQueries(client, _log, _changes.Notify, logs);
         _reader = new PullQueryReader(client) { Memory = options.Memory };
         Schemas = schemas;
@@ -167,9 +168,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         QueryOptions.CheckGiven(settings, Engine.Settings);
         if (select.Query.Emits is not null)
         {
-            var catalog = Engine.Catalog;
-            rights.CheckReads(select.Query, catalog);
-            return await Readers.StartAsync(select, catalog, Engine.Settings.With(settings), rights, cancellation);
+            return await Readers.StartAsync(select, Engine.Catalog, Engine.Settings.With(settings), rights, cancellation);
         }
 
         var access = new ReadAccess(rights);
@@ -213,6 +212,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         {
             (CreateSource create, AddSource add) => (add.Source.Topic, create.Properties),
             (CreateAs create, AddQuery add) => (add.Sink.Topic, create.Properties),
+            (CreateView create, AddQuery add) => (add.Sink.Topic, new ViewProperties(create).Common.Given),
             _ => ("", new Dictionary<string, object?>()),
         };
         if (new SourceProperties(properties).Partitions is { } wanted && _host.PartitionsOf(topic) is { } found && found != wanted)
@@ -230,6 +230,13 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public async Task<Outcome> SubmitAsync(
         Statement statement, IReadOnlyDictionary<string, string> settings, UserPermissions rights, CancellationToken cancellation)
     {
+        if (statement is RefreshView refresh)
+        {
+            rights.Check(refresh, Engine.Catalog, Engine.Settings);
+            await new ViewRefresh(_client, Engine, _host).WaitAsync(refresh.Name, cancellation);
+            return new Outcome($"table/`{refresh.Name}`/refresh", -1, Outcome.Success, $"{refresh.Name} is up to date.");
+        }
+
         if (_options.QueriesFile is { } file)
         {
             throw new SqlException($"This server runs the statements of {file}, and takes no others that change streams, tables or queries.");
@@ -252,10 +259,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
                     // Check rights only now: statements that were in progress may have changed what the names refer to.
                     rights.Check(statement, before, Engine.Settings.With(settings));
                     QueryOptions.CheckGiven(settings, Engine.Settings);
-                    if (statement is CreateAs or InsertInto)
-                    {
-                        QueryOptions.Check(Engine.Settings.With(settings));
-                    }
+                    QueryOptions.Check(statement, Engine.Settings.With(settings), before);
 
                     CopiedQueries.CheckReplacement(statement, before);
                     var prepared = Engine.Prepare(statement, Engine.Settings.With(settings), maker: new UserHost(_host, SchemasOf(rights), rights));
@@ -270,7 +274,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
             if (change is AddQuery query)
             {
-                change = await _host.BeginAsync(query, Volatile.Read(ref _next), cancellation);
+                var views = new ViewTopics(_client);
+                await views.CheckUnusedAsync(query, cancellation);
+                change = await views.BeginAsync(await _host.BeginAsync(query, Volatile.Read(ref _next), cancellation), cancellation);
             }
 
             if (change is RemoveSource { DeletesTopic: true } removal && before.Sources.GetValueOrDefault(removal.Name) is { Topic: var dropped }
@@ -280,7 +286,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 change = removal with { Topic = (dropped, topicId) };
             }
 
-            var command = JsonSerializer.SerializeToUtf8Bytes(Command.Of(statement.Text, settings, _options.Settings), CommandJson.Default.Command);
+            var text = change is AddQuery { View: not null } view ? Command.PlaceholderFor(view.Sink) : statement.Text;
+            var command = JsonSerializer.SerializeToUtf8Bytes(Command.Of(text, settings, _options.Settings), CommandJson.Default.Command);
             var plan = SavedPlan.Write(change);
             RecordSize.Check("statement with its plan", Encoding.UTF8.GetByteCount(id) + command.Length + plan.Length);
             ThrowIfStatementsAreLost();
@@ -454,7 +461,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     {
         await (_log?.CreateTopicAsync(_stopping.Token) ?? Task.CompletedTask);
         _host.CaughtUp([]);
-        await new StatementsFile(file, Engine, _host, _logger).RunAsync(_stopping.Token);
+        await new StatementsFile(file, Engine, _host, new ViewTopics(_client), _logger).RunAsync(_stopping.Token);
         _ready.SetResult();
     }
 

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Microsoft.Extensions.Logging;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
@@ -10,7 +12,7 @@ namespace Milena.Sql.Server.Running;
 /// Nodes with the same file share its queries, because query ids are derived from the positions of the statements. After a restart, a query
 /// continues where it stopped.
 /// </remarks>
-internal sealed partial class StatementsFile(string path, Engine engine, ClusterHost host, ILogger logger)
+internal sealed partial class StatementsFile(string path, Engine engine, ClusterHost host, ViewTopics views, ILogger logger)
 {
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(1);
 
@@ -77,7 +79,7 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
             case DefineVariable undefine:
                 _variables.Remove(undefine.Name);
                 return;
-            case not (CreateSource or CreateAs or InsertInto or CreateType):
+            case not (CreateSource or CreateAs or CreateView or InsertInto or CreateType):
                 throw new SqlException("a file of statements takes CREATE, INSERT INTO … SELECT, SET and DEFINE.");
         }
 
@@ -86,13 +88,9 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
             try
             {
                 var settings = engine.Settings.With(_settings);
-                if (statement is CreateAs or InsertInto)
-                {
-                    QueryOptions.Check(settings);
-                }
-
+                QueryOptions.Check(statement, settings, engine.Catalog);
                 var change = engine.Prepare(statement, settings);
-                change = change is AddQuery query ? await host.BeginAsync(query, number, cancellation) : change;
+                change = change is AddQuery query ? await BeginAsync(query, number, cancellation) : change;
                 if (change is not null)
                 {
                     engine.Apply(change, number, statement.Text);
@@ -106,6 +104,19 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
                 await Task.Delay(RetryBackoff, cancellation);
             }
         }
+    }
+
+    private async Task<AddQuery> BeginAsync(AddQuery query, int number, CancellationToken cancellation)
+    {
+        if (query.View is not { } view)
+        {
+            return await host.BeginAsync(query, number, cancellation);
+        }
+
+        // No plan is saved here. A view whose plan has changed gets another group, and so cannot go on with state that has another meaning.
+        var plan = $"{view.Version} {view.Grace} {string.Join(' ', query.Expected!.Values)} {string.Join(' ', view.Partitions.Values)} {view.Query.Text}";
+        var hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(plan)), 0, 4);
+        return await views.BeginAsync(await host.BeginAsync(query with { Id = $"{query.IdAt(number)}_{hash}" }, number, cancellation), cancellation);
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{File}: {Notice}")]

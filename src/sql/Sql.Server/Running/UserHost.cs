@@ -1,4 +1,5 @@
 using Milena.Schemas;
+using Milena.Security;
 using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Running;
@@ -12,6 +13,8 @@ internal sealed class UserHost(IStreamHost host, ISchemaRegistry schemas, UserPe
     public ISchemaRegistry Schemas => schemas;
 
     public int? PartitionsOf(string topic) => host.PartitionsOf(topic);
+
+    public void CheckRead(Source source) => rights.Require(Operation.Read, source);
 
     public void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings)
     {

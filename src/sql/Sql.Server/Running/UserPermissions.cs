@@ -39,6 +39,17 @@ internal sealed class UserPermissions(HttpCaller? caller)
                 CheckReads(create.Query, catalog);
                 Require(Operation.Write, QueryCreation.TopicOf(create, settings));
                 break;
+            case CreateView create:
+                // Its sources are checked while it is planned.
+                Require(Operation.Write, new ViewProperties(create).TopicOf(settings));
+                break;
+            case RefreshView refresh:
+                if (catalog.Sources.GetValueOrDefault(refresh.Name) is { } view)
+                {
+                    Require(Operation.Read, view);
+                }
+
+                break;
             case CreateSource create:
                 if (new SourceProperties(create.Properties).Topic is { } topic)
                 {
@@ -74,7 +85,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
         }
     }
 
-    /// <summary>Checks the sources of a push or persistent query. FROM and JOIN are enough, because only pull queries can have subqueries.</summary>
+    /// <summary>Checks the sources of a query for ksqlDB's planner. FROM and JOIN are enough, because it takes no subqueries.</summary>
     /// <exception cref="RejectedException">The user may not read all that the query reads.</exception>
     /// <exception cref="SqlException">The query names a stream or table that does not exist.</exception>
     public void CheckReads(Query query, Catalog catalog)
@@ -161,7 +172,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
     public Catalog SeenOf(Catalog catalog) => caller is null ? catalog : catalog with
     {
         Sources = catalog.Sources.Values.Where(source => MaySee(source.Topic))
-            .ToDictionary(source => source.Name, source => MaySeeOrigin(source, catalog) ? source : source with { Text = "" }),
+            .ToDictionary(source => source.Name, source => MaySeeOrigin(source, catalog) ? source : WithoutText(source)),
         Queries = [.. catalog.Queries.Where(MaySee).Select(SeenOf)],
     };
 
@@ -177,6 +188,8 @@ internal sealed class UserPermissions(HttpCaller? caller)
             .Where(name => message.Contains(name, StringComparison.Ordinal))
             .OrderByDescending(name => name.Length)
             .Aggregate(message, (text, name) => Regex.Replace(text, $@"(?<=[\[ ]){Regex.Escape(name)}(?=[\],.]| ->)", "(hidden)"));
+
+    private static Source WithoutText(Source source) => source with { Text = "", View = source.View is { } view ? view with { Text = "" } : null };
 
     private Plan SeenOf(Plan query) =>
         MaySeeSources(query) ? query : query with { Text = "", Sources = [.. query.Sources.Where(source => MaySee(source.Topic))] };

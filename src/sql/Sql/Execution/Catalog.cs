@@ -1,3 +1,5 @@
+using Milena.Sql.Dialects;
+
 namespace Milena.Sql.Execution;
 
 /// <summary>The existing streams, tables, types and queries. Immutable: each statement produces a new catalog.</summary>
@@ -16,6 +18,9 @@ internal sealed record Catalog
 
     /// <summary>The persistent queries, in the order of their statements.</summary>
     public IReadOnlyList<Plan> Queries { get; init; } = [];
+
+    /// <summary>Null if queries can be only in ksqlDB's dialect.</summary>
+    public IPostgresViews? Postgres { get; init; }
 
     /// <summary>Whether the error about an unknown name may name this source.</summary>
     public Func<Source, bool> MaySuggest { get; init; } = _ => true;
@@ -81,8 +86,7 @@ internal sealed record Catalog
         return ifNotExists
             ? false
             : throw new SqlException(
-                $"The name '{name}' is taken: a {(existing.IsTable ? "table" : "stream")} already exists under it. Drop that, or give the new {kind} "
-                    + "another name.");
+                $"The name '{name}' is taken: a {existing.Kind} already exists under it. Drop that, or choose another name.");
     }
 
     public Catalog With(Source source) => this with { Sources = new Dictionary<string, Source>(Sources) { [source.Name] = source } };

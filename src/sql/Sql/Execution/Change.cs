@@ -43,6 +43,15 @@ internal sealed record AddQuery(string? Id, Query Query, Source Sink, bool Creat
 
     /// <summary>The planned query from which the columns were inferred; null if it was not planned here.</summary>
     public PlannedQuery? Planned { get; init; }
+
+    /// <summary>Null unless the query is for the view planner. <see cref="Query"/> then means nothing.</summary>
+    public SavedView? View { get; init; }
+
+    /// <summary>The plan of <see cref="View"/>; null if it was not planned here.</summary>
+    public (PlannedView View, Streams.Topology Topology)? PlannedView { get; init; }
+
+    /// <summary>The settings that a view needs in a topic that already exists; null if the statement has created the topic.</summary>
+    public IReadOnlyDictionary<string, string>? AdoptedSettings { get; init; }
 }
 
 /// <summary>The offsets at which a query starts reading a topic.</summary>

@@ -13,7 +13,9 @@ namespace Milena.Sql.Execution;
 /// start it. Only one thread at a time may run statements. Any thread may read <see cref="Catalog"/>.
 /// </remarks>
 /// <param name="functions">The functions that statements may call; null for the built-in functions.</param>
-internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, string> settings, FunctionCatalog? functions = null)
+/// <param name="postgres">Null if persistent and push queries can be only in ksqlDB's dialect.</param>
+internal sealed class Engine(
+    IStreamHost host, IReadOnlyDictionary<string, string> settings, FunctionCatalog? functions = null, IPostgresViews? postgres = null)
 {
     /// <summary>The group names of all queries so far, including terminated ones.</summary>
     private readonly HashSet<string> _groups = [];
@@ -21,7 +23,7 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
     private int _number;
 
     /// <summary>The current streams, tables, types and queries.</summary>
-    public Catalog Catalog { get; private set; } = new();
+    public Catalog Catalog { get; private set; } = new() { Postgres = postgres };
 
     /// <summary>The settings for statements that come without their own.</summary>
     public SqlSettings Settings { get; private set; } = new(settings) { Known = functions ?? FunctionCatalog.Standard };
@@ -33,7 +35,7 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
     public FunctionCatalog Functions => Settings.Functions;
 
     /// <exception cref="SqlException">The text has a syntax error.</exception>
-    public IReadOnlyList<Statement> Parse(string text) => Parser.Parse(text, Catalog.Types);
+    public IReadOnlyList<Statement> Parse(string text) => new ViewRouter(Catalog.Types, postgres).Parse(text);
 
     /// <summary>Serves a pull query. Later statements do not change the result.</summary>
     /// <exception cref="SqlException">The text is not a single pull query, or its source cannot be queried.</exception>
@@ -69,6 +71,16 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
     /// <exception cref="SqlException">There is no such stream or table.</exception>
     public Source Find(string name) => Catalog.Find(name);
 
+    /// <summary>The query that keeps a materialized view current.</summary>
+    /// <exception cref="SqlException">There is no such view, or its query is terminated.</exception>
+    public Plan FindView(string name) => Catalog.Sources.GetValueOrDefault(name) switch
+    {
+        null => throw SqlError.Of(SqlError.UndefinedTable, $"The materialized view {name} does not exist."),
+        { IsMaintained: false } other => throw SqlError.Of(SqlError.WrongObjectType, $"{name} is a {other.Kind}, and no materialized view."),
+        _ => Queries.FirstOrDefault(query => query.Sink.Name == name)
+            ?? throw new SqlException($"The query of {name} was terminated, so its rows no longer change. Drop it and create it again."),
+    };
+
     /// <summary>Prepares and applies a statement in one step.</summary>
     /// <exception cref="SqlException">The statement cannot be carried out.</exception>
     public void Execute(Statement statement)
@@ -77,6 +89,10 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         {
             case SetProperty set:
                 Settings = Settings.With(set.Name, set.Value);
+                break;
+            case RefreshView refresh:
+                // A host that runs statements this way has processed each record when it is written.
+                FindView(refresh.Name);
                 break;
             case InsertValues insert:
                 var record = RowInsertion.RecordOf(insert, Find(insert.Name), Settings);
@@ -112,13 +128,16 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         CreateAs create => Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists)
             ? Replacement.Check(Catalog, new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(create), isOld)
             : null,
+        CreateView create => Catalog.MayCreate(create.Name, create.IsTable ?? true, orReplace: false, create.IfNotExists)
+            ? new ViewCreation(Catalog, settings, maker ?? host).Prepare(create)
+            : null,
         InsertInto insert => new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(insert),
         DropSource drop => Catalog.Sources.ContainsKey(drop.Name) ? Checked(RemovalOf(isOld ? drop : CheckUnused(drop)))
             : drop.IfExists ? null : throw new SqlException($"{drop.Name} does not exist. Add IF EXISTS to drop it only if it does."),
         CreateType create => create.IfNotExists && Catalog.Types.ContainsKey(create.Name) ? null
             : Checked(new AddType(create.Name, isOld ? create.Type : Nesting.Checked(create.Name, create.Type))),
         DropType drop => drop.IfExists && !Catalog.Types.ContainsKey(drop.Name) ? null : Checked(new RemoveType(drop.Name)),
-        AlterSource alter => new AlterColumns(SourceAlteration.Extend(Catalog, alter, isOld)),
+        AlterSource alter => Extend(alter, isOld),
         PauseQuery pause => Checked(new PauseOrResume(pause.Id, IsPaused: true)),
         ResumeQuery resume => Checked(new PauseOrResume(resume.Id, IsPaused: false)),
         AlterSystem alter => new ChangeSetting(alter.Name, alter.Value),
@@ -214,7 +233,19 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
             : drop;
     }
 
-    private static RemoveSource RemovalOf(DropSource drop) => new(drop.Name, drop.IsTable, drop.DeletesTopic);
+    /// <exception cref="SqlException">The statement is for another kind of source.</exception>
+    private RemoveSource RemovalOf(DropSource drop) => Find(drop.Name) switch
+    {
+        { View: null } other when drop.IsView => throw SqlError.Of(
+            SqlError.WrongObjectType, $"{drop.Name} is no materialized view. Use DROP {other.Kind.ToUpperInvariant()}."),
+        var source => new RemoveSource(drop.Name, drop.IsView ? source.IsTable : drop.IsTable, drop.DeletesTopic),
+    };
+
+    private AlterColumns Extend(AlterSource alter, bool isOld)
+    {
+        Catalog.Sources.GetValueOrDefault(alter.Name)?.CheckNotMaintained("ALTER");
+        return new AlterColumns(SourceAlteration.Extend(Catalog, alter, isOld));
+    }
 
     private static SqlException Needed(string name, IEnumerable<string> readers) =>
         new(
@@ -262,16 +293,20 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         }
 
         CheckExpected(add);
+        ViewCreation.Check(add.Sink, Catalog);
         // A query that replaces another keeps its id, and so continues where the old one stopped.
         var replaced = add.CreatesSink ? Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == add.Sink.Name) : null;
         var movesStreams = replaced?.MovesStreams ?? add.MovesStreams;
         var firstSource = add.KeepsColumns ? replaced?.FirstSource ?? replaced?.Sources[0] : null;
-        List<Source> sources = [Find(add.Query.From.Name), .. add.Query.Joins.Select(join => Find(join.Source.Name))];
-        var (topology, problem) = TopologyOf(add, movesStreams, firstSource);
+        var names = add.View?.Sources ?? [add.Query.From.Name, .. add.Query.Joins.Select(join => join.Source.Name)];
+        List<Source> sources = [.. names.Select(Find)];
+        var (topology, steps, problem) = TopologyOf(add, movesStreams, firstSource);
         var id = replaced?.Id ?? FreeId(add, number);
         var plan = new Plan(id, topology, add.Sink, sources)
         {
             Query = add.Query,
+            View = add.View,
+            Steps = steps,
             CreatesSink = add.CreatesSink,
             Text = text,
             Settings = add.Settings,
@@ -308,19 +343,25 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
     /// Builds the query's topology. A query that another node accepted for the same columns exists on every node, even on a node that cannot plan it.
     /// </summary>
     /// <returns>An empty topology and the reason, if this node cannot plan the query.</returns>
-    private (Topology Topology, string? Problem) TopologyOf(AddQuery add, bool movesStreams, Source? firstSource)
+    private (Topology Topology, IReadOnlyList<string> Steps, string? Problem) TopologyOf(AddQuery add, bool movesStreams, Source? firstSource)
     {
         try
         {
+            if (add.View is { } saved)
+            {
+                var view = PlannedView.Of(saved.Query, Catalog, add.Settings.Functions, saved.ToOptions());
+                return (view.Write(add.Sink), view.Steps, null);
+            }
+
             var planner = new Planner(Find, add.Settings.Functions, movesStreams: movesStreams);
             var planned = add.Planned is { } existing && movesStreams == add.MovesStreams && firstSource is null ? existing
                 : planner.Plan(add.Query, add.CreatesSink ? null : add.Sink, firstSource: firstSource);
             planned.Write(add.Sink);
-            return (planned.Builder.Build(), null);
+            return (planned.Builder.Build(), [], null);
         }
         catch (SqlException e) when (add.BindsAll && !FailureClassifier.IsTransient(e))
         {
-            return (new StreamsBuilder().Build(), e.Message);
+            return (new StreamsBuilder().Build(), [], e.Message);
         }
     }
 

@@ -11,6 +11,11 @@ internal interface IStreamHost
     /// <returns>Null where there is no such topic.</returns>
     int? PartitionsOf(string topic);
 
+    /// <summary>Throws if the statement's user may not read a source of its query.</summary>
+    void CheckRead(Source source)
+    {
+    }
+
     /// <param name="replicas">Null for the cluster's default.</param>
     /// <param name="settings">By Kafka's names.</param>
     void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings);

@@ -16,7 +16,14 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
     /// <summary>Whether a mirror has copied the query, and it has never run in this cluster.</summary>
     public bool IsUnstartedCopy { get; init; }
 
+    /// <summary>Means nothing if there is a <see cref="View"/>.</summary>
     public required Query Query { get; init; }
+
+    /// <summary>Null unless the view planner has made the topology.</summary>
+    public SavedView? View { get; init; }
+
+    /// <summary>The view planner's steps and warnings, for EXPLAIN.</summary>
+    public IReadOnlyList<string> Steps { get; init; } = [];
 
     /// <summary>The statement that started the query.</summary>
     public string Text { get; init; } = "";

@@ -14,7 +14,7 @@ internal sealed record PlannedQuery(
     StreamsBuilder Builder, bool IsTable, IReadOnlyList<Column> Keys, IReadOnlyList<Column> Values, WindowClause? Window, Input From,
     KStream<SqlKey, object?[]> Results)
 {
-    private static readonly ISerde<SqlKey?> NoKey = new NoKeys();
+    public static readonly ISerde<SqlKey?> NoKey = new NoKeys();
 
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? _keyWithoutWindow;

@@ -14,16 +14,24 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     public static string TopicOf(CreateAs create, SqlSettings settings) =>
         new SourceProperties(create.Properties).Topic ?? settings.TopicPrefix + create.Name;
 
+    /// <param name="isTable">Whether the query gives a table.</param>
+    public static SqlException WrongKind(bool isTable) => new(isTable
+        ? "The result of this query is a table. Write CREATE TABLE in place of CREATE STREAM."
+        : "The result of this query is a stream. Write CREATE STREAM in place of CREATE TABLE.");
+
     /// <exception cref="SqlException">The statement makes no sense.</exception>
     public AddQuery Prepare(CreateAs create)
     {
+        if (movesStreams && ViewRouting.FindLimit(create.Query, catalog, settings.Functions, isPush: false) is { } limit)
+        {
+            return new ViewCreation(catalog, settings, host).Prepare(ViewRouter.Convert(create), limit);
+        }
+
         var query = new Planner(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams).Plan(create.Query);
         CheckTopics(query);
         if (query.IsTable != create.IsTable)
         {
-            throw new SqlException(query.IsTable
-                ? "The result of this query is a table. Write CREATE TABLE in place of CREATE STREAM."
-                : "The result of this query is a stream. Write CREATE STREAM in place of CREATE TABLE.");
+            throw WrongKind(query.IsTable);
         }
 
         var properties = new SourceProperties(create.Properties);
@@ -71,6 +79,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     public AddQuery Prepare(InsertInto insert)
     {
         var sink = catalog.Find(insert.Name);
+        sink.CheckNotMaintained("INSERT");
         if (sink.Headers.Count > 0)
         {
             throw new SqlException($"{sink.Name} has HEADER columns, which INSERT INTO cannot fill.");
@@ -78,6 +87,11 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
 
         var query = new Planner(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams).Plan(insert.Query, sink);
         CheckTopics(query);
+        if (query.From.Sources.FirstOrDefault(ViewRouting.HasNoUsableKey) is { } table)
+        {
+            throw ViewRouting.NoUsableKey(table);
+        }
+
         if (sink.IsReadOnly)
         {
             throw new SqlException($"{sink.Name} was created as a read-only SOURCE {(sink.IsTable ? "table" : "stream")}, and takes no INSERT.");
@@ -160,6 +174,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     private void PrepareTopic(PlannedQuery query, Source sink, SourceProperties properties)
     {
         sink.Validate();
+        ViewCreation.Check(sink, catalog);
         if (host.PartitionsOf(sink.Topic) is null)
         {
             host.CreateTopic(

@@ -48,6 +48,7 @@ internal static class Replacement
             return;
         }
 
+        before.CheckNotMaintained("CREATE OR REPLACE");
         Require(before.IsTable == after.IsTable, "type", TypeOf(before), TypeOf(after));
         Require(before.Topic == after.Topic, "topic", before.Topic, after.Topic);
         Require(before.KeyFormat == after.KeyFormat && before.ValueFormat == after.ValueFormat, "formats", FormatsOf(before), FormatsOf(after));

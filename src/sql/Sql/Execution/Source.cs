@@ -50,18 +50,48 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
     /// <summary>Null unless <c>CREATE MATERIALIZED VIEW</c> made it.</summary>
     public ViewDefinition? View { get; init; }
 
+    /// <summary>Whether a query of the view planner made it. Only that query writes to its topic.</summary>
+    public bool IsMaintained { get; init; }
+
+    /// <summary>Null unless PostgreSQL's dialect reads it with other types or values than those of records.</summary>
+    public ExactColumns? Exact { get; init; }
+
+    /// <summary>What messages call it.</summary>
+    public string Kind => View is not null ? "materialized view" : IsTable ? "table" : "stream";
+
     /// <summary>The statement that made it.</summary>
     public string Text { get; init; } = "";
+
+    /// <summary>The source as PostgreSQL's dialect reads it.</summary>
+    public Source WithExactTypes() => Exact is null ? this : this with { Keys = Exact.Keys, Values = Exact.Values, ValueFormat = ExactColumns.Format };
+
+    /// <param name="what">Such as INSERT.</param>
+    /// <exception cref="SqlException">Only its own query may change it.</exception>
+    public void CheckNotMaintained(string what)
+    {
+        if (IsMaintained)
+        {
+            throw SqlError.Of(
+                SqlError.WrongObjectType,
+                $"The {Kind} {Name} holds exactly the results of its query, and takes no {what}. Change what it reads, or drop it and create it again.");
+        }
+    }
 
     public RowFormat CreateKeyFormat()
     {
         Formats.KeyFormat.Check(Keys);
+        if (Exact is not null && KeyFormat == ExactColumns.Format)
+        {
+            return ValueFormat == ExactColumns.Format ? Exact.Dialect.CreateFormat(Keys, isKey: true) : new JsonFormat(Keys, false, isKey: true);
+        }
+
         var settings = KeySchema with { Name = KeySchema.Name ?? (KeyFormat == "AVRO" ? KsqlAvroSchemaWriter.KeyNameOf(Name) : null) };
         return RowFormat.Create(KeyFormat, Keys, isWrapped: false, KeyDelimiter, new SchemaLocation(Registry, Topic, IsKey: true, settings));
     }
 
-    public RowFormat CreateValueFormat() =>
-        RowFormat.Create(ValueFormat, Values, WrapsSingleValue, ValueDelimiter, new SchemaLocation(Registry, Topic, IsKey: false, ValueSchema));
+    public RowFormat CreateValueFormat() => Exact is not null && ValueFormat == ExactColumns.Format
+        ? Exact.Dialect.CreateFormat(Values, isKey: false)
+        : RowFormat.Create(ValueFormat, Values, WrapsSingleValue, ValueDelimiter, new SchemaLocation(Registry, Topic, IsKey: false, ValueSchema));
 
     /// <summary>Creates the key and value formats, which check that they can write the columns.</summary>
     /// <exception cref="SqlException">A format cannot write the columns.</exception>

@@ -36,6 +36,8 @@ internal sealed class SourceProperties
         }
     }
 
+    public IReadOnlyDictionary<string, object?> Given => _given;
+
     public string? Topic => Text("KAFKA_TOPIC");
 
     /// <summary>The id for the query of an INSERT INTO; null to generate one.</summary>

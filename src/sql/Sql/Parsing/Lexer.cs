@@ -30,6 +30,16 @@ internal sealed class Lexer(string text)
         return tokens;
     }
 
+    /// <summary>As <see cref="Read"/>, but reads only as far as the tokens are taken, and reserves nothing.</summary>
+    public static IEnumerable<Token> Scan(string text)
+    {
+        var lexer = new Lexer(text);
+        for (var token = lexer.Next(); token.Kind != TokenKind.End; token = lexer.Next())
+        {
+            yield return token;
+        }
+    }
+
     /// <summary>Line and column of a place, both from 1.</summary>
     public static (int Line, int Column) PlaceOf(string text, int position)
     {
@@ -174,6 +184,6 @@ internal sealed class Lexer(string text)
     private SqlException SyntaxError(string problem)
     {
         var (line, column) = PlaceOf(text, _at);
-        return new SqlException($"line {line}, column {column}: {problem}.");
+        return new SqlException($"line {line}, column {column}: {problem}.") { Position = _at + 1 };
     }
 }

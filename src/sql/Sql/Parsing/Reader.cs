@@ -18,10 +18,10 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
     /// <summary>The error at the current token. If the token belongs to SQL that is missing, the error says that instead.</summary>
     protected override SqlException Wrong(string problem) => Rejected(UnsupportedSql.At(Tokens, At) ?? $"{problem}.");
 
-    protected SqlException Rejected(string sentences)
+    protected SqlException Rejected(string sentences, string? state = null)
     {
         var (line, column) = Lexer.PlaceOf(Text, Current.Start);
-        return new SqlException($"line {line}, column {column}: {sentences}");
+        return new SqlException($"line {line}, column {column}: {sentences}") { State = state, Position = Current.Start + 1 };
     }
 
     protected string Name(string what = "a name")
@@ -31,10 +31,9 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
             return Take().Text;
         }
 
-        throw Wrong(
-            Current.Kind == TokenKind.Word
-                ? $"{Current} is a word of the language; as {what} it needs back-ticks"
-                : $"expected {what}, and found {Current}");
+        throw Current.Kind == TokenKind.Word && UnsupportedSql.At(Tokens, At) is null
+            ? Rejected($"{Current} is a word of the language; as {what} it needs back-ticks.", SqlError.ReservedName)
+            : Wrong($"expected {what}, and found {Current}");
     }
 
     protected bool IsName => Current.Kind == TokenKind.QuotedName || (Current.Kind == TokenKind.Word && !Reserved.Contains(Current.Text));

@@ -29,7 +29,11 @@ internal sealed record InsertInto(string Name, IReadOnlyDictionary<string, objec
 
 internal sealed record InsertValues(string Name, IReadOnlyList<string> Columns, IReadOnlyList<Expression> Values) : Statement;
 
-internal sealed record DropSource(string Name, bool IsTable, bool IfExists, bool DeletesTopic) : Statement;
+internal sealed record DropSource(string Name, bool IsTable, bool IfExists, bool DeletesTopic) : Statement
+{
+    /// <summary>Whether it is DROP MATERIALIZED VIEW, for which <see cref="IsTable"/> means nothing.</summary>
+    public bool IsView { get; init; }
+}
 
 internal sealed record CreateType(string Name, bool IfNotExists, SqlType Type) : Statement;
 
@@ -46,6 +50,12 @@ internal sealed record Select(Query Query) : Statement
 {
     /// <summary>The whole pull query; null for a push query.</summary>
     public QueryExpression? Expression { get; init; }
+
+    /// <summary>Null unless it is a push query for the view planner. Of <see cref="Query"/>, only EMIT and LIMIT count then.</summary>
+    public ViewQuery? View { get; init; }
+
+    /// <summary>Whether the client takes the types of the query's dialect, and not only those of records.</summary>
+    public bool HasExactTypes { get; init; }
 
     /// <summary>In PostgreSQL's dialect, all that the statement reads by name, at any depth.</summary>
     public IReadOnlyList<SourceReference> Relations { get; init; } = [];

@@ -56,7 +56,8 @@ internal static class UnsupportedSql
         new("GROUPING SETS or ROLLUP", ["GROUPING SETS", "WITH ROLLUP|CUBE"], "Ask for each grouping.", Subtotals),
         new("A window in FROM", ["TABLE ( TUMBLE|HOP|SESSION"], "", Hourly),
         new("WITH RECURSIVE", ["WITH RECURSIVE _"], "Join once for each level.", Join),
-        new("A view", ["CREATE|REPLACE VIEW|MATERIALIZED"], "A stream or table that a query fills is always up to date.", Inner),
+        new("A view that is not materialized", ["CREATE|REPLACE VIEW"], "A materialized view is always up to date.",
+            $"CREATE MATERIALIZED VIEW totals AS {Totals}"),
         new("An index", ["CREATE INDEX|UNIQUE"], "A table is found by its key: make one with the key that you need.",
             $"CREATE TABLE totals AS {Totals}"),
         new("A query in parentheses behind AS", ["STREAM|TABLE _ AS (", ") AS ( SELECT"], "", Inner),
@@ -118,6 +119,9 @@ internal static class UnsupportedSql
     public static string WithoutFrom => $"SELECT without FROM is not supported.{Advice("Read one row.", $"SELECT {Now} FROM orders LIMIT 1")}";
 
     public static string SeveralRows => $"VALUES with several rows is not supported.{Advice("Insert each row by itself.", Insert)}";
+
+    public static SqlException OrderWithoutLimit() =>
+        new($"In a query without an end, ORDER BY needs LIMIT.{ForEndlessQuery("ORDER BY")}");
 
     /// <summary>Finds the construct that a statement has failed in.</summary>
     /// <param name="failed">The index of the token that the parser could not take.</param>

@@ -1,0 +1,127 @@
+using System.Buffers;
+using System.Collections;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Milena.Sql.Formats;
+
+namespace Milena.Sql.Postgres;
+
+/// <summary>The rows of a view as JSON that keeps every value of PostgreSQL's dialect.</summary>
+/// <remarks>
+/// It is the JSON of <see cref="JsonFormat"/>, with three additions: a numeric has all its digits, a time has a fraction of its milliseconds if it
+/// needs one, and an interval is its text. Only a view writes its topic, so fields are read by position.
+/// </remarks>
+internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : RowFormat(columns)
+{
+    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+
+    [ThreadStatic]
+    private static Utf8JsonWriter? _writer;
+
+    private readonly StructType _row = new([.. columns.Select(column => (column.Name, column.Type))]);
+
+    public override bool IsBare { get; } = isKey && columns.Count == 1;
+
+    public override void Write(object?[] value, IBufferWriter<byte> destination)
+    {
+        var writer = _writer ??= new Utf8JsonWriter(destination, Options);
+        writer.Reset(destination);
+        Write(writer, IsBare ? value[0] : value, IsBare ? Columns[0].Type : _row);
+        writer.Flush();
+    }
+
+    public override object?[] Read(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            var reader = new Utf8JsonReader(bytes);
+            reader.Read();
+            return IsBare ? [Read(ref reader, Columns[0].Type)] : ReadFields(ref reader, _row);
+        }
+        catch (Exception e) when (e is InvalidOperationException or SqlException { State: not SqlError.OutOfMemory })
+        {
+            throw new FormatException($"The record is no row of the view: {e.Message}", e);
+        }
+    }
+
+    private static object? Read(ref Utf8JsonReader reader, SqlType type)
+    {
+        switch (reader.TokenType)
+        {
+            case JsonTokenType.Null:
+                return null;
+            case JsonTokenType.StartObject when type is StructType of:
+                return ReadFields(ref reader, of);
+            case JsonTokenType.StartArray when PgTypes.ItemOf(type) is { } item:
+                var items = new List<object?>();
+                while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
+                {
+                    items.Add(Read(ref reader, item));
+                }
+
+                return items;
+            case JsonTokenType.Number when type == PgTypes.Numeric:
+                return Decimals.Parse(Encoding.UTF8.GetString(reader.ValueSpan));
+            case JsonTokenType.Number when (type == SqlType.Time || PgTypes.IsTimestamp(type)) && !reader.TryGetInt64(out _):
+                return new PreciseTime((long)(reader.GetDecimal() * 1000));
+            case JsonTokenType.String when type == PgTypes.Interval:
+                return Interval.Parse(reader.GetString()!);
+            default:
+                return SqlJsonCodec.Read(ref reader, PostgresViews.RecordTypeOf(type));
+        }
+    }
+
+    private static object?[] ReadFields(ref Utf8JsonReader reader, StructType type)
+    {
+        var fields = new object?[type.Fields.Count];
+        for (var i = 0; i < fields.Length; i++)
+        {
+            var (name, fieldType) = type.Fields[i];
+            fields[i] = reader.Read() && reader.TokenType == JsonTokenType.PropertyName && reader.ValueTextEquals(name) && reader.Read()
+                ? Read(ref reader, fieldType)
+                : throw new FormatException($"The record is no row of the view: it lacks {name}.");
+        }
+
+        reader.Read();
+        return fields;
+    }
+
+    private void Write(Utf8JsonWriter writer, object? value, SqlType type)
+    {
+        switch (value)
+        {
+            case PreciseTime time:
+                writer.WriteNumberValue(time.Micros / 1000m);
+                break;
+            case Interval:
+                writer.WriteStringValue(value.ToString());
+                break;
+            case decimal or WideDecimal when type == PgTypes.Numeric:
+                writer.WriteRawValue(Decimals.TextOf(value, 0), skipInputValidation: true);
+                break;
+            case object?[] fields when type is StructType of:
+                writer.WriteStartObject();
+                for (var i = 0; i < of.Fields.Count; i++)
+                {
+                    writer.WritePropertyName(of.Fields[i].Name);
+                    Write(writer, fields[i], of.Fields[i].Type);
+                }
+
+                writer.WriteEndObject();
+                break;
+            case IList items when PgTypes.ItemOf(type) is { } item:
+                writer.WriteStartArray();
+                foreach (var each in items)
+                {
+                    Write(writer, each, item);
+                }
+
+                writer.WriteEndArray();
+                break;
+            default:
+                SqlJsonCodec.Write(writer, value, type, padsDecimals: !isKey);
+                break;
+        }
+    }
+}

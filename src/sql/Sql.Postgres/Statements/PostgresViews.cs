@@ -1,0 +1,74 @@
+using System.Collections;
+using Milena.Sql.Dialects;
+using Milena.Sql.Execution;
+using Milena.Sql.Formats;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Postgres.Parsing;
+
+namespace Milena.Sql.Postgres;
+
+/// <inheritdoc/>
+internal sealed class PostgresViews : IPostgresViews
+{
+    private PostgresViews()
+    {
+    }
+
+    public static PostgresViews Instance { get; } = new();
+
+    /// <summary>The name under which the catalog has what this dialect calls <paramref name="name"/>: the reverse of <see cref="PgNames.Shown"/>.</summary>
+    public static string StoredName(string name) => name.ToUpperInvariant() is var upper && PgNames.Shown(upper) == name ? upper : name;
+
+    public Statement ReadStatement(string text) => ViewStatementParser.Read(text);
+
+    public QueryExpression Parse(string query) => PgParser.ParseSelect(query) switch
+    {
+        { Expression: null } => throw SqlError.Of(SqlError.SyntaxError, "EMIT stands only at the end of the whole query"),
+        var select when select.Relations.Any(relation => relation.Schema == PgSchemas.Topics) =>
+            throw ViewSession.Missing("the guessed columns of a topic; declare them with CREATE STREAM"),
+        var select => select.Expression!,
+    };
+
+    public IDialect CreateDialect(ViewQuery query, Catalog catalog)
+    {
+        var session = new ViewSession(query);
+        return new PgDialect(new PgContext(session, new ViewCatalog(new Catalog { Sources = catalog.Sources }, session)));
+    }
+
+    public Column RecordColumnOf(Column column) => new(StoredName(column.Name), RecordTypeOf(column.Type));
+
+    public object? RecordValueOf(object? value, SqlType type) => (value, type) switch
+    {
+        (null, _) => null,
+        (PreciseTime time, _) => type == SqlType.Time ? (object)(int)(time.Micros / 1000) : time.Micros / 1000,
+        (Interval, _) => value.ToString(),
+        _ when type == PgTypes.Numeric => Decimals.ToDouble(value),
+        (object?[] fields, StructType of) => fields.Select((field, index) => RecordValueOf(field, of.Fields[index].Type)).ToArray(),
+        (IList items, _) when PgTypes.ItemOf(type) is { } item => items.Cast<object?>().Select(each => RecordValueOf(each, item)).ToList(),
+        _ => value,
+    };
+
+    public bool IsPlain(SqlType type) => type switch
+    {
+        ArrayType array => IsPlain(array.Item),
+        // Only records have maps.
+        MapType => true,
+        StructType of => of.Fields.All(field => IsPlain(field.Type)),
+        _ => type != SqlType.Time && type != SqlType.Timestamp && RecordTypeOf(type) == type,
+    };
+
+    public RowFormat CreateFormat(IReadOnlyList<Column> columns, bool isKey) => new PgJsonFormat(columns, isKey);
+
+    public static SqlType RecordTypeOf(SqlType type) => type switch
+    {
+        _ when PgTypes.ItemOf(type) is { } item => new ArrayType(RecordTypeOf(item)),
+        StructType of => new StructType([.. of.Fields.Select(field => (field.Name, RecordTypeOf(field.Type)))]),
+        _ when type == PgTypes.Numeric || type == PgTypes.Real => SqlType.Double,
+        _ when type == PgTypes.Smallint => SqlType.Integer,
+        _ when type == PgTypes.TimestampTz => SqlType.Timestamp,
+        _ when PgTypes.IsOid(type) => SqlType.Bigint,
+        DecimalType or MapType => type,
+        _ => SqlType.Find(type.ToString()) ?? SqlType.String,
+    };
+}

@@ -1,0 +1,64 @@
+using Milena.Schemas;
+using Milena.Sql.Execution;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres.Catalogs;
+using Milena.Sql.Postgres.Catalogs.Topics;
+using Milena.Sql.PullQueries;
+
+namespace Milena.Sql.Postgres;
+
+/// <summary>What a query that outlives its connection knows of it: the time zone and the search path.</summary>
+internal sealed class ViewSession(ViewQuery query) : IPgSession
+{
+    private const string TimeZone = "TimeZone";
+    private const string SearchPath = "search_path";
+
+    public string User => throw Missing("the current user");
+
+    public string Database => throw Missing("the current database");
+
+    public int ProcessId => throw Missing("the connection");
+
+    public TimeZoneInfo Zone { get; } = PgZones.Find(query.TimeZone);
+
+    public DateTimeOffset TransactionStart => throw Missing("the current time");
+
+    public IEnumerable<string> SettingNames => [SearchPath, TimeZone];
+
+    public static SqlException Missing(string what) =>
+        SqlError.Of(SqlError.FeatureNotSupported, $"a query that is kept current cannot depend on {what}");
+
+    public string? Setting(string name) => name.Equals(TimeZone, StringComparison.OrdinalIgnoreCase) ? query.TimeZone
+        : name.Equals(SearchPath, StringComparison.OrdinalIgnoreCase) ? query.SearchPath
+        : null;
+
+    public void Set(string name, string value, bool isLocal) => throw Missing("the settings of a session");
+}
+
+/// <summary>The names that such a query can use: streams, tables and views. The columns of topics are guesses, which may change.</summary>
+internal sealed class ViewCatalog : IPgCatalog, ICatalogHost
+{
+    private readonly PgCatalog _all;
+
+    public ViewCatalog(Catalog sources, IPgSession session) => _all = new PgCatalog(sources, session, this);
+
+    public ISchemaRegistry? Schemas => null;
+
+    public Relation? FindRelation(string? schema, string name) =>
+        _all.FindRelation(schema, name) is null ? null : throw ViewSession.Missing($"the system table {name}");
+
+    public Source? FindSource(string? schema, string name) => _all.FindSource(schema, name);
+
+    public long OidOf(SqlType regType, string name) => regType == PgTypes.RegType ? _all.OidOf(regType, name) : throw ViewSession.Missing("OIDs");
+
+    public string NameOf(SqlType regType, long oid) => regType == PgTypes.RegType ? _all.NameOf(regType, oid) : throw ViewSession.Missing("OIDs");
+
+    public bool MayRead(string topic) => false;
+
+    public bool MayWrite(string topic) => false;
+
+    public Task<IReadOnlyList<string>> ListTopicsAsync() => Task.FromResult<IReadOnlyList<string>>([]);
+
+    public Task<IReadOnlyDictionary<string, TopicGuess>> GuessAsync(IReadOnlyCollection<string> topics) =>
+        Task.FromResult<IReadOnlyDictionary<string, TopicGuess>>(new Dictionary<string, TopicGuess>());
+}

@@ -1,0 +1,116 @@
+using Milena.Model;
+using Milena.Sql.Execution;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.Server.Commands;
+using Milena.Sql.Server.Entities;
+using Milena.Sql.Server.Running;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Server.Postgres;
+
+/// <summary>CREATE, DROP or REFRESH MATERIALIZED VIEW.</summary>
+internal sealed record ViewCommand(Statement Statement, string Tag) : PgStatement;
+
+/// <param name="Text">What follows EXPLAIN: a query, a statement that has one, or the id of a query.</param>
+internal sealed record ExplainPlan(string Text) : PgStatement
+{
+    public static IReadOnlyList<ResultColumn> Columns { get; } = [new("QUERY PLAN", SqlType.String)];
+}
+
+/// <summary>Carries out the statements about queries that go on, with the time zone, the search path and the rights of a session.</summary>
+internal sealed class ViewCommands(ClientSession session)
+{
+    /// <returns>Null if the statement is of another kind.</returns>
+    /// <exception cref="SqlException">It has a syntax error, or is not supported.</exception>
+    public static PgStatement? Read(string text, List<Token> tokens)
+    {
+        if (tokens is not [var first, var second, _, ..])
+        {
+            return null;
+        }
+
+        if (first.Is("EXPLAIN"))
+        {
+            var hasOptions = second.Is("ANALYZE") || second.Is("VERBOSE")
+                || (second.Is("(") && !tokens[2].Is("SELECT") && !tokens[2].Is("WITH") && !tokens[2].Is("("));
+            return hasOptions
+                ? throw SqlError.Of(SqlError.FeatureNotSupported, "EXPLAIN takes no options")
+                : new ExplainPlan(text[second.Start..]);
+        }
+
+        return IsOfView(tokens) ? new ViewCommand(ViewStatementParser.Read(text), $"{first.Text} MATERIALIZED VIEW") : null;
+    }
+
+    public static ViewQuery InSession(ViewQuery query, ClientSession session) =>
+        query with { TimeZone = session.Setting(SessionSettings.TimeZone)!, SearchPath = session.Setting("search_path")! };
+
+    /// <summary>Runs a statement of either dialect, and sends its message and warnings as notices.</summary>
+    public async Task SubmitAsync(Statement statement, Output output, CancellationToken cancellation)
+    {
+        var outcome = await session.Node.SubmitAsync(InSession(statement), session.Settings.OfQueries, session.Rights, cancellation);
+        if (outcome.Status == Outcome.Error)
+        {
+            throw new SqlException(outcome.Message);
+        }
+
+        if (statement is not RefreshView)
+        {
+            output.Report("NOTICE", States.Success, outcome.Message);
+        }
+
+        foreach (var warning in outcome.Warning?.Split('\n') ?? [])
+        {
+            output.Report("WARNING", States.Warning, warning);
+        }
+    }
+
+    /// <summary>The lines of a plan. A query without EMIT is planned as a materialized view.</summary>
+    public async Task<IAsyncEnumerable<object?[]>> ExplainAsync(ExplainPlan explain, PgContext context)
+    {
+        var tokens = PgLexer.Read(explain.Text);
+        var statement = tokens is [{ Kind: TokenKind.Word or TokenKind.QuotedName } id, _] ? new Explain(id.Text, null)
+            : new Explain(null, InSession(StatementReader.Read(explain.Text) switch
+            {
+                PgStatement.Pull pull => new CreateView("$EXPLAINED", null, false, new Dictionary<string, object?>(), new(pull.Select.Text, true)),
+                PgStatement.Push push => PushTexts.Read(push.Text, session, context),
+                PgStatement.Define define => session.Node.Engine.Parse(define.Text)[0],
+                ViewCommand command => command.Statement,
+                _ => throw SqlError.Of(SqlError.FeatureNotSupported, "EXPLAIN takes a query, a CREATE that has one, or the id of a query"),
+            }));
+        var settings = new Session(session.Settings.OfQueries.ToDictionary(), []);
+        // Planning may block on a lookup in the schema registry.
+        var response = await ServiceThreads.Run(
+            () => session.Node.RespondAsync(statement, settings, session.Rights, context.Cancellation), context.Cancellation);
+        return ((QueryDescriptionEntity)response!).QueryDescription.ExecutionPlan.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => new object?[] { line.Replace("\t", " ", StringComparison.Ordinal) }).ToAsyncEnumerable();
+    }
+
+    private static bool IsOfView(List<Token> tokens) => tokens[0].Is("CREATE") && tokens is [_, var or, _, var fourth, ..] && or.Is("OR")
+        ? fourth.Is("MATERIALIZED")
+        : tokens[1].Is("MATERIALIZED") && tokens[0] is { Kind: TokenKind.Word, Text: "CREATE" or "DROP" or "REFRESH" or "ALTER" };
+
+    /// <summary>The statement gets the session's time zone as an option, so that its text creates the same view in any session.</summary>
+    private Statement InSession(Statement statement)
+    {
+        if (statement is not CreateView { Query.IsPostgres: true } view)
+        {
+            return statement;
+        }
+
+        view = view with { Query = InSession(view.Query, session) };
+        if (ReferenceEquals(session.Zone, TimeZoneInfo.Utc) || view.Properties.ContainsKey(ViewProperties.TimeZone))
+        {
+            return view;
+        }
+
+        var depth = 0;
+        var last = PgLexer.Scan(view.Text).TakeWhile(token => (depth += token.Is("(") ? 1 : token.Is(")") ? -1 : 0) > 0 || !token.Is("AS")).Last();
+        var option = $"time_zone = '{view.Query.TimeZone.Replace("'", "''", StringComparison.Ordinal)}'";
+        return view with
+        {
+            Text = view.Properties.Count > 0 ? view.Text.Insert(last.Start, $", {option}") : view.Text.Insert(last.End, $" WITH ({option})"),
+        };
+    }
+}

@@ -1,0 +1,85 @@
+using Milena.Sql.Execution;
+using Milena.Sql.Formats;
+using Milena.Sql.Parsing;
+using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Types;
+using Milena.Sql.Types;
+using Milena.Sql.Views;
+
+namespace Milena.Sql.Server.Commands;
+
+/// <summary>A query for the view planner in a <see cref="SavedPlan"/>.</summary>
+/// <param name="Version">As <see cref="SavedView.CurrentVersion"/>.</param>
+/// <param name="Statement">The whole statement. Its record has <see cref="Command.PlaceholderFor"/> instead.</param>
+/// <param name="Dialect">postgres or ksql.</param>
+/// <param name="ExactTypes">The types of all columns in PostgreSQL's dialect; null if they are those of the records.</param>
+internal sealed record SavedViewQuery(
+    int Version,
+    string Statement,
+    string Dialect,
+    string Query,
+    string TimeZone,
+    string SearchPath,
+    IReadOnlyList<string> Sources,
+    IReadOnlyDictionary<string, int> Partitions,
+    bool IsMaterializedView = false,
+    bool MovesKeys = false,
+    long? GraceMs = null,
+    IReadOnlyList<string>? ExactTypes = null,
+    Guid? TopicId = null)
+{
+    private const string Postgres = "postgres";
+
+    public static SavedViewQuery Of(SavedView view, Source sink) => new(
+        view.Version,
+        sink.Text,
+        view.Query.IsPostgres ? Postgres : "ksql",
+        view.Query.Text,
+        view.Query.TimeZone,
+        view.Query.SearchPath,
+        view.Sources,
+        view.Partitions,
+        sink.View is not null,
+        view.MovesKeys,
+        (long?)view.Grace?.TotalMilliseconds,
+        sink.Exact?.Keys.Concat(sink.Exact.Values).Select(column => TextOf(column.Type)).ToList(),
+        view.TopicId);
+
+    /// <param name="query">What the plan has in common with those of other queries.</param>
+    /// <exception cref="LaterVersionException">A later planner has made it.</exception>
+    public AddQuery ToChange(AddQuery query)
+    {
+        if (Version > SavedView.CurrentVersion)
+        {
+            throw new LaterVersionException($"view, version {Version}");
+        }
+
+        var sink = query.Sink;
+        var exact = ExactTypes?.Zip(sink.Keys.Concat(sink.Values), (type, column) => new Column(column.Name, TypeOf(type))).ToList();
+        var text = new ViewQuery(Query, Dialect == Postgres) { TimeZone = TimeZone, SearchPath = SearchPath };
+        var grace = GraceMs is { } ms ? TimeSpan.FromMilliseconds(ms) : (TimeSpan?)null;
+        return query with
+        {
+            View = new SavedView(text, grace, MovesKeys, Partitions, Sources) { Version = Version, TopicId = TopicId },
+            Sink = sink with
+            {
+                IsMaintained = true,
+                View = IsMaterializedView ? new ViewDefinition(Query) : null,
+                Exact = exact is null ? null : new ExactColumns(exact[..sink.Keys.Count], exact[sink.Keys.Count..], PostgresViews.Instance),
+            },
+        };
+    }
+
+    /// <summary>As ksqlDB's dialect writes types, with PostgreSQL's own in back-ticks.</summary>
+    private static string TextOf(SqlType type) => type switch
+    {
+        ArrayType array => $"ARRAY<{TextOf(array.Item)}>",
+        StructType of => $"STRUCT<{string.Join(", ", of.Fields.Select(field => $"`{field.Name}` {TextOf(field.Type)}"))}>",
+        _ => PgTypes.Find(type.ToString()) == type ? $"`{type}`" : type.ToString(),
+    };
+
+    private static SqlType TypeOf(string text) => SavedSource.TypeOf(
+        text,
+        Lexer.Scan(text).Where(token => token.Kind == TokenKind.QuotedName).Select(token => token.Text).Distinct()
+            .Where(name => PgTypes.Find(name) is not null).ToDictionary(name => name, name => PgTypes.Find(name)!));
+}

@@ -1,0 +1,131 @@
+using System.Buffers;
+using System.Text;
+using Milena.Client;
+using Milena.Sql.Dialects;
+using Milena.Sql.Formats;
+using Milena.Sql.Functions;
+using Milena.Sql.Parsing;
+using Milena.Sql.Views;
+using Milena.Streams;
+
+namespace Milena.Sql.Execution;
+
+/// <summary>What is saved of a query for the view planner, so that every node and every later version builds the same topology.</summary>
+/// <param name="Partitions">The partition count of each topic that the query read when it was created.</param>
+/// <param name="Sources">The names of the streams and tables that it reads.</param>
+internal sealed record SavedView(
+    ViewQuery Query, TimeSpan? Grace, bool MovesKeys, IReadOnlyDictionary<string, int> Partitions, IReadOnlyList<string> Sources)
+{
+    /// <summary>Rises when the planner gives a query other stores, internal topics or formats. Plans of every earlier version must keep theirs.</summary>
+    public const int CurrentVersion = 1;
+
+    public int Version { get; init; } = CurrentVersion;
+
+    /// <summary>The id of the sink's topic; null if it is not known.</summary>
+    public Guid? TopicId { get; init; }
+
+    public ViewOptions ToOptions() => new(topic => Partitions.GetValueOrDefault(topic, 1), Grace) { MovesKeys = MovesKeys };
+}
+
+/// <summary>A <see cref="ViewPlan"/> with its columns as the catalog has them, before it has a name and a topic.</summary>
+internal sealed class PlannedView
+{
+    private PlannedView(ViewPlan plan, IPostgresViews? dialect) => (Plan, Dialect) = (plan, dialect);
+
+    public ViewPlan Plan { get; }
+
+    /// <summary>Null for a query in ksqlDB's dialect.</summary>
+    public IPostgresViews? Dialect { get; }
+
+    /// <summary>The streams and tables that it reads, with the types of the query's dialect.</summary>
+    public IReadOnlyList<Source> Sources => [.. Plan.Sources.DistinctBy(source => source.Name)];
+
+    /// <summary>The lines of EXPLAIN.</summary>
+    public IReadOnlyList<string> Steps => [.. Plan.Explain(), .. Plan.Warnings.Select(warning => $"Warning: {warning}")];
+
+    /// <param name="check">Called for each source before its columns are used, and throws to deny access.</param>
+    /// <exception cref="SqlException">The query is invalid, or cannot be kept current.</exception>
+    public static PlannedView Of(ViewQuery query, Catalog catalog, FunctionCatalog functions, ViewOptions options, Action<Source>? check = null)
+    {
+        var postgres = !query.IsPostgres ? null
+            : catalog.Postgres ?? throw SqlError.Of(SqlError.FeatureNotSupported, "PostgreSQL's dialect is not available here.");
+        var expression = postgres?.Parse(query.Text) ?? (Parser.Parse(query.Text, catalog.Types) is [Select { Expression: { } pull }]
+            ? pull
+            : throw new SqlException("EMIT stands only at the end of the whole query."));
+        var dialect = postgres?.CreateDialect(query, catalog) ?? KsqlDialect.Instance;
+        // A plan may keep its callback, and must not keep earlier queries alive through it.
+        var sources = new Catalog { Sources = catalog.Sources, MaySuggest = _ => false };
+        return new PlannedView(ViewPlan.Of(expression, functions.With(dialect), Find, options), postgres);
+
+        Source Find(SourceReference reference)
+        {
+            var source = dialect.FindSource(reference, sources);
+            check?.Invoke(source);
+            return source;
+        }
+    }
+
+    /// <summary>The source that holds the results as JSON.</summary>
+    /// <param name="names">Other names for the first columns.</param>
+    /// <exception cref="SqlException">There are too many names, or two columns have the same.</exception>
+    public Source ToSource(string name, string topic, IReadOnlyList<string> names)
+    {
+        List<Column> given = [.. Plan.Keys.Concat(Plan.Values).Select((column, at) => column with { Name = names.ElementAtOrDefault(at) ?? column.Name })];
+        if (names.Count > given.Count)
+        {
+            throw SqlError.Of(SqlError.SyntaxError, $"The view has {names.Count} column names, and its query only {given.Count} columns.");
+        }
+
+        var columns = given.ConvertAll(column => Dialect?.RecordColumnOf(column) ?? column);
+        if (columns.CountBy(column => column.Name).FirstOrDefault(same => same.Value > 1).Key is { } twice)
+        {
+            throw SqlError.Of(SqlError.DuplicateColumn, $"Two columns of the result have the name {twice}. Rename one with AS.");
+        }
+
+        List<Column> exact = [.. given.Zip(columns, (column, stored) => column with { Name = stored.Name })];
+        var keys = Plan.Keys.Count;
+        return new Source(name, Plan.IsTable, topic, columns[..keys], columns[keys..])
+        {
+            KeyFormat = keys == 0 ? "NONE" : ArePlain(exact[..keys]) ? "JSON" : ExactColumns.Format,
+            Exact = ArePlain(exact) ? null : new ExactColumns(exact[..keys], exact[keys..], Dialect!),
+            IsMaintained = true,
+        };
+
+        bool ArePlain(List<Column> some) => Dialect is null || some.TrueForAll(column => Dialect.IsPlain(column.Type));
+    }
+
+    /// <summary>Builds the topology that writes the results to the sink's topic.</summary>
+    /// <exception cref="SqlException">The sink was saved with other columns than the query has now.</exception>
+    public Topology Write(Source sink)
+    {
+        var exact = sink.WithExactTypes();
+        if (sink.IsTable != Plan.IsTable || !HaveSameTypes(exact.Keys, Plan.Keys) || !HaveSameTypes(exact.Values, Plan.Values))
+        {
+            throw new SqlException($"The query no longer gives the columns that {sink.Name} was created with. Drop it and create it again.");
+        }
+
+        var builder = new StreamsBuilder();
+        var results = Plan.Build(builder);
+        if (sink.IsTable)
+        {
+            results.To(sink.Topic, sink.Keys.Count == 0 ? new RowIds() : new KeyFormat(exact.CreateKeyFormat()), exact.CreateValueFormat());
+        }
+        else
+        {
+            results.SelectKey<SqlKey?>((_, _) => null).To(sink.Topic, PlannedQuery.NoKey, exact.CreateValueFormat());
+        }
+
+        return builder.Build();
+
+        static bool HaveSameTypes(IReadOnlyList<Column> saved, IReadOnlyList<Column> planned) =>
+            saved.Select(column => column.Type).SequenceEqual(planned.Select(column => column.Type));
+    }
+
+    /// <summary>The record keys of a table without key columns: one opaque string.</summary>
+    private sealed class RowIds : ISerde<SqlKey>
+    {
+        public void Write(SqlKey value, IBufferWriter<byte> destination) => Encoding.UTF8.GetBytes((string)value.Values[0]!, destination);
+
+        public SqlKey Read(ReadOnlySpan<byte> bytes) => new([Encoding.UTF8.GetString(bytes)]);
+    }
+}

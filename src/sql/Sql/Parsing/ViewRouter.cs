@@ -1,0 +1,190 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Milena.Sql.Dialects;
+using Milena.Sql.PullQueries;
+using Milena.TextFiles;
+
+namespace Milena.Sql.Parsing;
+
+/// <summary>Reads the statements that <see cref="Parser"/> refuses because they have syntax for the view planner.</summary>
+/// <remarks>
+/// The query of CREATE TABLE, CREATE STREAM and EMIT CHANGES is in ksqlDB's dialect if the parser of pull queries reads it, and otherwise in
+/// PostgreSQL's. A text that <see cref="Parser"/> accepts never comes here, so those statements keep their meaning.
+/// </remarks>
+/// <param name="postgres">Null if only ksqlDB's dialect is available.</param>
+internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> types, IPostgresViews? postgres)
+{
+    /// <inheritdoc cref="Parser.Parse"/>
+    public IReadOnlyList<Statement> Parse(string text)
+    {
+        if (TryParse(text, out var error) is { } statements)
+        {
+            return statements;
+        }
+
+        var parts = StatementTexts.Split(text);
+        if (parts.Count == 1)
+        {
+            return [Read(text, error!) ?? throw error!];
+        }
+
+        statements = [];
+        var hasViews = false;
+        foreach (var part in parts)
+        {
+            var classic = TryParse(part, out var own);
+            // The first error has the position in the whole text.
+            statements.AddRange(classic ?? [Read(part, own!) ?? throw (hasViews ? own! : error!)]);
+            hasViews |= classic is null;
+        }
+
+        return hasViews ? statements : throw error!;
+    }
+
+    /// <summary>The same statement for the view planner.</summary>
+    /// <exception cref="SqlException">It has OR REPLACE.</exception>
+    public static CreateView Convert(CreateAs create) =>
+        ViewOf(create, new ViewQuery(Cut(create.Text, EndOfHead(create.Text)).Query.Trim(), IsPostgres: false), create.Text);
+
+    /// <summary>The same push query for the view planner.</summary>
+    public static Select Convert(Select push) =>
+        push.View is not null ? push : push with { View = new ViewQuery(Cut(push.Text, 0).Query.Trim(), IsPostgres: false) };
+
+    private static CreateView ViewOf(CreateAs head, ViewQuery query, string text) => head.OrReplace
+        ? throw SqlError.Of(
+            SqlError.FeatureNotSupported,
+            $"CREATE OR REPLACE does not take this query, because its state could not be kept. Drop {head.Name} with DELETE TOPIC, and create it "
+                + "without OR REPLACE.")
+        : new CreateView(head.Name, head.IsTable, head.IfNotExists, head.Properties, query) { Text = text };
+
+    /// <returns>The position behind the AS of a CREATE; 0 if there is none.</returns>
+    private static int EndOfHead(string text)
+    {
+        var depth = 0;
+        return Lexer.Scan(text).FirstOrDefault(token => (depth += token.Is("(") ? 1 : token.Is(")") ? -1 : 0) == 0 && token.Is("AS")).End;
+    }
+
+    /// <summary>The query between a statement's head and its EMIT. Blanks replace the head, so that errors have their positions.</summary>
+    private static (string Query, Match Emit) Cut(string text, int start)
+    {
+        var code = Comments.Sql.Blank(text).TrimEnd().TrimEnd(';').TrimEnd();
+        var emit = Emit().Match(code);
+        var end = emit.Success ? code.AsSpan(0, emit.Index).TrimEnd().Length : code.Length;
+        return (Blanked(text, start)[..Math.Max(start, end)], emit);
+    }
+
+    private static string Blanked(string text, int end) => string.Create(text.Length, (text, end), static (blanked, state) =>
+    {
+        for (var i = 0; i < blanked.Length; i++)
+        {
+            blanked[i] = i < state.end && state.text[i] != '\n' ? ' ' : state.text[i];
+        }
+    });
+
+    private List<Statement>? TryParse(string text, out SqlException? error)
+    {
+        try
+        {
+            error = null;
+            return Parser.Parse(text, types);
+        }
+        catch (SqlException e) when (e.State != SqlError.OutOfMemory)
+        {
+            error = e;
+            return null;
+        }
+    }
+
+    /// <param name="error">Why <see cref="Parser"/> has refused the statement.</param>
+    /// <returns>Null if that error stands.</returns>
+    private Statement? Read(string text, SqlException error)
+    {
+        StatementBudget.Step(4 * Sizes.Of(text));
+        var code = Comments.Sql.Blank(text).TrimEnd().TrimEnd(';').TrimEnd();
+        var start = Start().Match(code);
+        var own = text[start.Groups["start"].Index..code.Length];
+        if (start.Groups["explain"] is { Success: true } explain)
+        {
+            return Read(Blanked(text, explain.Index + explain.Length), error) is { } explained ? new Explain(null, explained) { Text = own } : null;
+        }
+
+        return start.Groups["view"].Success ? postgres?.ReadStatement(text)
+            : start.Groups["create"].Success ? ReadCreate(text, own, error)
+            : start.Groups["select"].Success ? ReadPush(text, own, error)
+            : null;
+    }
+
+    private CreateView? ReadCreate(string text, string own, SqlException error)
+    {
+        var end = EndOfHead(text);
+        if (TryParse($"{text[..end]} SELECT * FROM t", out _) is not [CreateAs head])
+        {
+            return null;
+        }
+
+        var (query, emit) = Cut(text, end);
+        return ReadQuery(query, emit, error) is not { } view ? null
+            : emit.Groups["limit"].Success ? throw new SqlException("The query of CREATE … AS has no end, so it takes no LIMIT behind EMIT CHANGES.")
+            : ViewOf(head, view, own);
+    }
+
+    private Select? ReadPush(string text, string own, SqlException error)
+    {
+        var (query, emit) = Cut(text, 0);
+        var limit = emit.Groups["limit"] is { Success: true } count ? int.Parse(count.ValueSpan, CultureInfo.InvariantCulture) : (int?)null;
+        return emit.Success && ReadQuery(query, emit, error) is { } view
+            ? new Select(QueryPlanner.Everything with { Emits = "CHANGES", Limit = limit }) { View = view, Text = own }
+            : null;
+    }
+
+    private ViewQuery? ReadQuery(string text, Match emit, SqlException error)
+    {
+        var query = (TryParse(text, out var pullError) is [Select select] ? select.Expression : null) ?? ReadPostgres(text, pullError);
+        if (query is null)
+        {
+            // The first error may only say that a persistent query has no such clause, and hide the mistake behind it.
+            return error.State == SqlError.FeatureNotSupported && pullError is not null ? throw pullError : null;
+        }
+
+        if (query is { With: [], OrderBy: [], Branches: [{ Nested.Branches.Count: 1 } or { Select.From.IsNone: true }] })
+        {
+            return null;
+        }
+
+        var hasLimit = query.Limit is not null || query.LimitValue is not null;
+        return emit.Groups["final"].Success ? throw new SqlException("EMIT FINAL works only with one SELECT that has WINDOW and GROUP BY.")
+            : hasLimit && query.OrderBy.Count == 0 ? null
+            : !hasLimit && query.OrderBy.Count > 0 && query.Branches[0].First.DistinctOn.Count == 0 ? throw UnsupportedSql.OrderWithoutLimit()
+            : new ViewQuery(text.Trim(), IsPostgres: pullError is not null);
+    }
+
+    /// <returns>Null if the error in ksqlDB's dialect is the more helpful one.</returns>
+    private QueryExpression? ReadPostgres(string text, SqlException? error)
+    {
+        if (error is null or { State: SqlError.ReservedName })
+        {
+            return null;
+        }
+
+        try
+        {
+            return postgres?.Parse(text);
+        }
+        catch (SqlException e) when (e.State != SqlError.OutOfMemory)
+        {
+            return e.Position > error.Position
+                ? throw new SqlException($"{e.Message}.{IPostgresViews.Hint}", e) { State = e.State, Position = e.Position }
+                : null;
+        }
+    }
+
+    [GeneratedRegex(
+        @"^\s*(?<start>)(?:(?<explain>EXPLAIN)\b(?!\s*EXPLAIN)|(?<view>(?:CREATE(?:\s+OR\s+REPLACE)?|DROP|REFRESH|ALTER)\s+MATERIALIZED\b)"
+            + @"|(?<create>CREATE\b)|(?<select>SELECT\b|WITH\b|\())?",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Start();
+
+    [GeneratedRegex(
+        @"\bEMIT\s+(?:CHANGES|(?<final>FINAL))(?:\s+LIMIT\s+(?<limit>[0-9]{1,9}))?\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Emit();
+}
