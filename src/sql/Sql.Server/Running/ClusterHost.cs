@@ -177,8 +177,7 @@ internal sealed partial class ClusterHost(
     /// <param name="number">The number of the query's statement.</param>
     public async Task<AddQuery> BeginAsync(AddQuery query, long number, CancellationToken cancellation)
     {
-        var atEnd =
-            query.Planned!.From.Sources.Where(source => QueryOptions.BeginsAtEnd(source, query.Settings)).Select(source => source.Topic).Distinct();
+        var atEnd = QueryOptions.ReadFromEnd(query);
         // A mirror's source may have a query with the same name and number, whose group has been copied.
         var suffix = query.Id is null && options.IdentitySlot() is { } slot ? $"_M{slot}" : "";
         // The id is saved, so that the query keeps its group and state if the command topic is copied and its records get other offsets.

@@ -62,6 +62,7 @@ internal sealed partial class PersistentQuery(
             throw new SqlException(problem);
         }
 
+        await new ViewTopics(client).CheckIntactAsync(plan, ApplicationId, _stopping.Token);
         using var budget = StatementBudget.BeginPersistent(options.Memory);
         var usual = QueryOptions.Of(plan, new SqlSettings(options.Settings), logs);
         var running = usual with

@@ -88,6 +88,7 @@ internal static class RowInsertion
 
     private static void CheckWritable(Source sink)
     {
+        sink.CheckNotMaintained("INSERT");
         if (sink.IsReadOnly)
         {
             throw new SqlException($"{sink.Name} was created as a read-only SOURCE {(sink.IsTable ? "table" : "stream")}, and takes no INSERT.");
