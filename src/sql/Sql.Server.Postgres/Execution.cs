@@ -29,6 +29,7 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
             return count == max && portal.Remaining > 0 ? null
                 : portal.Statement is Returning ? Tag("INSERT 0", count)
                 : portal.Statement is Show ? "SHOW"
+                : portal.Statement is ExplainPlan ? "EXPLAIN"
                 : Tag(portal.Statement is Fetch ? "FETCH" : "SELECT", count);
         }
 
@@ -43,6 +44,7 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
                 "MOVE", await SendAsync(planner.CursorOf(move.Name), move.Count ?? long.MaxValue, move, _ => { }, cancellation)),
             Declare declare => await DeclareAsync(declare, portal.Arguments, cancellation),
             LockTables locks => await LockAsync(locks, cancellation),
+            ViewCommand command => await ChangeViewAsync(command, cancellation),
             Define define => await DefineAsync(define, cancellation),
             var other => await ChangeSessionAsync(other, cancellation),
         };
@@ -146,14 +148,21 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
             ? only
             : throw SqlError.Of(SqlError.FeatureNotSupported, $"{define.Tag} is not supported here. Use 'milena sql'.");
         await session.WriteRowsAsync(closing);
-        var outcome = await session.Node.SubmitAsync(statement, session.Settings.OfQueries, session.Rights, cancellation);
-        output.Report("NOTICE", States.Success, outcome.Status == Outcome.Error ? throw new SqlException(outcome.Message) : outcome.Message);
-        if (outcome.Warning is { } warning)
+        await new ViewCommands(session).SubmitAsync(statement, output, cancellation);
+        return define.Tag;
+    }
+
+    private async Task<string> ChangeViewAsync(ViewCommand command, CancellationToken cancellation)
+    {
+        if (command.Statement is not Milena.Sql.Parsing.RefreshView)
         {
-            output.Report("WARNING", States.Warning, warning);
+            RejectBlock(command.Tag);
+            session.CheckWritable(command.Tag);
         }
 
-        return define.Tag;
+        await (session.IsInBlock ? Task.CompletedTask : session.WriteRowsAsync(closing));
+        await new ViewCommands(session).SubmitAsync(command.Statement, output, cancellation);
+        return command.Tag;
     }
 
     private async Task<string> ChangeSessionAsync(PgStatement statement, CancellationToken cancellation)

@@ -64,7 +64,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         {
             Returning => new Portal(statement, arguments, await OpenAsync(statement, arguments, cancellation), formats ?? []),
             Fetch { Skips: false } fetch => new Portal(fetch, arguments, CursorOf(fetch.Name), formats ?? session.PortalOf(fetch.Name).Formats),
-            Pull or Push or Show => new Portal(statement, arguments, await OpenAsync(statement, arguments, cancellation), formats ?? []),
+            Pull or Push or Show or ExplainPlan => new Portal(statement, arguments, await OpenAsync(statement, arguments, cancellation), formats ?? []),
             _ => new Portal(statement, arguments, rows: null, []),
         };
     }
@@ -97,6 +97,11 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
                 return new Cursor(ColumnsOf(response), response.Rows, context, ending) { Dropped = response.Dropped, Access = access };
             }
 
+            if (query is ExplainPlan explain)
+            {
+                return new Cursor(ExplainPlan.Columns, await new ViewCommands(session).ExplainAsync(explain, context), context, ending);
+            }
+
             if (query is not Push push)
             {
                 var (columns, rows) = Shown((Show)query);
@@ -104,7 +109,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
             }
 
             var stream = await Api.QueryEndpoint.RequestAsync(
-                session.Node, PushTexts.Bound(push.Text, context.Parameters), session.Settings.OfQueries, session.Rights, ending.Token);
+                session.Node, push.Text, session.Settings.OfQueries, session.Rights, ending.Token, PushTexts.Read(push.Text, session, context));
             var changes = stream.Rows.Select(row => row.Values);
             var cursor = new Cursor([.. stream.Columns.Select(Shown)], stream.Limit is { } limit ? changes.Take(limit) : changes, context, ending)
             {
@@ -132,7 +137,9 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
             case Pull pull:
                 return ColumnsOf(await QueryAsync(pull.Select, context, new ReadAccess(session.Rights)));
             case Push push:
-                return DescribePush(PushTexts.Bound(push.Text, context.Parameters));
+                return DescribePush(PushTexts.Read(push.Text, session, context));
+            case ExplainPlan:
+                return ExplainPlan.Columns;
             case Show show:
                 return Shown(show).Columns;
             case Fetch { Skips: false } fetch:
@@ -163,14 +170,11 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
             () => session.Node.Ask(select, new PgDialect(context), session.Settings.OfQueries, access), context.Cancellation);
     }
 
-    private List<ResultColumn> DescribePush(string text)
+    private List<ResultColumn> DescribePush(Select select)
     {
         var engine = session.Node.Engine;
-        var catalog = engine.Catalog;
-        var query = engine.Parse(text) is [Select one] ? one.Query : throw SqlError.Of(SqlError.SyntaxError, "EMIT belongs to a SELECT");
-        session.Rights.CheckReads(query, catalog);
-        var planned = new Planner(catalog.Find, engine.Settings.With(session.Settings.OfQueries).Functions).Plan(query, isForReader: true);
-        return [.. planned.Values.Select((column, index) => Shown(new ResultColumn(planned.Names[index], column.Type)))];
+        var push = ReaderQueries.Prepare(select, engine.Catalog, engine.Settings.With(session.Settings.OfQueries), session.Rights);
+        return [.. push.Columns.Select(column => Shown(new ResultColumn(column.Name, column.Type)))];
     }
 
     private static ResultColumn Shown(ResultColumn column) => column with { Name = PgNames.Shown(column.Name) };

@@ -10,7 +10,7 @@ internal sealed partial class StatementReader : PgParser
 {
     private static readonly string[] Unsupported =
     [
-        "UPDATE", "DELETE", "MERGE", "TRUNCATE", "EXPLAIN", "LISTEN", "NOTIFY", "GRANT", "REVOKE", "COMMENT", "VACUUM", "ANALYZE", "CALL",
+        "UPDATE", "DELETE", "MERGE", "TRUNCATE", "LISTEN", "NOTIFY", "GRANT", "REVOKE", "COMMENT", "VACUUM", "ANALYZE", "CALL",
         "DO", "PRINT",
     ];
 
@@ -37,6 +37,12 @@ internal sealed partial class StatementReader : PgParser
         if (IsQuery || Current.Is("("))
         {
             return ReadQuery(Tokens.Count - 1);
+        }
+
+        if (ViewCommands.Read(Text, Tokens) is { } ofView)
+        {
+            At = Tokens.Count - 1;
+            return ofView;
         }
 
         if (Current.Kind != TokenKind.Word || Unsupported.Contains(Current.Text))

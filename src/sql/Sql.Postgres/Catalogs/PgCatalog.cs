@@ -41,7 +41,8 @@ internal sealed class PgCatalog : IPgCatalog
 
         // A table uses three OIDs: for itself, its index and its key.
         _public = new(() => Number(
-            sources.Sources.Keys, FirstSourceOid, step: 4, (oid, name) => CatalogRelation.Of(oid, ShownName(name), sources.Sources[name], IsDump)));
+            sources.Sources.Keys, FirstSourceOid, step: 4,
+            (oid, name) => CatalogRelation.Of(oid, ShownName(name), sources.Sources[name].WithExactTypes(), IsDump)));
         _topics = new(async () => Number(
             IsDump ? [] : await host.ListTopicsAsync(),
             FirstTopicOid,
@@ -190,7 +191,7 @@ internal sealed class PgCatalog : IPgCatalog
 
     private Source? FindDeclared(string name) => new[] { name, name.ToUpperInvariant() }
         .Select(_sources.Sources.GetValueOrDefault)
-        .FirstOrDefault(source => source is not null && ShownName(source.Name) == name);
+        .FirstOrDefault(source => source is not null && ShownName(source.Name) == name)?.WithExactTypes();
 
     private long? FindOid(string schema, string name) => schema switch
     {

@@ -128,7 +128,8 @@ internal static partial class PgTimeTexts
             return null;
         }
 
-        var now = PgTimes.MicrosOf(PgTimes.Timestamp(context.Session.TransactionStart));
+        var isFixed = word is "epoch" or "infinity" or "+infinity" or "-infinity";
+        var now = isFixed ? 0 : PgTimes.MicrosOf(PgTimes.Timestamp(context.Session.TransactionStart));
         var local = PgZones.ToLocal(now, context.Session.Zone);
         local = word switch
         {
