@@ -6,6 +6,7 @@ namespace Milena.Operations.Resources;
 internal sealed partial class SqlDefinition
 {
     public const string Type = "type";
+    public const string View = "materialized view";
     public const string Insert = "query into";
     public const string Alter = "alter";
     public const string Set = "set";
@@ -34,11 +35,25 @@ internal sealed partial class SqlDefinition
             Remove(1, 2);
         }
 
-        var kind = _words is ["CREATE", "SOURCE", ..] ? 2 : 1;
+        var kind = _words is ["CREATE", "SOURCE" or "MATERIALIZED", ..] ? 2 : 1;
         if (_words.Skip(kind + 1).Take(3).SequenceEqual(["IF", "NOT", "EXISTS"]))
         {
             _ifNotExists = found[kind + 1].Index..(found[kind + 3].Index + found[kind + 3].Length);
             Remove(kind + 1, 3);
+        }
+
+        if (_words is ["CREATE", "MATERIALIZED", ..])
+        {
+            // In PostgreSQL's dialect, "orders" and public.orders both mean ORDERS.
+            _words = [.. _words.Select((word, at) => found[at].Value[0] == '"' && !word.Any(char.IsUpper) ? word.ToUpperInvariant() : word)];
+        }
+
+        for (var at = _words.Count - 2; at > 0; at--)
+        {
+            if (_words[at] == "PUBLIC" && _words[at + 1] == "." && _words[at - 1] is "VIEW" or "FROM" or "JOIN")
+            {
+                Remove(at, 2);
+            }
         }
 
         _afterCreate = found.ElementAtOrDefault(1)?.Index ?? 0;
@@ -46,6 +61,7 @@ internal sealed partial class SqlDefinition
         {
             ["CREATE", "STREAM" or "TABLE" or "TYPE", var name, _, ..] => (_words[1].ToLowerInvariant(), name),
             ["CREATE", "SOURCE", "STREAM" or "TABLE", var name, _, ..] => (_words[2].ToLowerInvariant(), name),
+            ["CREATE", "MATERIALIZED", "VIEW", var name, _, ..] => (View, name),
             ["ALTER", "STREAM" or "TABLE", var name, _, ..] => (Alter, name),
             ["INSERT", "INTO", var name, "SELECT" or "WITH", ..] => (Insert, name),
             ["SET", ['\'', _, ..] name, "=", ['\'', _, ..]] => (Set, Unquoted(name)),
@@ -68,13 +84,41 @@ internal sealed partial class SqlDefinition
     /// <summary>As the server stores it.</summary>
     public string Name { get; }
 
-    public bool IsSource => Kind is "stream" or "table";
+    public bool IsSource => Kind is "stream" or "table" or View;
 
     /// <summary>Of a <c>SET</c>.</summary>
     public string Value => Unquoted(_words[^1]);
 
     /// <summary>The streams and tables that it selects from.</summary>
-    public IEnumerable<string> Reads => _words.Zip(_words.Skip(1)).Where(pair => pair.First is "FROM" or "JOIN").Select(pair => pair.Second);
+    public IEnumerable<string> Reads
+    {
+        get
+        {
+            // For each open parenthesis, whether FROM is the current clause, in which a comma precedes a source.
+            var isInFrom = new Stack<bool>([false]);
+            foreach (var (word, next) in _words.Zip(_words.Skip(1)))
+            {
+                if (word == "(")
+                {
+                    isInFrom.Push(false);
+                }
+                else if (word == ")" && isInFrom.Count > 1)
+                {
+                    isInFrom.Pop();
+                }
+                else if (word is "FROM" or "SELECT" or "WHERE" or "GROUP" or "PARTITION" or "WINDOW" or "ORDER")
+                {
+                    isInFrom.Pop();
+                    isInFrom.Push(word == "FROM");
+                }
+
+                if (word is "FROM" or "JOIN" || (word == "," && isInFrom.Peek()))
+                {
+                    yield return next;
+                }
+            }
+        }
+    }
 
     public bool UsesRegistry => _words.Exists(word => word.ToUpperInvariant() is "'AVRO'" or "'PROTOBUF'" or "'JSON_SR'");
 

@@ -67,11 +67,15 @@ internal sealed class SqlResources(ResourceServers servers)
                 plan.Reject(null, $"The {kind} {name} cannot be pruned: statements of the file use it. Add its own statement.");
             }
 
-            var statement = kind == SqlDefinition.Insert ? Terminate(stray) : $"DROP {kind.ToUpperInvariant()} {Quoted(name)};";
+            var statement = kind == SqlDefinition.Insert ? Terminate(stray)
+                : kind == SqlDefinition.View ? $"DROP MATERIALIZED VIEW \"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\";"
+                : $"DROP {kind.ToUpperInvariant()} {Quoted(name)};";
             plan.Delete(
                 kind,
                 name,
-                stray.Query is null ? "Its definition is deleted." : "Its query ends, and loses its state and its position.",
+                kind == SqlDefinition.View ? "Its rows, its topic and its state are deleted."
+                    : stray.Query is null ? "Its definition is deleted."
+                    : "Its query ends, and loses its state and its position.",
                 stop => RunAsync(statement, [], stop),
                 [statement]);
         }
@@ -112,8 +116,8 @@ internal sealed class SqlResources(ResourceServers servers)
             {
                 plan.Reject(
                     resource,
-                    "This statement defines nothing that stays. A file takes CREATE STREAM, TABLE and TYPE, ALTER STREAM and TABLE, "
-                        + "INSERT INTO with SELECT, SET and UNSET.");
+                    "This statement defines nothing that stays. A file takes CREATE STREAM, TABLE, MATERIALIZED VIEW and TYPE, "
+                        + "ALTER STREAM and TABLE, INSERT INTO with SELECT, SET and UNSET.");
             }
             else if (wanted.Find(step => Names(definition, new Existing(step.Definition, null))) is { } first)
             {
@@ -142,6 +146,10 @@ internal sealed class SqlResources(ResourceServers servers)
         else if (before is not null && wanted.Kind == SqlDefinition.Type)
         {
             plan.AddNote($"The type {name} stays as it is, since types cannot be replaced: {before.Definition.Text}");
+        }
+        else if (before is not null && (wanted.Kind == SqlDefinition.View || before.Definition.Kind == SqlDefinition.View))
+        {
+            plan.Reject(step.Resource, $"A materialized view cannot be replaced. Drop {name} first, or give the new definition another name.");
         }
         else if (before is not null)
         {
