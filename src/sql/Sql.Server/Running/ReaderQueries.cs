@@ -81,9 +81,16 @@ internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processi
         {
             // Fix the start offsets before responding: the client may write records at once, and expects to see them.
             var begins = await run.FindBeginAsync(topic => atEnd.Contains(topic) ? OffsetReset.Latest : OffsetReset.Earliest, cancellation);
+            var follow = (CancellationToken token) => run.RunAsync(begins, results, token);
+            if (push.FindWholeView(select) is { } view && !atEnd.Contains(view.Topic))
+            {
+                var ranges = await new ViewTopics(client).RangesOfAsync([view.Topic], isStable: true, cancellation);
+                follow = token => new ViewFollower(client, view, buffers.Options, budget.Add).ReadAsync(ranges, token);
+            }
+
             return new RowStream(
                 id, [.. push.Columns.Select(column => new ResultColumn(column.Name, column.Type))], IsPushQuery: true,
-                select.Query.Limit, RowsAsync(plan, rights, drops, () => run.Context, token => run.RunAsync(begins, results, token)), drops.Counter,
+                select.Query.Limit, RowsAsync(plan, rights, drops, () => run.Context, follow), drops.Counter,
                 new ReadAccess(rights, plan.Sources.Select(source => source.Topic)));
         }
         catch (StreamsException e)

@@ -30,7 +30,9 @@ internal sealed record SavedView(
 /// <summary>A <see cref="ViewPlan"/> with its columns as the catalog has them, before it has a name and a topic.</summary>
 internal sealed class PlannedView
 {
-    private PlannedView(ViewPlan plan, IPostgresViews? dialect) => (Plan, Dialect) = (plan, dialect);
+    private PlannedView(QueryExpression query, ViewPlan plan, IPostgresViews? dialect) => (Query, Plan, Dialect) = (query, plan, dialect);
+
+    public QueryExpression Query { get; }
 
     public ViewPlan Plan { get; }
 
@@ -55,7 +57,7 @@ internal sealed class PlannedView
         var dialect = postgres?.CreateDialect(query, catalog) ?? KsqlDialect.Instance;
         // A plan may keep its callback, and must not keep earlier queries alive through it.
         var sources = new Catalog { Sources = catalog.Sources, MaySuggest = _ => false };
-        return new PlannedView(ViewPlan.Of(expression, functions.With(dialect), Find, options), postgres);
+        return new PlannedView(expression, ViewPlan.Of(expression, functions.With(dialect), Find, options), postgres);
 
         Source Find(SourceReference reference)
         {
@@ -84,14 +86,15 @@ internal sealed class PlannedView
 
         List<Column> exact = [.. given.Zip(columns, (column, stored) => column with { Name = stored.Name })];
         var keys = Plan.Keys.Count;
+        var isExact = Dialect is not null && !exact.TrueForAll(column => Dialect.IsPlain(column.Type));
         return new Source(name, Plan.IsTable, topic, columns[..keys], columns[keys..])
         {
-            KeyFormat = keys == 0 ? "NONE" : ArePlain(exact[..keys]) ? "JSON" : ExactColumns.Format,
-            Exact = ArePlain(exact) ? null : new ExactColumns(exact[..keys], exact[keys..], Dialect!),
+            KeyFormat = keys == 0 ? "NONE" : isExact && columns[..keys].Exists(IsRounded) ? ExactColumns.Format : "JSON",
+            Exact = isExact ? new ExactColumns(exact[..keys], exact[keys..], Dialect!) : null,
             IsMaintained = true,
         };
 
-        bool ArePlain(List<Column> some) => Dialect is null || some.TrueForAll(column => Dialect.IsPlain(column.Type));
+        bool IsRounded(Column stored) => stored.Type == SqlType.Double || !Dialect!.IsPlain(stored.Type);
     }
 
     /// <summary>Builds the topology that writes the results to the sink's topic.</summary>

@@ -56,6 +56,21 @@ internal sealed class PushPlan
         return new PushPlan(PlannedView.Of(saved.Query, catalog, functions, saved.ToOptions(), check), saved, select.HasExactTypes);
     }
 
+    /// <summary>The view that the query selects whole and unchanged; null for any other query, and for a view that is a stream.</summary>
+    public Source? FindWholeView(Select select)
+    {
+        var only = _view is null ? select.Query : _view.Query is { With: [], OrderBy: [], Branches: [var branch] } ? branch.Select : null;
+        var isWhole = only is
+        {
+            Items: [{ IsAll: true, Value: null }], From: { Query: null, Joined: null }, Joins: [], Where: null, GroupBy: [], Having: null,
+            IsDistinct: false, DistinctOn: [],
+        };
+        return isWhole && Sources is [{ IsMaintained: true, IsTable: true } view] && HasRowDiff == (view.Keys.Count == 0)
+            && view.Keys.Concat(view.Values).Zip(Columns).All(pair => pair.First.Type == pair.Second.Type)
+            ? view
+            : null;
+    }
+
     /// <summary>Builds the topology. Call it once.</summary>
     /// <param name="emit">Gets each row, and whether it is deleted. Only the key columns of a deleted row have values.</param>
     public Plan Build(string id, Select select, SqlSettings settings, Action<object?[], bool> emit)

@@ -80,7 +80,7 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
     public RowFormat CreateKeyFormat()
     {
         Formats.KeyFormat.Check(Keys);
-        if (Exact is not null && KeyFormat == ExactColumns.Format)
+        if (Exact is not null && Keys.Count > 0)
         {
             return ValueFormat == ExactColumns.Format ? Exact.Dialect.CreateFormat(Keys, isKey: true) : new JsonFormat(Keys, false, isKey: true);
         }

@@ -1,0 +1,95 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using Milena.Client;
+using Milena.Model;
+using Milena.Sql.Execution;
+using Milena.Sql.Formats;
+
+namespace Milena.Sql.Server.Running;
+
+/// <summary>Serves <c>SELECT * FROM view EMIT CHANGES</c>: the current rows, and then their changes.</summary>
+/// <remarks>A topology would begin with every earlier version of each row that compaction has not removed yet.</remarks>
+/// <param name="view">A table that only its query writes.</param>
+/// <param name="reserve">Counts the bytes of the rows that are kept.</param>
+internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOptions options, Action<long> reserve)
+{
+    private readonly RowFormat _keys = view.CreateKeyFormat();
+    private readonly RowFormat _values = view.CreateValueFormat();
+
+    /// <summary>All rows until the end of the topic is reached. Later only those of a table without key columns, whose deletions name no row.</summary>
+    private readonly Dictionary<SqlKey, byte[]> _rows = [];
+
+    /// <param name="ranges">The records that exist.</param>
+    /// <returns>As <see cref="PushPlan.Columns"/> describes them.</returns>
+    public async IAsyncEnumerable<ResultRow> ReadAsync(
+        Dictionary<TopicPartition, (long From, long End)> ranges, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await using var consumer = client.CreateConsumer<byte[], byte[]>(null, options with { OffsetReset = OffsetReset.Earliest });
+        consumer.Assign(ranges.ToDictionary(range => range.Key, range => range.Value.From));
+        while (ranges.Any(range => (consumer.Position(range.Key) ?? range.Value.From) < range.Value.End))
+        {
+            foreach (var record in await consumer.PollAsync(cancellation))
+            {
+                Replace(record.Key ?? [], record.Value);
+            }
+        }
+
+        var hasKeys = view.Keys.Count > 0;
+        foreach (var (key, value) in _rows)
+        {
+            yield return RowOf((byte[])key.Values[0]!, value, 1);
+        }
+
+        if (hasKeys)
+        {
+            reserve(-_rows.Sum(row => SizeOf((byte[])row.Key.Values[0]!, row.Value)));
+            _rows.Clear();
+            _rows.TrimExcess();
+        }
+
+        while (true)
+        {
+            foreach (var record in await consumer.NextBatchAsync(cancellation))
+            {
+                if (!hasKeys && Replace(record.Key ?? [], record.Value) is { } old)
+                {
+                    yield return RowOf([], old, -1);
+                }
+
+                if (hasKeys || record.Value is not null)
+                {
+                    yield return RowOf(record.Key ?? [], record.Value, 1);
+                }
+            }
+        }
+    }
+
+    private static long SizeOf(byte[] key, byte[]? value) => value is null ? 0 : (3L * Sizes.Entry) + key.Length + value.Length;
+
+    /// <returns>The value that the key had.</returns>
+    private byte[]? Replace(byte[] key, byte[]? value)
+    {
+        var id = new SqlKey([key]);
+        _rows.Remove(id, out var old);
+        reserve(SizeOf(key, value) - SizeOf(key, old));
+        if (value is not null)
+        {
+            _rows[id] = value;
+        }
+
+        return old;
+    }
+
+    private ResultRow RowOf(byte[] key, byte[]? value, long copies)
+    {
+        try
+        {
+            var values = value is null ? new object?[view.Values.Count] : _values.Read(value);
+            return new ResultRow(view.Keys.Count > 0 ? [.. _keys.Read(key), .. values] : [.. values, copies], IsGone: value is null);
+        }
+        catch (Exception e) when (e is FormatException or JsonException)
+        {
+            throw new SqlException($"The topic {view.Topic} has a record that the query of {view.Name} has not written: {e.Message}", e);
+        }
+    }
+}
