@@ -69,7 +69,7 @@ internal sealed class SourceRows
         {
             // A column of the source itself may be shown with the same name.
             var hidden = ColumnOf(new Column(column, type));
-            all.Add(functions.Dialect.Rules.HasRecordColumns && IndexOf(hidden.Name) >= 0 ? hidden with { Name = $"${column}" } : hidden);
+            all.Add(IndexOf(hidden.Name) >= 0 ? hidden with { Name = $"${column}" } : hidden);
             return all.Count - 1;
         }
     }
