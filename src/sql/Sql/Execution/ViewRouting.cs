@@ -22,6 +22,11 @@ internal static class ViewRouting
             return NoUsableKey(table);
         }
 
+        if (query.Items.Any(item => item.IsAll) && sources.Find(HasSystemNames) is { } view)
+        {
+            return new SqlException($"{view.Name} has a column with the name of a system column. Select its columns by name.");
+        }
+
         var isTotal = query is { GroupBy: [], Window: null }
             && query.Items.SelectMany(item => item.Value?.All ?? []).Any(functions.IsAggregate);
         if (query.PartitionBy.Count > 0 || query.Emits == "FINAL" || !(isTotal || HasOtherJoin(query, sources)))
@@ -46,6 +51,10 @@ internal static class ViewRouting
     public static SqlException NoUsableKey(Source table) => new(
         $"{table.Name} has no key by which a stream could look it up, so a query that reads it gives a table. Write CREATE TABLE … AS, or "
             + "CREATE MATERIALIZED VIEW.");
+
+    /// <summary>A view may have such a column as ROWTIME or WINDOWSTART, which a star of <see cref="Planner"/> does not select.</summary>
+    private static bool HasSystemNames(Source source) =>
+        source.IsMaintained && source.Keys.Concat(source.Values).Any(column => QueryRules.IsOfEachRecord(column.Name) || QueryRules.IsBound(column.Name));
 
     /// <summary>Whether a join is neither one of streams WITHIN a time, nor a lookup by a table's key.</summary>
     private static bool HasOtherJoin(Query query, List<Source> sources) =>

@@ -168,7 +168,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
 
     private Literal WholeLiteral(string text) => int.TryParse(text, CultureInfo.InvariantCulture, out var small) ? new Literal(small)
         : long.TryParse(text, CultureInfo.InvariantCulture, out var large) ? new Literal(large)
-        : throw Wrong($"invalid numeric literal: {text} is no BIGINT, and needs a point to be a DECIMAL");
+        : throw Rejected($"invalid numeric literal: {text} is no BIGINT, and needs a point to be a DECIMAL.", SqlError.NumericValueOutOfRange);
 
     private Expression Suffixed()
     {
@@ -212,7 +212,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
                 var real = double.Parse(token.Text, CultureInfo.InvariantCulture);
                 return double.IsFinite(real)
                     ? new Literal(real)
-                    : throw Wrong($"number overflows DOUBLE: {token.Text}");
+                    : throw Rejected($"number overflows DOUBLE: {token.Text}.", SqlError.NumericValueOutOfRange);
         }
 
         if (TryTake("EXISTS", "("))

@@ -38,7 +38,7 @@ internal partial class QueryReader
     protected override void Ends(string what) => _ending = _mayEnd ? what : throw OnlyEnding(what);
 
     private SqlException OnlyEnding(string clause) =>
-        Rejected($"{clause} does not work in this place.{UnsupportedSql.ForEndlessQuery(clause)}", SqlError.FeatureNotSupported);
+        Rejected($"{clause} works in SELECT and CREATE … AS, but not here.{UnsupportedSql.ForEndlessQuery(clause)}", SqlError.FeatureNotSupported);
 
     private QueryExpression QueryExpression()
     {

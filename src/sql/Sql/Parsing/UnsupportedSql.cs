@@ -131,6 +131,12 @@ internal static class UnsupportedSql
             ? $"{found.Name} is not supported.{Advice(found.Hint, found.Example)}"
             : null;
 
+    /// <summary>Whether one of the constructs begins anywhere among the tokens.</summary>
+    public static bool IsIn(IReadOnlyList<Token> tokens) => Constructs.SelectMany(construct => construct.Patterns)
+        .Select(pattern => pattern.Split(' ').Select(part => part.Split('|')).ToList())
+        .Any(pattern => Enumerable.Range(0, Math.Max(0, tokens.Count - pattern.Count + 1))
+            .Any(start => pattern.Index().All(part => part.Item.Any(choice => Fits(choice, tokens[start + part.Index])))));
+
     /// <returns>Sentences to append to a rejection; null if the name is not known from other databases.</returns>
     public static string? ForFunction(string name) => Functions.GetValueOrDefault(name);
 

@@ -146,14 +146,15 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
             return error.State == SqlError.FeatureNotSupported && pullError is not null ? throw pullError : null;
         }
 
-        if (query is { With: [], OrderBy: [], Branches: [{ Nested.Branches.Count: 1 } or { Select.From.IsNone: true }] })
+        // These are plain mistakes. In the last, PostgreSQL's dialect has taken EMIT without CHANGES for an alias.
+        if (query is { With: [], OrderBy: [], Branches: [{ Nested.Branches.Count: 1 } or { Select.From: { IsNone: true } or { Alias: "emit" } }] })
         {
             return null;
         }
 
         var hasLimit = query.Limit is not null || query.LimitValue is not null;
         return emit.Groups["final"].Success ? throw new SqlException("EMIT FINAL works only with one SELECT that has WINDOW and GROUP BY.")
-            : hasLimit && query.OrderBy.Count == 0 ? null
+            : hasLimit && query.OrderBy.Count == 0 ? throw new SqlException("A query that has no end takes no LIMIT without ORDER BY.")
             : !hasLimit && query.OrderBy.Count > 0 && query.Branches[0].First.DistinctOn.Count == 0 ? throw UnsupportedSql.OrderWithoutLimit()
             : new ViewQuery(text.Trim(), IsPostgres: pullError is not null);
     }
@@ -161,7 +162,8 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
     /// <returns>Null if the error in ksqlDB's dialect is the more helpful one.</returns>
     private QueryExpression? ReadPostgres(string text, SqlException? error)
     {
-        if (error is null or { State: SqlError.ReservedName })
+        // A reserved word or a large number alone is a mistake in ksqlDB's dialect, and no reason to give the query other rules.
+        if (error is null || (error.State is SqlError.ReservedName or SqlError.NumericValueOutOfRange && !UnsupportedSql.IsIn(Lexer.Read(text))))
         {
             return null;
         }
@@ -172,7 +174,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         }
         catch (SqlException e) when (e.State != SqlError.OutOfMemory)
         {
-            return e.Position > error.Position
+            return e.Position > error.Position || OnlyPostgres().IsMatch(text)
                 ? throw new SqlException($"{e.Message}.{IPostgresViews.Hint}", e) { State = e.State, Position = e.Position }
                 : null;
         }
@@ -187,4 +189,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
     [GeneratedRegex(
         @"\bEMIT\s+(?:CHANGES|(?<final>FINAL))(?:\s+LIMIT\s+(?<limit>[0-9]{1,9}))?\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Emit();
+
+    [GeneratedRegex(@"\)\s*(?:OVER|FILTER)\s*\(", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex OnlyPostgres();
 }
