@@ -1,0 +1,103 @@
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Sql.Execution;
+using Milena.Sql.Parsing;
+using Milena.Sql.Server.Commands;
+using Milena.Sql.Testing;
+using Milena.Support;
+
+namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
+
+/// <summary>Plans of views as versions of Milena have saved them, with the stores and internal topics that their clusters have.</summary>
+/// <remarks>As for <see cref="SavedPlanTests"/>, a file is never changed. <c>MILENA_NEW_VIEW_PLANS</c> names a new one to write.</remarks>
+public sealed class SavedViewTests
+{
+    private const string Newest = "1.jsonl";
+
+    private static readonly string Folder = Checkout.PathOf("tests/sql/Sql.Integration.Tests/ServerApi/Plans/Views");
+    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    private static readonly string[] Statements =
+    [
+        "CREATE STREAM sales (city STRING, amount INT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='JSON', PARTITIONS=2)",
+        "CREATE MATERIALIZED VIEW means WITH (grace_period = '1 day 2 s', time_zone = 'Asia/Tokyo') AS "
+            + "SELECT city::varchar, avg(amount) AS mean, max(rowtime)::time AS last FROM sales GROUP BY 1",
+        "CREATE MATERIALIZED VIEW largest AS SELECT amount FROM sales ORDER BY amount DESC LIMIT 1",
+        "CREATE TABLE cities AS SELECT COUNT(*) AS n, amount FROM (SELECT DISTINCT city, amount FROM sales) GROUP BY amount",
+    ];
+
+    public static TheoryData<string> Files => [.. Directory.GetFiles(Folder).Select(path => Path.GetFileName(path)!)];
+
+    [Theory]
+    [MemberData(nameof(Files))]
+    public void Views_of_every_version_run_with_their_state(string file)
+    {
+        using var host = new TestHost();
+        var engine = host.CreateEngine();
+        foreach (var (number, line) in File.ReadLines(Path.Combine(Folder, file)).Select(line => JsonNode.Parse(line)!).Index())
+        {
+            var (_, statement, change) = CommandRecord.Read(RecordOf((string)line["statement"]!, line["plan"]!), engine);
+            var query = engine.Apply(change!, number, statement.Text);
+            Assert.Null(query?.Problem);
+            Assert.Equal((string?)line["state"], StateOf(query, host));
+        }
+
+        host.Write("sales", null, """{"city":"Oslo","amount":1}"""u8.ToArray(), 1000);
+        host.Write("sales", null, """{"city":"Oslo","amount":2}"""u8.ToArray(), 2000);
+        Assert.Equal(["Oslo", 1.5, 32_402_000], RowsOf("means"));
+        Assert.Equal([2], RowsOf("largest"));
+        Assert.Equal([1, 1L, 2, 1L], RowsOf("cities"));
+        Assert.Equal(Statements[1], engine.Find("MEANS").Text);
+        Assert.Equal(new TimeSpan(1, 0, 0, 2), engine.Queries[0].View!.Grace);
+
+        List<object?> RowsOf(string name) => [.. engine.Ask($"SELECT * FROM {name};", host).Rows.ToBlockingEnumerable().SelectMany(row => row)];
+    }
+
+    [Fact]
+    public void New_plans_are_as_in_the_newest_file()
+    {
+        using var host = new TestHost();
+        var engine = host.CreateEngine();
+        var written = new List<string>();
+        foreach (var (number, text) in Statements.Index())
+        {
+            var change = engine.Prepare(engine.Parse(text)[0], engine.Settings)!;
+            var line = new JsonObject
+            {
+                ["statement"] = change is AddQuery view ? Command.PlaceholderFor(view.Sink) : text + ";",
+                ["plan"] = JsonNode.Parse(SavedPlan.Write(change)),
+                ["state"] = StateOf(engine.Apply(change, number, text), host),
+            };
+            written.Add(line.ToJsonString(Readable));
+        }
+
+        if (Environment.GetEnvironmentVariable("MILENA_NEW_VIEW_PLANS") is { Length: > 0 } path)
+        {
+            File.WriteAllLines(path, written);
+        }
+
+        Assert.Equal(File.ReadLines(Path.Combine(Folder, Newest)), written);
+    }
+
+    [Fact]
+    public void A_version_that_does_not_know_a_plan_reaches_it_and_waits()
+    {
+        using var host = new TestHost();
+        var line = JsonNode.Parse(File.ReadLines(Path.Combine(Folder, Newest)).Last())!;
+        // Earlier versions have only this parser, and skip a statement that it refuses.
+        Assert.Single(Parser.Parse((string)line["statement"]!, host.CreateEngine().Catalog.Types));
+        line["plan"]!["view"]!["version"] = SavedView.CurrentVersion + 1;
+        Assert.Throws<LaterVersionException>(() => CommandRecord.Read(RecordOf((string)line["statement"]!, line["plan"]!), host.CreateEngine()));
+    }
+
+    /// <summary>The query's changelogs and repartition topics, without its id.</summary>
+    private static string? StateOf(Plan? query, TestHost host) => query is null ? null : string.Join(
+        ' ', host.Topics.Select(topic => topic.Key.Split($"{query.Id}-").ElementAtOrDefault(1)).OfType<string>().Order(StringComparer.Ordinal));
+
+    private static ConsumedRecord<string, byte[]> RecordOf(string statement, JsonNode plan) => new(
+        "commands", 0, 0, DateTimeOffset.UnixEpoch, "", Encoding.UTF8.GetBytes(new JsonObject { ["statement"] = statement }.ToJsonString()),
+        [new(SavedPlan.Header, Encoding.UTF8.GetBytes(plan.ToJsonString()))]);
+}

@@ -1,0 +1,97 @@
+using System.Globalization;
+using Milena.Client;
+using Milena.Sql.Integration.Tests.ServerApi.Postgres;
+using Milena.Support;
+
+namespace Milena.Sql.Integration.Tests.ServerApi.Views;
+
+/// <summary>Views across restarts of their server, with and without their state.</summary>
+[Trait("Set", "Full")]
+public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
+{
+    private const string TopThree =
+        "SELECT game, place, points FROM (SELECT *, row_number() OVER (PARTITION BY game ORDER BY points DESC) AS place FROM scores) s WHERE place <= 3";
+
+    [SkippableFact]
+    public async Task Psql_creates_the_top_three_of_each_group_and_follows_them_across_a_restart()
+    {
+        var random = new Random(64);
+        var points = Enumerable.Range(0, 600).ToArray();
+        random.Shuffle(points);
+        for (var start = 0; start < 2; start++)
+        {
+            await using var sql = await SqlInTest.StartAsync(broker, "top_");
+            var port = sql.ListenForPostgres();
+            if (start == 0)
+            {
+                var created = await PostgresInTest.PsqlAsync(port, $"""
+                    CREATE STREAM scores (game INT, points INT) WITH (KAFKA_TOPIC='scores', VALUE_FORMAT='JSON', PARTITIONS=3);
+                    CREATE MATERIALIZED VIEW best AS {TopThree};
+                    """);
+                Assert.EndsWith("CREATE MATERIALIZED VIEW", created, StringComparison.Ordinal);
+            }
+
+            // psql keeps the rows of COPY in a buffer unless that is turned off.
+            using var psql = new RunningProgram(
+                "stdbuf", "-oL", "psql", "-X", "-c", "COPY (SELECT * FROM best EMIT CHANGES) TO STDOUT", $"postgresql://postgres@127.0.0.1:{port}");
+            var written = points[..(300 * (start + 1))];
+            await Task.WhenAll(written[^300..].Select(score =>
+                sql.Client.SendAsync("scores", $"{score}", $$"""{"game":{{score % 5}},"points":{{score}}}""").AsTask()));
+
+            var expected = written.GroupBy(score => score % 5)
+                .SelectMany(game => game.OrderDescending().Take(3).Select((score, index) => $"{game.Key}\t{index + 1}\t{score}")).ToHashSet();
+            psql.AwaitOutput(() => expected.SetEquals(Apply(psql.Output)));
+            Assert.Equal(
+                await PostgresInTest.PsqlAsync(port, $"{TopThree} ORDER BY 1, 2;"),
+                await PostgresInTest.PsqlAsync(port, "\\set QUIET on\nREFRESH MATERIALIZED VIEW best; SELECT * FROM best ORDER BY 1, 2;"));
+        }
+    }
+
+    [Theory]
+    [InlineData("offsets", "has no offsets")]
+    [InlineData("state", "with its state is deleted")]
+    [InlineData("rows", "was deleted, or is a copy")]
+    public async Task A_view_that_has_lost_a_part_fails_and_says_so(string lost, string reason)
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, $"{lost}_");
+        await sql.RunAsync($"""
+            CREATE STREAM s (k INT) WITH (KAFKA_TOPIC='{lost}_in', VALUE_FORMAT='JSON', PARTITIONS=1);
+            INSERT INTO s VALUES (1);
+            CREATE MATERIALIZED VIEW v WITH (kafka_topic = '{lost}_out') AS SELECT k, count(*) FROM s GROUP BY k;
+            REFRESH MATERIALIZED VIEW v;
+            PAUSE ALL;
+            """);
+        var (node, admin) = (await sql.NodeAsync(), sql.Client.Admin);
+        var group = node.Options.GroupOf(node.Engine.Queries[0]);
+        await sql.WhenAsync(() => admin.DescribeGroupAsync(group), found => found.Members.Count == 0);
+        if (lost == "offsets")
+        {
+            await admin.DeleteGroupAsync(group);
+        }
+        else if (lost == "state")
+        {
+            await admin.DeleteTopicAsync((await admin.ListTopicsAsync()).Select(topic => topic.Name)
+                .First(name => name.StartsWith(group, StringComparison.Ordinal) && name.EndsWith("-changelog", StringComparison.Ordinal)));
+        }
+        else
+        {
+            await admin.DeleteTopicAsync("rows_out");
+            await admin.CreateTopicAsync("rows_out", 1);
+        }
+
+        await sql.RunAsync("RESUME ALL; INSERT INTO s VALUES (1);");
+        var failures = await sql.WhenAsync(() => Task.FromResult(node.Failures), found => found.Count > 0);
+        Assert.Contains(reason, failures.Values.Single().ErrorMessage, StringComparison.Ordinal);
+        Assert.Contains("has failed", (string?)(await sql.RejectAsync("REFRESH MATERIALIZED VIEW v;", 40001))["message"], StringComparison.Ordinal);
+    }
+
+    /// <summary>The rows that a client has after these changes, whether they are upserts by game and place, or have ROWDIFF.</summary>
+    private static IEnumerable<string> Apply(string changes)
+    {
+        var rows = changes.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split('\t')).ToList();
+        return rows is [{ Length: 4 }, ..]
+            ? rows.GroupBy(row => string.Join('\t', row[..3]))
+                .Where(row => row.Sum(change => int.Parse(change[3], CultureInfo.InvariantCulture)) > 0).Select(row => row.Key)
+            : rows.GroupBy(row => (row[0], row[1])).Select(versions => string.Join('\t', versions.Last()));
+    }
+}
