@@ -64,7 +64,8 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         {
             Returning => new Portal(statement, arguments, await OpenAsync(statement, arguments, cancellation), formats ?? []),
             Fetch { Skips: false } fetch => new Portal(fetch, arguments, CursorOf(fetch.Name), formats ?? session.PortalOf(fetch.Name).Formats),
-            Pull or Push or Show or ExplainPlan => new Portal(statement, arguments, await OpenAsync(statement, arguments, cancellation), formats ?? []),
+            Pull or Push or Show or ExplainPlan =>
+                new Portal(statement, arguments, await OpenAsync(statement, arguments, cancellation), formats ?? []),
             _ => new Portal(statement, arguments, rows: null, []),
         };
     }

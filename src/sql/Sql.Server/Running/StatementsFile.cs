@@ -114,7 +114,8 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
         }
 
         // No plan is saved here. A view whose plan has changed gets another group, and so cannot go on with state that has another meaning.
-        var plan = $"{view.Version} {view.Grace} {string.Join(' ', query.Expected!.Values)} {string.Join(' ', view.Partitions.Values)} {view.Query.Text}";
+        var sources = $"{string.Join(' ', query.Expected!.Values)} {string.Join(' ', view.Partitions.Values)}";
+        var plan = $"{view.Version} {view.Grace} {view.Query.TimeZone} {sources} {view.Query.Text}";
         var hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(plan)), 0, 4);
         return await views.BeginAsync(await host.BeginAsync(query with { Id = $"{query.IdAt(number)}_{hash}" }, number, cancellation), cancellation);
     }

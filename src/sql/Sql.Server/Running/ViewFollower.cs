@@ -16,7 +16,7 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
     private readonly RowFormat _keys = view.CreateKeyFormat();
     private readonly RowFormat _values = view.CreateValueFormat();
 
-    /// <summary>All rows until the end of the topic is reached. Later only those of a table without key columns, whose deletions name no row.</summary>
+    /// <summary>The rows, until the end of the topic is reached. Without key columns they stay, because a deletion names no row.</summary>
     private readonly Dictionary<SqlKey, byte[]> _rows = [];
 
     /// <param name="ranges">The records that exist.</param>

@@ -76,7 +76,7 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
 
         var plan = engine.FindView(name);
         var state = plan.IsPaused ? "is paused" : host.Queries.GetValueOrDefault(plan.Id) is { HasFailed: true } ? "has failed" : null;
-        return state is null ? plan : throw new SqlException(
-            $"{(name == asked ? $"The query {plan.Id}" : $"The query of a view that {asked} reads")} {state}. SHOW QUERIES EXTENDED has the details.");
+        var subject = name == asked ? $"The query {plan.Id}" : $"The query of a view that {asked} reads";
+        return state is null ? plan : throw new SqlException($"{subject} {state}. SHOW QUERIES EXTENDED has the details.");
     }
 }

@@ -5,7 +5,7 @@ using Milena.Sql.Execution;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>Checks that the topic, the state and the offsets of a view belong together. Other queries pass unchanged.</summary>
-/// <remarks>A view writes only what changes. With rows that its state does not know, or with state whose rows are gone, it would stay wrong.</remarks>
+/// <remarks>A view writes only what changes. If its rows and its state differ once, it stays wrong.</remarks>
 internal sealed class ViewTopics(MilenaClient client)
 {
     private const int MaxLookups = 50;
@@ -98,7 +98,8 @@ internal sealed class ViewTopics(MilenaClient client)
     {
         var found = await client.Admin.DescribeTopicsAsync([.. topics], cancellation: cancellation);
         found.ThrowIfFailed();
-        var partitions = found.Values.SelectMany(topic => topic.Value.Partitions.Select(part => new TopicPartition(topic.Key, part.Partition))).ToList();
+        var partitions = found.Values.SelectMany(topic => topic.Value.Partitions.Select(part => new TopicPartition(topic.Key, part.Partition)))
+            .ToList();
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading with { ReadCommitted = isStable });
         var starts = await consumer.BeginningOffsetsAsync(partitions, cancellation);
         var ends = await consumer.EndOffsetsAsync(partitions, cancellation);

@@ -133,7 +133,8 @@ internal sealed class Engine(
             : null,
         InsertInto insert => new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(insert),
         DropSource drop => Catalog.Sources.ContainsKey(drop.Name) ? Checked(RemovalOf(isOld ? drop : CheckUnused(drop)))
-            : drop.IfExists ? null : throw new SqlException($"{drop.Name} does not exist. Add IF EXISTS to drop it only if it does."),
+            : drop.IfExists ? null
+            : throw SqlError.Of(SqlError.UndefinedTable, $"{drop.Name} does not exist. Add IF EXISTS to drop it only if it does."),
         CreateType create => create.IfNotExists && Catalog.Types.ContainsKey(create.Name) ? null
             : Checked(new AddType(create.Name, isOld ? create.Type : Nesting.Checked(create.Name, create.Type))),
         DropType drop => drop.IfExists && !Catalog.Types.ContainsKey(drop.Name) ? null : Checked(new RemoveType(drop.Name)),

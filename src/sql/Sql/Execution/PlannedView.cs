@@ -16,7 +16,7 @@ namespace Milena.Sql.Execution;
 internal sealed record SavedView(
     ViewQuery Query, TimeSpan? Grace, bool MovesKeys, IReadOnlyDictionary<string, int> Partitions, IReadOnlyList<string> Sources)
 {
-    /// <summary>Rises when the planner gives a query other stores, internal topics or formats. Plans of every earlier version must keep theirs.</summary>
+    /// <summary>Rises when the planner gives a query other stores, internal topics or formats. Earlier plans must keep theirs.</summary>
     public const int CurrentVersion = 1;
 
     public int Version { get; init; } = CurrentVersion;
@@ -72,7 +72,7 @@ internal sealed class PlannedView
     /// <exception cref="SqlException">There are too many names, or two columns have the same.</exception>
     public Source ToSource(string name, string topic, IReadOnlyList<string> names)
     {
-        List<Column> given = [.. Plan.Keys.Concat(Plan.Values).Select((column, at) => column with { Name = names.ElementAtOrDefault(at) ?? column.Name })];
+        var given = Plan.Keys.Concat(Plan.Values).Select((column, at) => column with { Name = names.ElementAtOrDefault(at) ?? column.Name }).ToList();
         if (names.Count > given.Count)
         {
             throw SqlError.Of(SqlError.SyntaxError, $"The view has {names.Count} column names, and its query only {given.Count} columns.");

@@ -63,7 +63,8 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
     public string Text { get; init; } = "";
 
     /// <summary>The source as PostgreSQL's dialect reads it.</summary>
-    public Source WithExactTypes() => Exact is null ? this : this with { Keys = Exact.Keys, Values = Exact.Values, ValueFormat = ExactColumns.Format };
+    public Source WithExactTypes() =>
+        Exact is null ? this : this with { Keys = Exact.Keys, Values = Exact.Values, ValueFormat = ExactColumns.Format };
 
     /// <param name="what">Such as INSERT.</param>
     /// <exception cref="SqlException">Only its own query may change it.</exception>
@@ -73,7 +74,7 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
         {
             throw SqlError.Of(
                 SqlError.WrongObjectType,
-                $"The {Kind} {Name} holds exactly the results of its query, and takes no {what}. Change what it reads, or drop it and create it again.");
+                $"The {Kind} {Name} holds exactly the results of its query, and takes no {what}. Change its sources, or create it again.");
         }
     }
 

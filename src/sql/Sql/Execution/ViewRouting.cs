@@ -7,7 +7,7 @@ namespace Milena.Sql.Execution;
 internal static class ViewRouting
 {
     /// <param name="isPush">Whether it is a push query.</param>
-    /// <returns>Why <see cref="Planner"/> cannot run a query that is for the view planner; null if it runs the query, or finds a plain mistake.</returns>
+    /// <returns>Why the query needs the view planner; null if <see cref="Planner"/> runs it, or finds a plain mistake.</returns>
     public static SqlException? FindLimit(Query query, Catalog catalog, FunctionCatalog functions, bool isPush)
     {
         var sources = query.Joins.Select(join => join.Source).Prepend(query.From).Select(source => catalog.Sources.GetValueOrDefault(source.Name))
@@ -53,8 +53,8 @@ internal static class ViewRouting
             + "CREATE MATERIALIZED VIEW.");
 
     /// <summary>A view may have such a column as ROWTIME or WINDOWSTART, which a star of <see cref="Planner"/> does not select.</summary>
-    private static bool HasSystemNames(Source source) =>
-        source.IsMaintained && source.Keys.Concat(source.Values).Any(column => QueryRules.IsOfEachRecord(column.Name) || QueryRules.IsBound(column.Name));
+    private static bool HasSystemNames(Source source) => source.IsMaintained
+        && source.Keys.Concat(source.Values).Any(column => QueryRules.IsOfEachRecord(column.Name) || QueryRules.IsBound(column.Name));
 
     /// <summary>Whether a join is neither one of streams WITHIN a time, nor a lookup by a table's key.</summary>
     private static bool HasOtherJoin(Query query, List<Source> sources) =>

@@ -58,6 +58,31 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
     }
 
     [Fact]
+    public async Task A_copied_view_can_be_read_and_does_not_go_on_without_its_state()
+    {
+        await using var source = await SqlInTest.StartAsync(broker, "viewed_");
+        await source.RunAsync("""
+            CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='viewed', VALUE_FORMAT='JSON', PARTITIONS=1);
+            INSERT INTO s VALUES (4);
+            CREATE MATERIALIZED VIEW mean AS SELECT avg(n) FROM s;
+            REFRESH MATERIALIZED VIEW mean;
+            PAUSE ALL;
+            """);
+        await using var sql = await SqlInTest.StartAsync(broker, "viewing_");
+        var node = await sql.NodeAsync();
+        var mirror = new StatementMirror(Client, Client, sql.Schemas, node.Options, "viewed_", CommitAsync);
+
+        var note = Assert.Single(await mirror.CopyAsync(Topics(switched: true, "viewed", "MEAN"), default));
+        Assert.Contains("drop MEAN", note.Text, StringComparison.Ordinal);
+        await WhenQueriesAsync(sql, $"{note.Subject} PAUSED");
+        Assert.Equal(["[4.0]"], await sql.QueryAsync("SELECT * FROM mean;"));
+        await sql.RejectAsync($"RESUME {note.Subject};", 40001);
+        await sql.RunAsync("RESUME ALL;");
+        var failures = await sql.WhenAsync(() => Task.FromResult(node.Failures), found => found.Count > 0);
+        Assert.Contains("cannot be kept current", failures[note.Subject].ErrorMessage, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task What_this_cluster_has_made_stays_and_a_statement_that_is_copied_twice_counts_once()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "own_");

@@ -37,7 +37,8 @@ public sealed class MaterializedViewTests(PostgresInTest server)
     public async Task A_view_is_dropped_with_its_topic_and_created_again_from_the_beginning()
     {
         await server.CreateAsync("again", "n INT");
-        await RunAsync("CREATE MATERIALIZED VIEW public.again_total (total) WITH (kafka_topic = 'again-out') AS SELECT count(*) FROM again WITH DATA");
+        await RunAsync(
+            "CREATE MATERIALIZED VIEW public.again_total (total) WITH (kafka_topic = 'again-out') AS SELECT count(*) FROM again WITH DATA");
         await RunAsync("REFRESH MATERIALIZED VIEW again_total");
         Assert.Equal(["total bigint", "0"], await RunAsync("SELECT * FROM again_total"));
         await RunAsync("INSERT INTO again VALUES (5), (6)");
@@ -48,6 +49,9 @@ public sealed class MaterializedViewTests(PostgresInTest server)
         await RunAsync("DROP MATERIALIZED VIEW again_copy");
         await RunAsync("DROP MATERIALIZED VIEW again_total");
         Assert.DoesNotContain(await server.Sql.Client.Admin.ListTopicsAsync(), topic => topic.Name == "again-out");
+        await server.Sql.WhenAsync(
+            () => server.Sql.Client.Admin.ListTopicsAsync(),
+            topics => !topics.Any(topic => topic.Name.Contains("_AGAIN_", StringComparison.Ordinal)));
 
         const string Create = "CREATE MATERIALIZED VIEW again_total WITH (kafka_topic = 'again-out') AS SELECT sum(n) FROM again;";
         await server.Sql.RunAsync($"{Create} REFRESH MATERIALIZED VIEW again_total;");
@@ -61,7 +65,8 @@ public sealed class MaterializedViewTests(PostgresInTest server)
     {
         await server.CreateAsync("zoned", "n INT");
         await RunAsync("INSERT INTO zoned (rowtime, n) VALUES (date_trunc('day', now()) - interval '1 hour', 1)");
-        await RunAsync("SET TIME ZONE 'Asia/Tokyo'", "CREATE MATERIALIZED VIEW zoned_hours AS SELECT extract(hour FROM rowtime)::int AS h FROM zoned");
+        await RunAsync(
+            "SET TIME ZONE 'Asia/Tokyo'", "CREATE MATERIALIZED VIEW zoned_hours AS SELECT extract(hour FROM rowtime)::int AS h FROM zoned");
         await RunAsync("REFRESH MATERIALIZED VIEW zoned_hours");
         Assert.Equal(["h integer", "8"], await RunAsync("SELECT * FROM zoned_hours"));
 

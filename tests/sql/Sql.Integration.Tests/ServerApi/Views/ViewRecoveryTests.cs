@@ -9,8 +9,8 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Views;
 [Trait("Set", "Full")]
 public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
-    private const string TopThree =
-        "SELECT game, place, points FROM (SELECT *, row_number() OVER (PARTITION BY game ORDER BY points DESC) AS place FROM scores) s WHERE place <= 3";
+    private const string TopThree = "SELECT game, place, points FROM "
+        + "(SELECT *, row_number() OVER (PARTITION BY game ORDER BY points DESC) AS place FROM scores) s WHERE place <= 3";
 
     [SkippableFact]
     public async Task Psql_creates_the_top_three_of_each_group_and_follows_them_across_a_restart()
@@ -83,6 +83,37 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
         var failures = await sql.WhenAsync(() => Task.FromResult(node.Failures), found => found.Count > 0);
         Assert.Contains(reason, failures.Values.Single().ErrorMessage, StringComparison.Ordinal);
         Assert.Contains("has failed", (string?)(await sql.RejectAsync("REFRESH MATERIALIZED VIEW v;", 40001))["message"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_view_in_a_file_of_statements_goes_on_after_a_restart_but_not_after_an_edit()
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            foreach (var (start, call) in new[] { "count", "count", "sum" }.Index())
+            {
+                await File.WriteAllTextAsync(file, $"""
+                    CREATE STREAM s (k INT) WITH (KAFKA_TOPIC='filed_in', VALUE_FORMAT='JSON', PARTITIONS=1);
+                    CREATE MATERIALIZED VIEW v WITH (kafka_topic = 'filed_out') AS SELECT {call}(k) AS n FROM s;
+                    """);
+                await using var sql = await SqlInTest.StartAsync(broker, "filed_", SqlInTest.Defaults with { QueriesFile = file });
+                var node = await sql.NodeAsync();
+                if (call == "sum")
+                {
+                    var failures = await sql.WhenAsync(() => Task.FromResult(node.Failures), found => found.Count > 0);
+                    Assert.Contains("its topic has rows", failures.Values.Single().ErrorMessage, StringComparison.Ordinal);
+                    break;
+                }
+
+                await sql.RunAsync("INSERT INTO s VALUES (7); REFRESH MATERIALIZED VIEW v;");
+                Assert.Equal([$"[{start + 1}]"], await sql.QueryAsync("SELECT * FROM v;"));
+            }
+        }
+        finally
+        {
+            File.Delete(file);
+        }
     }
 
     /// <summary>The rows that a client has after these changes, whether they are upserts by game and place, or have ROWDIFF.</summary>
