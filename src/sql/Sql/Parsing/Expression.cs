@@ -22,6 +22,13 @@ internal sealed record Literal(object? Value) : Expression;
 /// <param name="Source">Null if the name is unqualified.</param>
 internal sealed record ColumnReference(string? Source, string Name) : Expression
 {
+    /// <summary>Whether the whole reference was written in double quotes, like a string of other languages. Only errors depend on it.</summary>
+    public bool IsInDoubleQuotes { get; init; }
+
+    public bool Equals(ColumnReference? other) => other is not null && Source == other.Source && Name == other.Name;
+
+    public override int GetHashCode() => HashCode.Combine(Source, Name);
+
     public override string ToString() => Source is null ? Name : $"{Source}.{Name}";
 }
 

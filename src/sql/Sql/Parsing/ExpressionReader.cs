@@ -358,7 +358,9 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             { IsDistinct = isDistinct };
         }
 
-        return TryTake(".") ? new ColumnReference(name, Name("the name of a column")) : new ColumnReference(null, name);
+        return TryTake(".")
+            ? new ColumnReference(name, Name("the name of a column"))
+            : new ColumnReference(null, name) { IsInDoubleQuotes = Text[Before.Start] == '"' };
     }
 
     private Expression Argument()
