@@ -26,15 +26,13 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
     public int Find(ColumnReference reference)
     {
         var found = Enumerable.Range(0, Columns.Count).Where(index => Columns[index].IsNamedBy(reference)).ToList();
-        return found.Count switch
-        {
-            1 => found[0],
-            0 => throw new SqlException($"Column '{reference}' cannot be resolved.{UnsupportedSql.ForColumn(reference.Name) ?? Suggest(reference)}"),
-            _ => throw new SqlException(
-                $"Column '{reference.Name}' is ambiguous. "
-                    + $"Could be {string.Join(" or ", found.Select(index => $"{Columns[index].Source}.{Columns[index].Name}"))}."),
-        };
+        return found.Count == 1 ? found[0] : throw Unresolved(reference);
     }
+
+    /// <summary>The error for a name that stands for no column, or for several.</summary>
+    public SqlException Unresolved(ColumnReference reference) => Columns.Where(column => column.IsNamedBy(reference)).ToList() is [_, ..] found
+        ? new($"Column '{reference.Name}' is ambiguous. Could be {string.Join(" or ", found.Select(column => $"{column.Source}.{column.Name}"))}.")
+        : new($"Column '{reference}' cannot be resolved.{UnsupportedSql.ForColumn(reference.Name) ?? Suggest(reference)}");
 
     /// <returns>Null where there is no such column, or several.</returns>
     public ScopeColumn? TryFind(ColumnReference reference)
@@ -46,13 +44,12 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
 
     private string Suggest(ColumnReference reference)
     {
-        var similar = Columns.Where(column =>
-                column.Name.Equals(reference.Name, StringComparison.OrdinalIgnoreCase) || Spelling.Distance(column.Name, reference.Name) <= 2)
-            .Select(column => column.Name)
-            .Distinct()
-            .ToList();
-        return similar.Count > 0 ? $" Did you mean {string.Join(" or ", similar)}?"
-            : reference.Source is null && reference.Name.Any(char.IsLower) ? " Texts stand in single quotes."
-            : "";
+        // The names that the planner makes up begin with a dollar sign.
+        var names = Columns.Where(column => (reference.Source is null || column.Source == reference.Source) && !column.Name.StartsWith('$'))
+            .Select(column => column.Name);
+        var similar = Spelling.FindMistyped(reference.Name, names);
+        var mayBeString = reference.IsInDoubleQuotes && !reference.Name.Equals(similar, StringComparison.OrdinalIgnoreCase);
+        return (mayBeString ? $" Double quotes enclose a name. A string needs single quotes: '{reference.Name.Replace("'", "''")}'." : "")
+            + (similar is null ? "" : $" Did you mean {similar}?");
     }
 }
