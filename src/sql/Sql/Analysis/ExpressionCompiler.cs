@@ -41,7 +41,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         Like like => LikePattern.Compile(Compile(like.Value), Compile(like.Pattern), like.Escape),
         IsNull isNull => IsNull(Compile(isNull.Value)),
         Case @case => Case(@case),
-        Cast cast => Compile(cast.Value).As(cast.Type).OrNull(cast),
+        Cast cast => Compile(TargetTyping.OfCast.Apply(cast.Value, cast.Type)).As(cast.Type).OrNull(cast),
         Subscript subscript => Subscript(Compile(subscript.Value), Compile(subscript.Index)),
         Field field => Field(Compile(field.Value), field.Name),
         ArrayOf array => Array(array),
@@ -230,29 +230,36 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
                     : $"This MAP has no type, because every {(key is null ? "key" : "value")} is NULL. CAST a NULL to the type that is meant.");
         }
 
-        return new Compiled(new MapType(key, value), row =>
-        {
-            var entries = new Dictionary<object, object?>();
-            for (var i = 0; i < keys.Count; i++)
-            {
-                // A null string key becomes the key "null", as in ksqlDB.
-                if ((keys[i].Evaluate(row) ?? (key == SqlType.String ? "null" : null)) is { } name)
-                {
-                    entries[name] = values[i].Evaluate(row);
-                }
-            }
-
-            return entries;
-        });
+        return Map(new MapType(key, value), keys, values);
     }
 
-    private Compiled Struct(StructOf fields)
+    internal static Compiled Map(MapType type, List<Compiled> keys, List<Compiled> values) => new(type, row =>
+    {
+        var entries = new Dictionary<object, object?>();
+        for (var i = 0; i < keys.Count; i++)
+        {
+            // A null string key becomes the key "null", as in ksqlDB.
+            if ((keys[i].Evaluate(row) ?? (type.Key == SqlType.String ? "null" : null)) is { } name)
+            {
+                entries[name] = values[i].Evaluate(row);
+            }
+        }
+
+        return entries;
+    });
+
+    /// <exception cref="SqlException">Two fields have one name.</exception>
+    internal static void CheckNames(StructOf fields)
     {
         if (fields.Fields.GroupBy(field => field.Name).FirstOrDefault(group => group.Count() > 1) is { } twice)
         {
             throw new SqlException($"The STRUCT names the field {twice.Key} twice. Rename one of them.");
         }
+    }
 
+    private Compiled Struct(StructOf fields)
+    {
+        CheckNames(fields);
         var values = fields.Fields.Select(field => (field.Name, Value: Compile(field.Value).OrNull())).ToList();
         var type = new StructType(
             [.. values.Select(field =>

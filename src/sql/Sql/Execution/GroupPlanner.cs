@@ -3,6 +3,7 @@ using Milena.Sql.Analysis;
 using Milena.Sql.Formats;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
 using Milena.Streams;
 
 namespace Milena.Sql.Execution;
@@ -29,6 +30,11 @@ internal sealed class GroupPlanner
         _rows = firstSource is null ? input.Rows : new OriginalColumns(new SourceInput(firstSource, alias: "").Scope.Columns, input.Scope.Columns);
         (_functions, _input, _query, _items) = (functions, input, query, items);
         CheckBounds();
+        if (query.GroupBy.SelectMany(group => group.All).OfType<Call>().FirstOrDefault(call => functions.HasAggregate(call.Name)) is { } grouped)
+        {
+            throw new SqlException($"The aggregate {grouped.Name} is computed from a group, so GROUP BY cannot use it.");
+        }
+
         var compiler = new ExpressionCompiler(input.Scope, functions);
         _groups = [.. query.GroupBy.Select(compiler.Compile)];
         _groupTexts = [.. query.GroupBy.Select(group => ExpressionText.Of(input.Plain(group)))];
@@ -80,7 +86,7 @@ internal sealed class GroupPlanner
         var rewritten = _items.ConvertAll(item => item with { Value = Rewrite(item.Value) });
         var keys = Keys(rewritten);
         var values = rewritten.Except(keys).Select(item => (item.Name, Value: compiler.Compile(item.Value))).ToList();
-        var having = _query.Having is null ? null : compiler.Condition(Rewrite(_query.Having));
+        var having = _query.Having is null ? null : compiler.Condition(Rewrite(_query.Having, takesAliases: true));
         var compiled = values.ConvertAll(value => value.Value);
         object?[] Result(object?[] state, KeyWindow? window) => Planner.Results(compiled, Finished(state, window));
         bool Passes(object?[] state, KeyWindow? window) => Planner.Holds(having, Finished(state, window));
@@ -278,8 +284,9 @@ internal sealed class GroupPlanner
     }
 
     /// <summary>Replaces grouping expressions and aggregate calls with references to the group's state.</summary>
+    /// <param name="takesAliases">Whether a name that is not part of a grouping expression or an aggregate may be an alias of a result.</param>
     /// <exception cref="SqlException">The expression uses a column that is neither grouped nor aggregated.</exception>
-    private Expression Rewrite(Expression expression) => expression.Replace(part =>
+    private Expression Rewrite(Expression expression, bool takesAliases = false) => expression.ReplaceColumns(part =>
     {
         var text = ExpressionText.Of(_input.Plain(part));
         var group = _groupTexts.IndexOf(text);
@@ -292,7 +299,8 @@ internal sealed class GroupPlanner
         return aggregate >= 0 ? new ColumnReference(null, $"$A{aggregate}")
             : part is not ColumnReference reference ? null
             : IsBound(reference) ? new ColumnReference(null, reference.Name)
-            : _input.Scope.TryFind(reference) is null ? throw new SqlException($"Column '{reference}' cannot be resolved.")
+            : takesAliases && SelectAliases.Find(_query, reference) is { } aliased ? Rewrite(aliased)
+            : _input.Scope.TryFind(reference) is null ? throw _input.Scope.Unresolved(reference)
             : throw new SqlException(
                 $"{reference} may differ between the rows of a group. Name it in GROUP BY, or put it into an aggregate such as LATEST_BY_OFFSET.");
     });

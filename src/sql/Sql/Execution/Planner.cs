@@ -21,6 +21,7 @@ internal sealed class Planner(
     public PlannedQuery Plan(Query query, Source? into = null, bool isForReader = false, Source? firstSource = null)
     {
         var input = InputOf(query);
+        query = SelectAliases.InKeys(query, input.Scope.Columns);
         var rules = new QueryRules(query, input, functions);
         if (isForReader && query.GroupBy.Count == 0 && rules.Aggregate is not null)
         {
@@ -119,7 +120,10 @@ internal sealed class Planner(
         return (new Column(item.Name, type), value);
     })];
 
-    /// <summary>Casts numeric literals to the decimal type of the target column at the same position.</summary>
+    /// <summary>
+    /// Casts numeric literals to the decimal type of the target column at the same position. NULL and incomplete constructors take the type of
+    /// the value column with their name.
+    /// </summary>
     private static List<ResultItem> Fit(List<ResultItem> items, Source? into)
     {
         var columns = into?.Keys.Concat(into.Values).ToList() ?? [];
@@ -127,7 +131,9 @@ internal sealed class Planner(
             index < columns.Count && columns[index].Type is DecimalType digits
                 && item.Value is Literal { Value: int or long or decimal or WideDecimal }
                 ? item with { Value = new Cast(item.Value, digits) }
-                : item)];
+                : into?.Values.FirstOrDefault(column => column.Name == item.Name) is { } target
+                    ? item with { Value = TargetTyping.OfResults.Apply(item.Value, target.Type) }
+                    : item)];
     }
 
     private PlannedQuery PlanStream(Input input, NewKey? newKey, List<ResultItem> items, Compiled? where, HashSet<string> read)

@@ -38,7 +38,7 @@ internal static class RowInsertion
                 return null;
             }
 
-            var value = compiler.Compile(insert.Values[index]).As(column.Type, isExact: true);
+            var value = compiler.Compile(TargetTyping.OfValues.Apply(insert.Values[index], column.Type)).As(column.Type, isExact: true);
             try
             {
                 return value.Evaluate([]);

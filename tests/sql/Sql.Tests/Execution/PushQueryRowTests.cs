@@ -20,6 +20,8 @@ public sealed class PushQueryRowTests
     [InlineData("SELECT * FROM visits EMIT CHANGES;", "ID, WINDOWSTART, WINDOWEND, N", "0, -, -, -")]
     [InlineData("SELECT COUNT(*) AS n FROM clicks EMIT CHANGES;", "N", "-")]
     [InlineData("SELECT COUNT(*) AS n FROM clicks GROUP BY page EMIT CHANGES;", "N", "-")]
+    [InlineData("SELECT COUNT(*) AS n FROM clicks GROUP BY page HAVING n > 1 EMIT CHANGES;", "N", "-")]
+    [InlineData("SELECT COUNT(*) AS n, LEN(page) AS size FROM clicks GROUP BY size HAVING size > n EMIT CHANGES;", "N, SIZE", "-, 0")]
     [InlineData("SELECT page, id FROM clicks PARTITION BY page EMIT CHANGES;", "PAGE, ID", "0, -")]
     [InlineData(
         "SELECT name, clicks.id AS id, people.id AS person FROM clicks JOIN people ON clicks.id = people.id EMIT CHANGES;",

@@ -1,0 +1,24 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Parsing;
+
+namespace Milena.Sql.Execution;
+
+/// <summary>Finds the expressions that the aliases of a select list stand for in other clauses.</summary>
+internal static class SelectAliases
+{
+    /// <returns>Null if the reference is not an alias.</returns>
+    public static Expression? Find(Query query, ColumnReference reference) =>
+        reference.Source is null ? query.Items.FirstOrDefault(item => item.Alias == reference.Name)?.Value : null;
+
+    /// <summary>Replaces the aliases in GROUP BY and PARTITION BY. An input column takes precedence over an alias.</summary>
+    public static Query InKeys(Query query, IEnumerable<ScopeColumn> columns)
+    {
+        Expression Resolve(Expression key) =>
+            key is ColumnReference reference && !columns.Any(column => column.IsNamedBy(reference)) ? Find(query, reference) ?? key : key;
+        return query with { GroupBy = [.. query.GroupBy.Select(Resolve)], PartitionBy = [.. query.PartitionBy.Select(Resolve)] };
+    }
+
+    /// <inheritdoc cref="InKeys(Query, IEnumerable{ScopeColumn})"/>
+    public static Query InKeys(Query query, IEnumerable<Source> sources) =>
+        InKeys(query, sources.SelectMany(source => new SourceInput(source, source.Name).Scope.Columns));
+}
