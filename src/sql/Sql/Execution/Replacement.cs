@@ -22,7 +22,8 @@ internal static class Replacement
         Check(catalog, change.Sink);
         if (catalog.Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == change.Sink.Name) is { } before)
         {
-            Check(before.Query, change.Query, change.Settings.Functions);
+            var now = before.Sources.Select(source => catalog.Find(source.Name));
+            Check(SelectAliases.InKeys(before.Query, before.Sources), SelectAliases.InKeys(change.Query, now), change.Settings.Functions);
             // Joins and tables store whole rows of their sources, and the stored rows would never get the values of new columns.
             var keepsRows = before.Sources.Count > 1 || before.Sources.Any(source => source.IsTable);
             var first = before.FirstSource is { } stream ? [stream] : before.Sources;
