@@ -88,7 +88,7 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
                 json.WriteEndObject();
                 break;
             case (JsonForm.Choice, object?[] choice):
-                var chosen = Array.FindIndex(choice, item => item is not null);
+                var chosen = SqlForm.ChosenOf(choice);
                 Write(json, shape.Parts[Math.Max(0, chosen)], chosen < 0 ? null : choice[chosen]);
                 break;
             default:

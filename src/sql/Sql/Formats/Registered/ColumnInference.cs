@@ -170,7 +170,7 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
     /// Maps a schema's type to a column type. Field names are converted to upper case like unquoted names, unless the schema was selected by its id.
     /// </summary>
     /// <returns>Null for a type that columns do not have. Fields of such types are left out.</returns>
-    private static SqlType? ColumnTypeOf(SqlType type, bool keepsNames) => type switch
+    public static SqlType? ColumnTypeOf(SqlType type, bool keepsNames) => type switch
     {
         FloatType => SqlType.Double,
         ArrayType array => ColumnTypeOf(array.Item, keepsNames) is { } item ? new ArrayType(item) : null,

@@ -25,6 +25,38 @@ internal static class Conversion
         _ => throw new FormatException($"A value of type {from} cannot be read as {to}."),
     };
 
+    /// <summary>Converts the values of columns for a schema from which such columns are inferred. Fields without a column are null.</summary>
+    public static Func<object, object?> ToSchema(SqlType from, SqlType to)
+    {
+        switch (from, to)
+        {
+            case (StructType source, StructType target):
+                var fields = target.Fields.Select(field => ColumnOf(source, target, field.Name) is >= 0 and var index
+                    ? (field.Name, field.Type, Index: index, Convert: ToSchema(source.Fields[index].Type, field.Type))
+                    : (field.Name, field.Type, Index: -1, Convert: null));
+                return OfFields([.. fields]);
+            case (ArrayType source, ArrayType target):
+                return OfArrays(ToSchema(source.Item, target.Item));
+            case (MapType source, MapType target):
+                return OfMaps(Casts.Find(source.Key, target.Key, isExact: true)!, ToSchema(source.Value, target.Value));
+            case (_, FloatType):
+                return value => (float)(double)value is var number && float.IsFinite(number) == double.IsFinite((double)value)
+                    ? number
+                    : throw new FormatException($"{Values.TextOf(value, from)} is too large for the schema's type float.");
+            default:
+                return value => value;
+        }
+    }
+
+    /// <summary>The index of the column for a field of a schema: with the field's name, or else with that name in upper case.</summary>
+    /// <returns>-1 if there is none.</returns>
+    public static int ColumnOf(StructType columns, StructType schema, string field)
+    {
+        int IndexOf(string name) => columns.Fields.ToList().FindIndex(column => column.Name == name);
+        var upper = field.ToUpperInvariant();
+        return IndexOf(field) is >= 0 and var exact ? exact : schema.Fields.Any(other => other.Name == upper) ? -1 : IndexOf(upper);
+    }
+
     private static bool IsInt(SqlType type) => type == SqlType.Integer || type == SqlType.Date || type == SqlType.Time;
 
     private static bool IsLong(SqlType type) => type == SqlType.Bigint || type == SqlType.Timestamp;
@@ -65,9 +97,13 @@ internal static class Conversion
                 ? null
                 : FieldException.Convert(field.Name, field.Type, source.Fields[index].Type, from => Find(from, field.Type));
             return (field.Name, field.Type, Index: index, Convert: convert);
-        }).ToArray();
-        return value => Array.ConvertAll(fields, field => field.Index >= 0 && ((object?[])value)[field.Index] is { } given
+        });
+        return OfFields([.. fields]);
+    }
+
+    /// <param name="fields">For each field of the result, the index of its value; -1 for none.</param>
+    private static Func<object, object?> OfFields((string Name, SqlType Type, int Index, Func<object, object?>? Convert)[] fields) =>
+        value => Array.ConvertAll(fields, field => field.Index >= 0 && ((object?[])value)[field.Index] is { } given
             ? FieldException.Convert(field.Name, field.Type, given, field.Convert!)
             : null);
-    }
 }

@@ -9,7 +9,7 @@ namespace Milena.Sql.Formats;
 /// </summary>
 internal static class KsqlAvroSchemaWriter
 {
-    private const string Namespace = "io.confluent.ksql.avro_schemas";
+    public const string Namespace = "io.confluent.ksql.avro_schemas";
 
     /// <summary>The name of the record that holds a source's value.</summary>
     public const string ValueName = $"{Namespace}.KsqlDataSourceSchema";

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Concurrent;
+using System.Text.Json;
 using Milena.Schemas;
 using Milena.Schemas.Rules;
 
@@ -71,7 +72,7 @@ internal sealed class SchemaBasedFormat : RowFormat
 
         try
         {
-            var newest = FindNewest();
+            var newest = _place.FindVersion();
             if (_place.Settings.Id is { } id ? newest?.Id == id : onlyFirst && newest is not null)
             {
                 return;
@@ -108,7 +109,7 @@ internal sealed class SchemaBasedFormat : RowFormat
     /// <param name="valueOf">Makes the value for the schema's own type.</param>
     public void WriteAsOthers(Func<SqlType, object?> valueOf, IBufferWriter<byte> destination)
     {
-        var target = IsRegistered && FindNewest() is { } newest ? TargetOf(newest) : _target.Value;
+        var target = IsRegistered && _place.FindVersion() is { } newest ? TargetOf(newest) : _target.Value;
         target.Write(valueOf(target.Codec.Type), destination);
     }
 
@@ -126,19 +127,6 @@ internal sealed class SchemaBasedFormat : RowFormat
         _ => new ProtoDefinition(_place.Settings.Nulls).Write((StructType)_type, _place.Settings.Name),
     };
 
-    /// <summary>Null where the topic has no schema.</summary>
-    private RegisteredSchema? FindNewest()
-    {
-        try
-        {
-            return SchemaLocation.Wait(_place.Registry!.GetVersionAsync(_place.Subject));
-        }
-        catch (RegistryException e) when (e.ErrorCode is >= 40400 and < 40500)
-        {
-            return null;
-        }
-    }
-
     private Target CreateTarget()
     {
         if (!IsRegistered)
@@ -152,7 +140,17 @@ internal sealed class SchemaBasedFormat : RowFormat
             return target with { Fit = Conversion.Find(_type, target.Codec.Type) };
         }
 
-        return TargetOf(SchemaLocation.Wait(_place.Registry!.RegisterAsync(_place.Subject, new SchemaDefinition(_format, _own.CanonicalText))));
+        if (new SubjectVersions(_place, _own, _type).FindForWriting() is not { } found)
+        {
+            return TargetOf(SchemaLocation.Wait(_place.Registry!.RegisterAsync(_place.Subject, new SchemaDefinition(_format, _own.CanonicalText))));
+        }
+
+        var other = TargetOf(found);
+        return other with
+        {
+            Fit = Conversion.ToSchema(_type, other.Codec.Type),
+            Validator = _format == SchemaFormat.Json ? found.Schema.CreateJsonCodec() : null,
+        };
     }
 
     private Target TargetOf(RegisteredSchema registered)
@@ -211,10 +209,13 @@ internal sealed class SchemaBasedFormat : RowFormat
 
         public IReadOnlyList<int>? Message { get; init; }
 
+        /// <summary>Checks JSON against what a schema demands beyond types, such as required fields and enums; null for no check.</summary>
+        public IJsonReader? Validator { get; init; }
+
         public void Write(object? value, IBufferWriter<byte> destination)
         {
             destination.Write(Frame);
-            if (Rules is null)
+            if (Rules is null && Validator is null)
             {
                 Codec.Write(value, destination);
                 return;
@@ -222,7 +223,14 @@ internal sealed class SchemaBasedFormat : RowFormat
 
             var data = new ArrayBufferWriter<byte>();
             Codec.Write(value, data);
-            destination.Write(Rules.Run(data.WrittenMemory, Message).Span);
+            var result = Rules is null ? data.WrittenMemory : Rules.Run(data.WrittenMemory, Message);
+            if (Validator is not null)
+            {
+                using var unused = new Utf8JsonWriter(Stream.Null);
+                Validator.Read(result.Span, unused);
+            }
+
+            destination.Write(result.Span);
         }
     }
 

@@ -25,8 +25,28 @@ internal sealed record SchemaLocation(ISchemaRegistry? Registry, string Topic, b
     public ISchemaRegistry Required(string format) =>
         Registry ?? throw new SqlException($"The format {format} needs a schema registry, and there is none.");
 
+    /// <param name="version">Null for the newest.</param>
+    /// <returns>Null if the subject has no such version.</returns>
+    public RegisteredSchema? FindVersion(int? version = null) => OrNull(() => Registry!.GetVersionAsync(Subject, version));
+
+    /// <summary>Whether a schema is a version of the subject.</summary>
+    public bool Has(ParsedSchema schema) =>
+        OrNull(() => Registry!.FindAsync(Subject, new SchemaDefinition(schema.Format, schema.CanonicalText))) is not null;
+
     /// <summary>
     /// Blocks until the registry responds, because statements and serializers are synchronous. For known schemas it responds at once.
     /// </summary>
     public static T Wait<T>(ValueTask<T> result) => result.IsCompleted ? result.Result : result.AsTask().GetAwaiter().GetResult();
+
+    private static RegisteredSchema? OrNull(Func<ValueTask<RegisteredSchema>> find)
+    {
+        try
+        {
+            return Wait(find());
+        }
+        catch (RegistryException e) when (e.ErrorCode is >= 40400 and < 40500)
+        {
+            return null;
+        }
+    }
 }

@@ -14,6 +14,16 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 
     public static SqlType TypeOf(DataType type) => TypeOf(type, new(ReferenceEqualityComparer.Instance));
 
+    /// <summary>The position of the alternative that a union has; -1 if it has none.</summary>
+    /// <exception cref="FormatException">It has several, of which only one could be written.</exception>
+    public static int ChosenOf(object?[] choice)
+    {
+        var chosen = Array.FindIndex(choice, item => item is not null);
+        return chosen == Array.FindLastIndex(choice, item => item is not null)
+            ? chosen
+            : throw new FormatException("A union holds one of its types. Set only one field of its STRUCT.");
+    }
+
     public override object OfFields(DataType type, object?[] fields) => fields;
 
     public override object OfNumber(DataType type, long number, int ticks = 0) =>
@@ -26,7 +36,7 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 
     public override bool TryGetField(DataType type, object value, int position, out object? field)
     {
-        field = ((object?[])value)[position];
+        field = type.Kind != DataKind.Choice || ChosenOf((object?[])value) == position ? ((object?[])value)[position] : null;
         return field is not null || type.Fields[position].Type.Default is null;
     }
 
@@ -38,9 +48,9 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
             return false;
         }
 
-        for (var i = 0; i < choice.Length && chosen is null; i++)
+        if (ChosenOf(choice) is >= 0 and var position)
         {
-            (name, chosen) = (type.Fields[i].Name, choice[i]);
+            (name, chosen) = (type.Fields[position].Name, choice[position]);
         }
 
         return true;
