@@ -84,13 +84,13 @@ internal static class TaskTimes
     }
 
     /// <summary>Reads the times that another task committed with a partition's offset.</summary>
-    /// <param name="topic">Null unless the partition belongs to a timed topic.</param>
+    /// <param name="topic">The name of the partition's <see cref="TimedTopic"/>; null if it belongs to none.</param>
     /// <returns>The partition's time or its watermark, and the time of the task; -1 where they are not known.</returns>
-    public static (long ReachedMs, long LatestMs) Reached(string text, TimedTopic? topic)
+    public static (long ReachedMs, long LatestMs) Reached(string text, string? topic)
     {
         var times = Parts(text).DistinctBy(part => part.Name).ToDictionary();
         var latestMs = times.GetValueOrDefault(StreamTime, -1);
-        return (times.GetValueOrDefault(topic is null ? PartitionTime : Uri.EscapeDataString(topic.Name) + OfStep, latestMs), latestMs);
+        return (times.GetValueOrDefault(topic is null ? PartitionTime : Uri.EscapeDataString(topic) + OfStep, latestMs), latestMs);
     }
 
     private static IEnumerable<(string Name, long TimeMs)> Parts(string text)

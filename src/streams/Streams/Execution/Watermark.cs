@@ -15,7 +15,8 @@ internal sealed record HeldBack(long DoneOffset, long LatestMs);
 /// <summary>The time that the slowest writer of one partition of a <see cref="TimedTopic"/> has reached.</summary>
 /// <remarks>
 /// Each record reports the time of its writer. For writers that send no records, because they have no input or nothing for this partition,
-/// <see cref="Update"/> reports the time. That method and <see cref="Held"/> are thread-safe; all else is for the task's thread.
+/// <see cref="Update"/> reports the time. That method, <see cref="Held"/> and <see cref="AwaitsLookahead"/> are thread-safe;
+/// all else is for the task's thread.
 /// </remarks>
 internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
 {
@@ -30,6 +31,7 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     private readonly Dictionary<int, long> _sentMs = [];
     private long[] _reportedMs = [];
     private volatile HeldBack? _held;
+    private volatile bool _awaitsLookahead;
 
     public TimedTopic Topic => topic;
 
@@ -47,6 +49,13 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
 
     /// <summary>Null while the watermark holds nothing back.</summary>
     public HeldBack? Held => _held;
+
+    /// <summary>Whether the times of many unread records are being read. Windows that the task opened meanwhile would all stay in memory.</summary>
+    public bool AwaitsLookahead
+    {
+        get => _awaitsLookahead;
+        set => _awaitsLookahead = value;
+    }
 
     /// <summary>The writers that are ahead of the watermark, with the highest timestamps of their records.</summary>
     public IEnumerable<KeyValuePair<int, long>> Ahead => _sentMs.Where(writer => writer.Value > TimeMs);

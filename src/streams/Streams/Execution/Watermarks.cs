@@ -25,8 +25,11 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     /// </summary>
     public long LateLimitMs => Math.Max(LimitMs, WriterMs);
 
+    /// <summary>Whether the task should take no record for now, as <see cref="Watermark.AwaitsLookahead"/> says.</summary>
+    public bool AwaitLookahead => Array.Exists(_all, static watermark => watermark.AwaitsLookahead);
+
     /// <returns>The timed topic that the step writes to; null if it writes to another kind of topic.</returns>
-    public TimedTopic? WrittenBy(string step) => topics.FirstOrDefault(topic => topic.Sink.Name == step);
+    public TimedTopic? WrittenBy(string step) => topics.FirstOrDefault(topic => topic.Sink?.Name == step);
 
     /// <summary>Adds a watermark for a partition that the task starts to read.</summary>
     /// <returns>Null if the partition does not belong to a timed topic.</returns>

@@ -40,7 +40,7 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
 
     public TopicNames Names { get; } = topology.NamesFor(applicationId);
 
-    public IReadOnlyList<TimedTopic> TimedTopics { get; } = TimedTopic.Of(topology);
+    public IReadOnlyList<TimedTopic> TimedTopics { get; } = TimedTopic.Of(topology, options.Upstream?.Topics.Keys);
 
     public ILogger Logger { get; } = options.Logs.CreateLogger("Milena.Streams");
 

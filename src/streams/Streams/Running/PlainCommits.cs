@@ -22,7 +22,8 @@ internal sealed partial class PlainCommits(
 
     /// <summary>The subtopologies that write to a <see cref="TimedTopic"/>.</summary>
     private readonly HashSet<int> _awaited = [.. setup.Subtopologies
-        .Where(subtopology => setup.TimedTopics.Any(topic => subtopology.Nodes.Contains(topic.Sink))).Select(subtopology => subtopology.Id)];
+        .Where(subtopology => setup.TimedTopics.Any(topic => topic.Sink is { } sink && subtopology.Nodes.Contains(sink)))
+        .Select(subtopology => subtopology.Id)];
     private long _reportedAt = setup.Options.Time.GetTimestamp();
 
     /// <summary>False if no task has <see cref="RunningTask.AwaitsCalls"/>.</summary>

@@ -58,26 +58,31 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
             new DroppedRecords(options.Logs.CreateLogger("Milena.Streams"), options.OnDropped))
         {
             Memory = new StateMemory(null, 0, options.ReserveMemory),
+            Watermarks = new Watermarks([.. TimedTopic.Of(topology, options.Upstream?.Topics.Keys).Where(topic => topic.Sink is null)]),
         };
         Context = context;
         var task = new StreamTask(topology, Subtopology.Of(topology).SelectMany(subtopology => subtopology.Nodes), context, errors);
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, options.Consumer);
         var behind = (await consumer.EndOffsetsAsync(begins.Keys, cancellation)).Where(end => end.Value > begins[end.Key]).ToDictionary();
         consumer.Assign(begins);
-        foreach (var partition in begins.Keys)
+        foreach (var (partition, offset) in begins)
         {
             task.Read(partition);
+            task.QueueOf(partition).BeginAt(offset);
         }
 
         var queued = context.Memory.CreateSize();
         var (readRecords, readBytes) = (0L, 0L);
         task.Open();
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var monitor = new UpstreamMonitor(new ApplicationSetup(topology, application, client, options), () => context.Watermarks.All);
+        var watching = monitor.RunAsync(ending.Token);
         try
         {
             while (true)
             {
                 // Wait for an empty partition until its existing records are read, because they may be earlier than those of the other partitions.
-                while (!MustWait(task, behind) && (task.Process() | task.Punctuate()))
+                while (!MustWait(task, behind) && (Step(task, output, begins) || results.Count + output.Written.Count > 0))
                 {
                     if (task.NeedsFlush)
                     {
@@ -93,6 +98,17 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
                     {
                         yield return result;
                     }
+                }
+
+                if (watching.IsFaulted)
+                {
+                    await watching;
+                }
+
+                if (context.Watermarks.AwaitLookahead)
+                {
+                    await Task.Delay(MaxWait, options.Time, cancellation);
+                    continue;
                 }
 
                 var records = await consumer.NextBatchAsync(MaxWait, cancellation);
@@ -119,8 +135,20 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
         }
         finally
         {
+            await ending.CancelAsync();
+            await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             task.Close();
         }
+    }
+
+    /// <summary>Processes a record, and does what is due. A watermark must not overtake the records on their way through an internal topic.</summary>
+    /// <returns>Whether a record was processed or a scheduled action called.</returns>
+    private static bool Step(StreamTask task, SingleInstanceOutput output, IReadOnlyDictionary<TopicPartition, long> external)
+    {
+        var hasProcessed = task.Process();
+        var areUnderWay = task.Context.Watermarks.All.Count > 0
+            && (output.Written.Count > 0 || task.Partitions.Any(partition => task.QueueOf(partition).Count > 0 && !external.ContainsKey(partition)));
+        return (!areUnderWay && task.Punctuate()) || hasProcessed;
     }
 
     /// <param name="behind">The partitions that have more records than were read.</param>

@@ -292,13 +292,15 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
         var factory = new TaskFactory(_setup, _global.Stores);
         using var standbys = _standbys = new StandbyTasks(_setup, factory, () => _threads.FirstOrDefault(thread => thread.HasJoined)?.Rejoin());
-        var writers = new WriterMonitor(
-            _setup, () => _threads.SelectMany(thread => thread.Tasks).SelectMany(task => task.Task.Context.Watermarks.All));
+        IEnumerable<Watermark> Watermarks() => _threads.SelectMany(thread => thread.Tasks).SelectMany(task => task.Task.Context.Watermarks.All);
+        var writers = new WriterMonitor(_setup, () => Watermarks().Where(watermark => watermark.Topic.Sink is not null));
+        var upstream = new UpstreamMonitor(_setup, () => Watermarks().Where(watermark => watermark.Topic.Sink is null));
         await Task.WhenAll(
         [
             RunThreadsAsync(number => new StreamThread(number, _setup, _topics, factory, standbys, _restorer, Changed)),
             KeepTryingAsync(() => standbys.RunAsync(stopping), IsUnreachable, NotCopying),
             KeepTryingAsync(() => writers.RunAsync(stopping), _ => true, NotWatching),
+            KeepTryingAsync(() => upstream.RunAsync(stopping), _ => true, NotWatching),
             KeepTryingAsync(() => _restorer.Local.CleanUpAsync(() => State == StreamsState.Running, stopping), _ => true, NotCleaned),
             global,
         ]);

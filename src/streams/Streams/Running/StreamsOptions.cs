@@ -151,6 +151,9 @@ public sealed record StreamsOptions
     /// </remarks>
     internal Func<CancellationToken, Task<IReadOnlyDictionary<Model.TopicPartition, long>>>? FirstOffsets { get; init; }
 
+    /// <summary>The other applications that windows and joins wait for; null for none.</summary>
+    internal Upstream? Upstream { get; init; }
+
     /// <summary>Gets the reason and the source of each dropped record, on the thread of its task.</summary>
     internal Action<string, (Model.TopicPartition Partition, long Offset)?>? OnDropped { get; init; }
 

@@ -121,7 +121,7 @@ internal sealed partial class TaskExecutor(
         // Stop when a new batch has arrived, and queue it first: the lag already counts its records as read, and they may be
         // earlier than the queued ones.
         while (count < MaxRecordsPerTurn && !setup.IsPaused && !running.AwaitsCalls && running.Empty.MayProceed(running.Task, _lag)
-            && read is not { IsCompleted: true })
+            && read is not { IsCompleted: true } && !running.Task.Context.Watermarks.AwaitLookahead)
         {
             if (setup.Options.CacheBytes == 0)
             {

@@ -8,18 +8,16 @@ namespace Milena.Streams;
 /// A task commits an offset, with its times, only after all output of the earlier records is written. So the order matters: fetch the group's offsets
 /// first, and then the end offsets. No requests are sent while no watermark holds anything back.
 /// </remarks>
-/// <param name="watermarks">The watermarks of the running tasks.</param>
+/// <param name="watermarks">The watermarks that the running tasks have for internal topics.</param>
 internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Watermark>> watermarks)
 {
     private const long Idle = long.MaxValue;
-
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Watches until it is cancelled.</summary>
     /// <exception cref="ClientException">The cluster does not respond. Windows stay open meanwhile.</exception>
     public async Task RunAsync(CancellationToken stopping)
     {
-        if (setup.TimedTopics.Count == 0)
+        if (setup.TimedTopics.All(topic => topic.Sink is null))
         {
             return;
         }
@@ -29,13 +27,7 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
         var (ofWriters, ofReaders) = (new UnreadRecords(consumer), new UnreadRecords(consumer));
         while (true)
         {
-            // Take the task's time before the wait. An idle writer counts only as having reached this time, because newer input may
-            // have arrived for it too.
-            var before = watermarks().Select(watermark => (Watermark: watermark, watermark.Held?.LatestMs))
-                .Where(entry => entry.LatestMs is not null).ToList();
-            await Task.Delay(setup.Options.MaxTaskIdle > Interval ? setup.Options.MaxTaskIdle : Interval, setup.Options.Time, stopping);
-            var held = before.Select(entry => (entry.Watermark, entry.LatestMs, entry.Watermark.Held?.DoneOffset))
-                .Where(entry => entry.DoneOffset is not null).ToList();
+            var held = await HeldWatermark.NextAsync(watermarks, setup.Options, stopping);
             if (held.Count == 0)
             {
                 continue;
@@ -47,12 +39,12 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
             var inputs = new Inputs(setup, committed, ends.Keys, await ofWriters.FindNoneAsync(read, stopping));
             held.RemoveAll(entry => !ends.ContainsKey(entry.Watermark.Partition));
             var taken = held.DistinctBy(entry => entry.Watermark.Partition)
-                .ToDictionary(entry => entry.Watermark.Partition, entry => (entry.DoneOffset!.Value, ends[entry.Watermark.Partition]));
+                .ToDictionary(entry => entry.Watermark.Partition, entry => (entry.DoneOffset, ends[entry.Watermark.Partition]));
             var done = await ofReaders.FindNoneAsync(taken, stopping);
             foreach (var (watermark, latestMs, _) in held)
             {
                 var (doneOffset, end) = taken[watermark.Partition];
-                var times = inputs.TimesOf(watermark.Topic).Select(timeMs => timeMs == Idle ? latestMs!.Value : timeMs);
+                var times = inputs.TimesOf(watermark.Topic).Select(timeMs => timeMs == Idle ? latestMs : timeMs);
                 watermark.Update(new WriterTimes(done.Contains(watermark.Partition) ? doneOffset : end, [.. times]));
             }
         }
@@ -68,27 +60,7 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
             ? (await admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name)
                 .Where(name => feeds.Exists(source => source.Reads(name, setup.Names)))
             : feeds.SelectMany(source => source.Topics).Select(setup.Names.Of);
-        var topics = await admin.DescribeTopicsAsync([.. names.Union(own)], cancellation: cancellation);
-        if (topics.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } rejected)
-        {
-            throw rejected;
-        }
-
-        var ends = new Dictionary<TopicPartition, long>();
-        var partitions =
-            topics.Values.SelectMany(topic => topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition)));
-        // Use the high watermark for internal topics, where a transaction's markers may arrive after its offsets. Use the last stable offset for
-        // other topics, so that foreign open transactions hold nothing back.
-        foreach (var kind in partitions.GroupBy(partition => setup.Reading.ReadCommitted && !own.Contains(partition.Topic)))
-        {
-            var found = await admin.ListOffsetsAsync(kind.ToDictionary(partition => partition, _ => OffsetSpec.Latest), kind.Key, cancellation);
-            foreach (var partition in kind)
-            {
-                ends[partition] = found[partition].Offset ?? 0;
-            }
-        }
-
-        return ends;
+        return await TopicEnds.FindAsync(setup, names.Union(own), own.Contains, cancellation);
     }
 
     /// <summary>A snapshot of the writers' input partitions.</summary>
@@ -116,7 +88,8 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
         private long TimeOf(TopicPartition partition)
         {
             var timed = setup.TimedTopics.FirstOrDefault(topic => setup.Names.Of(topic.Name) == partition.Topic);
-            var (reachedMs, latestMs) = TaskTimes.Reached(committed.TryGetValue(partition, out var position) ? position.Metadata : "", timed);
+            var metadata = committed.TryGetValue(partition, out var position) ? position.Metadata : "";
+            var (reachedMs, latestMs) = TaskTimes.Reached(metadata, timed?.Name);
             if (!drained.Contains(partition))
             {
                 return reachedMs;

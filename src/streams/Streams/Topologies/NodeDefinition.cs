@@ -98,6 +98,9 @@ internal abstract class SourceDefinition(string name, IReadOnlyList<string> topi
     /// <summary>Where an application begins that has committed nothing; null for what its options say.</summary>
     public OffsetReset? OffsetReset { get; init; }
 
+    /// <summary>Whether a function gives records their times, in place of their timestamps.</summary>
+    public abstract bool ExtractsTimes { get; }
+
     public abstract PartitionQueue CreateQueue(Node node, TopicPartition partition, TaskContext context, ErrorHandling errors);
 }
 
@@ -110,6 +113,8 @@ internal sealed class SourceDefinition<TKey, TValue>(
         Topics.ToHashSet().SetEquals(other.Topics) && (Pattern?.ToString(), Pattern?.Options) == (other.Pattern?.ToString(), other.Pattern?.Options)
         && OffsetReset == other.OffsetReset && Equals(Timestamps, other.Timestamps)
         && (Keys.GetType(), Values.GetType()) == (other.Keys.GetType(), other.Values.GetType());
+
+    public override bool ExtractsTimes => timestamps is not null;
 
     private ISerde<TKey> Keys => keys;
 

@@ -1,0 +1,83 @@
+using System.Runtime.CompilerServices;
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Streams;
+
+/// <summary>Reads the timestamps of the records that a task has yet to read, to find the earliest.</summary>
+/// <remarks>
+/// Writers report only how far they are now. Without the timestamps, a task that is far behind would keep all windows open until it has caught up.
+/// </remarks>
+internal sealed class Lookahead : IAsyncDisposable
+{
+    /// <summary>A task reads fewer records soon enough.</summary>
+    private const int MinRecords = 20_000;
+
+    /// <summary>A task waits while more records than these are read.</summary>
+    private const int MaxRecordsBesideTask = 200_000;
+
+    /// <summary>An open transaction may block the read.</summary>
+    private const int MaxWaits = 20;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(100);
+
+    private readonly BorrowedBytes _bytes = new();
+    private readonly Consumer<ArraySegment<byte>, ArraySegment<byte>> _consumer;
+
+    /// <summary>An entry ends with the task of its watermark.</summary>
+    private readonly ConditionalWeakTable<Watermark, EarliestTimes> _times = [];
+
+    public Lookahead(MilenaClient client, ConsumerOptions reading) => _consumer = client.CreateConsumer(null, reading, _bytes, _bytes);
+
+    /// <summary>Reads each record once, however often it is called.</summary>
+    /// <returns>The earliest timestamp up to the end offset, for the tasks that are far from that end.</returns>
+    public async Task<Dictionary<Watermark, long>> FindEarliestAsync(
+        IEnumerable<(HeldWatermark Held, long EndOffset)> ranges, CancellationToken cancellation)
+    {
+        var behind = ranges.Where(range => range.EndOffset - range.Held.DoneOffset >= MinRecords)
+            .Select(range => (range.Held, range.EndOffset, Times: _times.GetValue(range.Held.Watermark, _ => new EarliestTimes())))
+            .ToList();
+        try
+        {
+            foreach (var (held, end, times) in behind)
+            {
+                times.RemoveBelow(held.DoneOffset);
+                held.Watermark.AwaitsLookahead = end - times.EndOffset > MaxRecordsBesideTask;
+            }
+
+            foreach (var (held, end, times) in behind.Where(range => range.Times.EndOffset < range.EndOffset))
+            {
+                await ReadAsync(held.Watermark.Partition, times, end, cancellation);
+            }
+        }
+        finally
+        {
+            behind.ForEach(range => range.Held.Watermark.AwaitsLookahead = false);
+        }
+
+        return behind.Where(range => range.Times.EndOffset >= range.EndOffset)
+            .ToDictionary(range => range.Held.Watermark, range => range.Times.EarliestMs);
+    }
+
+    public ValueTask DisposeAsync() => _consumer.DisposeAsync();
+
+    private async Task ReadAsync(TopicPartition partition, EarliestTimes times, long end, CancellationToken cancellation)
+    {
+        times.SkipTo((await _consumer.BeginningOffsetsAsync([partition], cancellation))[partition]);
+        _consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = times.EndOffset });
+        for (var waits = 0; times.EndOffset < end && waits < MaxWaits;)
+        {
+            _bytes.Reuse();
+            var records = await _consumer.NextBatchAsync(Timeout, cancellation);
+            waits = records.Count == 0 ? waits + 1 : 0;
+            foreach (var record in records)
+            {
+                times.Add(record.Offset, record.Timestamp.ToUnixTimeMilliseconds());
+            }
+
+            times.SkipTo(_consumer.Position(partition) ?? 0);
+        }
+
+        _consumer.Unassign(partition);
+    }
+}

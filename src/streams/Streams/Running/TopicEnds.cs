@@ -1,0 +1,38 @@
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Streams;
+
+/// <summary>Finds the offsets that a reader must reach before it has all that its writers have committed.</summary>
+internal static class TopicEnds
+{
+    /// <param name="isAwaited">
+    /// Whether a watermark waits for a topic's writers. Its end is then the high watermark, because a transaction's markers may arrive after its
+    /// offsets. Other topics end at the last stable offset, so that foreign open transactions hold nothing back.
+    /// </param>
+    /// <returns>The end offsets of the topics that exist.</returns>
+    public static async Task<Dictionary<TopicPartition, long>> FindAsync(
+        ApplicationSetup setup, IEnumerable<string> names, Func<string, bool> isAwaited, CancellationToken cancellation)
+    {
+        var admin = setup.Client.Admin;
+        var topics = await admin.DescribeTopicsAsync([.. names], cancellation: cancellation);
+        if (topics.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } rejected)
+        {
+            throw rejected;
+        }
+
+        var ends = new Dictionary<TopicPartition, long>();
+        var partitions =
+            topics.Values.SelectMany(topic => topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition)));
+        foreach (var kind in partitions.GroupBy(partition => setup.Reading.ReadCommitted && !isAwaited(partition.Topic)))
+        {
+            var found = await admin.ListOffsetsAsync(kind.ToDictionary(partition => partition, _ => OffsetSpec.Latest), kind.Key, cancellation);
+            foreach (var partition in kind)
+            {
+                ends[partition] = found[partition].Offset ?? 0;
+            }
+        }
+
+        return ends;
+    }
+}

@@ -1,0 +1,56 @@
+namespace Milena.Streams;
+
+/// <summary>A topic, and the inputs from which applications fill it.</summary>
+/// <param name="Name">Its name in the cluster.</param>
+/// <param name="IsWritten">Whether applications have ever written to it. A partition's highest time then says nothing about its later records.</param>
+internal sealed record UpstreamTopic(string Name, bool IsWritten, IReadOnlyList<UpstreamInput> Inputs);
+
+/// <summary>A topic as one application reads it.</summary>
+/// <param name="LocalName">The topic's name in the application's topology.</param>
+/// <param name="KeepsTimes">Whether the times that the application gives to these records reach the waiting application unchanged.</param>
+internal sealed record UpstreamInput(string ApplicationId, string LocalName, bool KeepsTimes, UpstreamTopic Topic);
+
+/// <summary>The topics and applications that records pass before they reach an application, at one moment. No I/O.</summary>
+internal sealed class UpstreamGraph(Upstream upstream, string applicationId)
+{
+    /// <summary>Null while a topic's inputs are being found. An input that leads back to it closes a loop, and is left out.</summary>
+    private readonly Dictionary<(string Topic, bool KeepsTimes), UpstreamTopic?> _topics = [];
+
+    /// <summary>All topics that were found, each after its inputs' topics.</summary>
+    public List<UpstreamTopic> Topics { get; } = [];
+
+    /// <summary>Adds a topic that the waiting application reads.</summary>
+    /// <param name="keepsTimes">Whether the application's times are the timestamps of the records.</param>
+    public UpstreamTopic Add(string topic, bool keepsTimes) => Find(topic, topic, upstream.WritersOf(topic), keepsTimes)!;
+
+    private UpstreamTopic? Find(string name, string localName, IReadOnlyList<UpstreamWriter>? writers, bool keepsTimes)
+    {
+        if (!_topics.TryAdd((name, keepsTimes), null))
+        {
+            return _topics[(name, keepsTimes)];
+        }
+
+        var inputs = (writers ?? []).Where(writer => writer.ApplicationId != applicationId)
+            .SelectMany(writer => InputsOf(writer, localName, keepsTimes && writer.KeepsTimes));
+        var topic = _topics[(name, keepsTimes)] = new UpstreamTopic(name, writers is not null, [.. inputs]);
+        Topics.Add(topic);
+        return topic;
+    }
+
+    private IEnumerable<UpstreamInput> InputsOf(UpstreamWriter writer, string written, bool keepsTimes)
+    {
+        foreach (var source in TimedTopic.FeedsOf(writer.Topology.Nodes.OfType<SinkDefinition>().Where(sink => sink.Topic == written)))
+        {
+            foreach (var read in source.Topics)
+            {
+                var topic = writer.Topology.InternalTopics.ContainsKey(read)
+                    ? Find($"{writer.ApplicationId}-{read}", read, [writer], keepsTimes)
+                    : Find(read, read, upstream.WritersOf(read), keepsTimes && !source.ExtractsTimes);
+                if (topic is not null)
+                {
+                    yield return new UpstreamInput(writer.ApplicationId, read, keepsTimes, topic);
+                }
+            }
+        }
+    }
+}

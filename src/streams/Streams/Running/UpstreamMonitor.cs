@@ -1,0 +1,93 @@
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Streams;
+
+/// <summary>Reports to this instance's watermarks how far the other applications are that write their topics.</summary>
+/// <remarks>
+/// The records have no header, so all is learned from the offsets that these applications commit anyway. As in <see cref="WriterMonitor"/>, offsets
+/// are fetched before end offsets, and no requests are sent while no watermark holds anything back.
+/// </remarks>
+/// <param name="watermarks">The watermarks that the running tasks have for the topics of <see cref="StreamsOptions.Upstream"/>.</param>
+internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<Watermark>> watermarks)
+{
+    /// <summary>Watches until it is cancelled.</summary>
+    /// <exception cref="ClientException">The cluster does not respond. Windows stay open meanwhile.</exception>
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        if (setup.Options.Upstream is not { Topics.Count: > 0 } upstream)
+        {
+            return;
+        }
+
+        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.Reading);
+        await using var lookahead = new Lookahead(setup.Client, setup.Reading);
+        var (unread, times) = (new Dictionary<string, UnreadRecords>(), new UpstreamTimes());
+        while (true)
+        {
+            var held = await HeldWatermark.NextAsync(watermarks, setup.Options, stopping);
+            if (held.Count == 0)
+            {
+                continue;
+            }
+
+            var graph = new UpstreamGraph(upstream, setup.ApplicationId);
+            var topics = upstream.Topics.Keys.ToDictionary(topic => topic, topic => graph.Add(topic, !ExtractsTimes(topic)));
+            var inputs = graph.Topics.SelectMany(topic => topic.Inputs).ToLookup(input => input.ApplicationId, input => input.Topic.Name);
+            unread = inputs.Select(group => group.Key).Append(setup.ApplicationId)
+                .ToDictionary(group => group, group => unread.GetValueOrDefault(group) ?? new UnreadRecords(consumer));
+            var (positions, ends) = await FetchAsync(graph, inputs, unread, stopping);
+            var reached = times.Advance(
+                graph.Topics, input => positions[(input.ApplicationId, input.Topic.Name)], held.Max(entry => entry.LatestMs));
+
+            held = [.. held.Where(entry => ends.ContainsKey(entry.Watermark.Partition)).DistinctBy(entry => entry.Watermark.Partition)];
+            long EndOf(HeldWatermark entry) => ends[entry.Watermark.Partition];
+            var done = await unread[setup.ApplicationId].FindNoneAsync(
+                held.ToDictionary(entry => entry.Watermark.Partition, entry => (entry.DoneOffset, EndOf(entry))), stopping);
+            var earliest = await lookahead.FindEarliestAsync(
+                held.Where(entry => upstream.Topics[entry.Watermark.Topic.Name]).Select(entry => (entry, EndOf(entry))), stopping);
+            foreach (var entry in held)
+            {
+                var watermark = entry.Watermark;
+                var timeMs = Math.Min(reached[topics[watermark.Topic.Name]], entry.LatestMs);
+                if (earliest.TryGetValue(watermark, out var earliestMs))
+                {
+                    watermark.Update(new WriterTimes(entry.DoneOffset, [Math.Min(timeMs, earliestMs)]));
+                }
+
+                watermark.Update(new WriterTimes(done.Contains(watermark.Partition) ? entry.DoneOffset : EndOf(entry), [timeMs]));
+            }
+        }
+    }
+
+    private bool ExtractsTimes(string topic) =>
+        setup.Topology.Nodes.OfType<SourceDefinition>().Any(source => source.ExtractsTimes && source.Topics.Contains(topic));
+
+    /// <param name="inputs">The topics that each application reads.</param>
+    private async Task<(ILookup<(string ApplicationId, string Topic), UpstreamPosition> Positions, Dictionary<TopicPartition, long> Ends)> FetchAsync(
+        UpstreamGraph graph, ILookup<string, string> inputs, Dictionary<string, UnreadRecords> unread, CancellationToken cancellation)
+    {
+        var committed = new Dictionary<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>();
+        foreach (var group in inputs)
+        {
+            committed[group.Key] = await setup.Client.Admin.ListGroupOffsetsAsync(group.Key, cancellation);
+        }
+
+        var written = graph.Topics.Where(topic => topic.IsWritten).Select(topic => topic.Name).ToHashSet();
+        var ends = await TopicEnds.FindAsync(setup, graph.Topics.Select(topic => topic.Name).Distinct(), written.Contains, cancellation);
+        var positions = new List<(string ApplicationId, UpstreamPosition Position)>();
+        foreach (var (group, offsets) in committed)
+        {
+            var ranges = ends.Where(end => inputs[group].Contains(end.Key.Topic))
+                .ToDictionary(end => end.Key, end => (From: offsets.GetValueOrDefault(end.Key).Offset, End: end.Value));
+            var drained = await unread[group].FindNoneAsync(ranges, cancellation);
+            foreach (var (partition, (from, end)) in ranges)
+            {
+                var metadata = offsets.TryGetValue(partition, out var position) ? position.Metadata : "";
+                positions.Add((group, new UpstreamPosition(partition, drained.Contains(partition) ? end : from, end, metadata)));
+            }
+        }
+
+        return (positions.ToLookup(entry => (entry.ApplicationId, entry.Position.Partition.Topic), entry => entry.Position), ends);
+    }
+}

@@ -1,0 +1,60 @@
+using Milena.Model;
+
+namespace Milena.Streams;
+
+/// <summary>How far an application has committed one partition.</summary>
+/// <param name="Offset">The partition's end if no record follows the committed offset.</param>
+/// <param name="Metadata">As <see cref="TaskTimes"/> writes it; empty if nothing is committed.</param>
+internal readonly record struct UpstreamPosition(TopicPartition Partition, long Offset, long EndOffset, string Metadata);
+
+/// <summary>Works out a time below which other applications write no more records to a topic. No I/O.</summary>
+/// <remarks>
+/// A time passes along a chain with the end offsets: it holds for a topic's records after its end of now, and so for the results of its reader once
+/// that has committed this end. The chain begins with the waiting application's own time, as for an idle writer. That needs no times from the
+/// writers, but waits for their whole backlog. So the committed time of a partition that only producers write counts too.
+/// </remarks>
+internal sealed class UpstreamTimes
+{
+    /// <summary>The watermark that each application would have for each of its partitions.</summary>
+    private Dictionary<(string ApplicationId, TopicPartition Partition, bool KeepsTimes), Watermark> _watermarks = [];
+
+    /// <param name="topics">Each after the topics of its inputs.</param>
+    /// <param name="positionsOf">The offsets, which must have been fetched before the end offsets.</param>
+    /// <param name="idleMs">A time that the waiting application had reached before the offsets were fetched.</param>
+    /// <returns>The time of each topic, for the records after its end offsets.</returns>
+    public Dictionary<UpstreamTopic, long> Advance(
+        IReadOnlyList<UpstreamTopic> topics, Func<UpstreamInput, IEnumerable<UpstreamPosition>> positionsOf, long idleMs)
+    {
+        var before = _watermarks;
+        _watermarks = [];
+        var times = new Dictionary<UpstreamTopic, long>(ReferenceEqualityComparer.Instance);
+        foreach (var topic in topics)
+        {
+            times[topic] = topic.Inputs.SelectMany(positionsOf, TimeOf).DefaultIfEmpty(idleMs).Min();
+        }
+
+        return times;
+
+        long TimeOf(UpstreamInput input, UpstreamPosition position)
+        {
+            var key = (input.ApplicationId, position.Partition, input.KeepsTimes);
+            var watermark = _watermarks[key] =
+                before.GetValueOrDefault(key) ?? new Watermark(new TimedTopic(0, input.LocalName, null, []), position.Partition);
+            watermark.Update(new WriterTimes(position.EndOffset, [times[input.Topic]]));
+            watermark.Follow(position.Offset);
+            if (!input.KeepsTimes)
+            {
+                return watermark.NextMs;
+            }
+
+            if (!input.Topic.IsWritten)
+            {
+                return Math.Max(watermark.NextMs, TaskTimes.Reached(position.Metadata, null).ReachedMs);
+            }
+
+            // A task whose own watermark is behind may still hold back results of the records that it has committed.
+            var (reachedMs, latestMs) = TaskTimes.Reached(position.Metadata, input.LocalName);
+            return reachedMs < latestMs ? Math.Min(watermark.NextMs, reachedMs) : watermark.NextMs;
+        }
+    }
+}
