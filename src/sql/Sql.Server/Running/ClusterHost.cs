@@ -20,6 +20,7 @@ internal sealed partial class ClusterHost(
 
     /// <summary>By query id: a task that completes when the most recently stopped part of the query has ended.</summary>
     private readonly ConcurrentDictionary<string, Task> _ending = [];
+    private readonly TopicWriters _writers = new(client, options);
     private readonly ILogger _logger = logs.CreateLogger("Milena.Sql");
     private readonly QueryCleanup _cleanup = new(client, schemas, logs.CreateLogger("Milena.Sql"));
 
@@ -28,6 +29,8 @@ internal sealed partial class ClusterHost(
     private bool _hasCaughtUp;
 
     public ISchemaRegistry Schemas => schemas;
+
+    public TopicWriters Writers => _writers;
 
     /// <summary>By id.</summary>
     public IReadOnlyDictionary<string, PersistentQuery> Queries => _queries;
@@ -93,12 +96,17 @@ internal sealed partial class ClusterHost(
     public void CancelDeletion(string topic) => _cleanup.InUse(topic);
 
     /// <summary>Remembers a topic that a replayed statement dropped, so that an unfinished deletion is completed.</summary>
-    public void Dropped(string topic, Guid id) => _cleanup.OfTopic(topic, id);
+    public void Dropped(string topic, Guid id)
+    {
+        _cleanup.OfTopic(topic, id);
+        _writers.Forget(topic);
+    }
 
     public void Start(Plan plan)
     {
         var before = _ending.GetValueOrDefault(plan.Id, Task.CompletedTask);
-        var query = _queries[plan.Id] = new PersistentQuery(plan, before, client, options, address, processingLog, queryChanged, logs);
+        _writers.Add(plan);
+        var query = _queries[plan.Id] = new PersistentQuery(plan, before, _writers, client, options, address, processingLog, queryChanged, logs);
         if (_hasCaughtUp)
         {
             query.Start();
@@ -115,6 +123,7 @@ internal sealed partial class ClusterHost(
 
     public void Forget(Plan plan)
     {
+        _writers.Release(plan.Id);
         var group = options.GroupOf(plan);
         _cleanup.OfQuery(group, TopicsOf(group));
         if (options.StateDirectory is { } directory)
@@ -135,7 +144,11 @@ internal sealed partial class ClusterHost(
     }
 
     /// <summary>Stops the query. Its consumer group keeps its offsets.</summary>
-    public void Pause(string query) => Stop(query);
+    public void Pause(string query)
+    {
+        Stop(query);
+        _writers.Release(query);
+    }
 
     public void Resume(Plan plan) => Start(plan);
 

@@ -10,10 +10,11 @@ namespace Milena.Sql.Server.Running;
 /// <param name="before">
 /// Completes when this node's part of the replaced or paused query has ended. The new part must wait, because both have the same name in the group.
 /// </param>
+/// <param name="writers">The queries that its windows and joins may have to wait for.</param>
 /// <param name="changed">Called after an attempt has started or failed.</param>
 internal sealed partial class PersistentQuery(
-    Plan plan, Task before, MilenaClient client, SqlOptions options, string address, ProcessingLog? processingLog, Action changed,
-    ILoggerFactory logs) : IAsyncDisposable
+    Plan plan, Task before, TopicWriters writers, MilenaClient client, SqlOptions options, string address, ProcessingLog? processingLog,
+    Action changed, ILoggerFactory logs) : IAsyncDisposable
 {
     private const string Fix = "The query does not skip this record. If the cause lies in its values, replace the query with one whose WHERE "
         + "leaves the record out. A query with GROUP BY or a join has to be dropped and created again for that.";
@@ -63,6 +64,15 @@ internal sealed partial class PersistentQuery(
         }
 
         await new ViewTopics(client).CheckIntactAsync(plan, ApplicationId, _stopping.Token);
+        while (await RunWithAsync(await writers.UpstreamOfAsync(plan, _stopping.Token)))
+        {
+            _stopping.Token.ThrowIfCancellationRequested();
+        }
+    }
+
+    /// <returns>True if it has stopped because it must wait for the writers of other topics. Tasks get their watermarks when they start.</returns>
+    private async Task<bool> RunWithAsync(Upstream upstream)
+    {
         using var budget = StatementBudget.BeginPersistent(options.Memory);
         var usual = QueryOptions.Of(plan, new SqlSettings(options.Settings), logs);
         var running = usual with
@@ -77,6 +87,7 @@ internal sealed partial class PersistentQuery(
             InstanceId = options.NodeName,
             ReleasesMembership = true,
             Retries = _retries,
+            Upstream = upstream,
             ReserveMemory = budget.Add,
             CommitsAtFailure = !usual.ExactlyOnce,
             StateDirectory = options.StateDirectory,
@@ -87,12 +98,17 @@ internal sealed partial class PersistentQuery(
         HasFailed = false;
         changed();
         SqlMetrics.Add(application, plan.Id);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        var outdated = writers.WhenOutdatedAsync(plan, upstream, ending.Token);
         try
         {
-            await application.Completion.WaitAsync(_stopping.Token);
+            var first = await Task.WhenAny(application.Completion, outdated);
+            await first;
+            return first == outdated;
         }
         finally
         {
+            await ending.CancelAsync();
             SqlMetrics.Remove(application);
         }
     }
