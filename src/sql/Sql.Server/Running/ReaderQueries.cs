@@ -13,7 +13,7 @@ namespace Milena.Sql.Server.Running;
 
 /// <summary>The push queries on this node. Each serves one client, and ends when that client disconnects.</summary>
 /// <param name="changed">Called after a query has started or ended.</param>
-internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processingLog, Action changed, ILoggerFactory logs)
+internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, ProcessingLog? processingLog, Action changed, ILoggerFactory logs)
 {
     private readonly ConcurrentDictionary<string, (Plan Plan, Principal? User, CancellationTokenSource Ending, DropCounter Dropped)> _running = [];
 
@@ -72,7 +72,8 @@ internal sealed class ReaderQueries(MilenaClient client, ProcessingLog? processi
             queued.KeepBytes(queuedBytes);
             results.Enqueue(new ResultRow(row, isGone));
         });
-        var options = QueryOptions.Of(settings, logs) with { Consumer = buffers.Options, ReserveMemory = budget.Add };
+        var upstream = await writers.UpstreamOfAsync(plan, cancellation);
+        var options = QueryOptions.Of(settings, logs) with { Consumer = buffers.Options, ReserveMemory = budget.Add, Upstream = upstream };
         var drops = new QueryDrops(plan, processingLog, logs.CreateLogger("Milena.Sql")) { IsPush = true };
         var run = new SingleInstanceRun(plan.Topology, client, id, drops.Watch(options));
         var atEnd = plan.Sources.Where(source => QueryOptions.BeginsAtEnd(source, settings) && (plan.View is null || !source.IsTable))

@@ -83,7 +83,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _log = options.ReadProcessingLog() is { } logging ? new ProcessingLog(client, logging, _logger) : null;
         _host = new ClusterHost(client, schemas, options, address, _log, _changes.Notify, logs);
         Engine = new Engine(_host, options.Settings, FunctionsOf(options, _logger), PostgresViews.Instance);
-        Readers = new ReaderQueries(client, _log, _changes.Notify, logs);
+        Readers = new ReaderQueries(client, _host.Writers, _log, _changes.Notify, logs);
         _reader = new PullQueryReader(client) { Memory = options.Memory };
         Schemas = schemas;
         _connect = new ConnectWorker(options.ConnectUrl, options.ConnectTimeout, options.ConnectHandler);

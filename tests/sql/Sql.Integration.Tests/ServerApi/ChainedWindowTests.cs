@@ -1,0 +1,145 @@
+using System.Text;
+using Milena.Sql.Server;
+
+namespace Milena.Sql.Integration.Tests.ServerApi;
+
+/// <summary>Windows and joins without a grace period over streams that other queries write from a history. A model gives the results.</summary>
+[Trait("Set", "Full")]
+public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
+{
+    private const long MinuteMs = 60_000;
+    private const int Minutes = 8;
+    private const string Window = "WINDOW TUMBLING (SIZE 1 MINUTE, GRACE PERIOD 0 SECONDS)";
+
+    private static readonly string[] Colours = ["BLUE", "GREEN", "RED", "WHITE"];
+    private static readonly long BeginMs = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds() / MinuteMs * MinuteMs;
+
+    private static readonly SqlOptions Options = SqlInTest.Defaults with
+    {
+        Settings = new Dictionary<string, string>(SqlInTest.Defaults.Settings)
+        {
+            ["ksql.streams.commit.interval.ms"] = "200",
+            ["ksql.streams.auto.offset.reset"] = "earliest",
+        },
+    };
+
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 10 : 1)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task No_record_of_a_history_is_late_behind_other_queries(int seed)
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, $"chain{seed}_", Options);
+        var random = new Random(seed);
+        var parts = await CreateAsync(sql, $"parts{seed}", random, 6000, 300, 20);
+        var others = await CreateAsync(sql, $"others{seed}", random, 0, 30, 1500);
+        await sql.RunAsync($"""
+            SET 'processing.guarantee'='{(seed % 2 == 0 ? "exactly_once_v2" : "at_least_once")}';
+            CREATE STREAM moved{seed} AS SELECT colour, id, at FROM parts{seed} PARTITION BY colour;
+            CREATE TABLE direct{seed} AS SELECT colour, COUNT(*) AS n FROM moved{seed} {Window} GROUP BY colour;
+
+            CREATE STREAM by_id{seed} AS SELECT id, colour, at FROM moved{seed} PARTITION BY id;
+            CREATE STREAM copied{seed} AS SELECT * FROM by_id{seed};
+            CREATE TABLE regrouped{seed} AS SELECT colour, COUNT(*) AS n FROM copied{seed} {Window} GROUP BY colour;
+
+            CREATE STREAM stamped{seed} WITH (TIMESTAMP='at') AS SELECT colour, at + {MinuteMs} AS at FROM parts{seed} PARTITION BY colour;
+            CREATE TABLE shifted{seed} AS SELECT colour, COUNT(*) AS n FROM stamped{seed} {Window} GROUP BY colour;
+
+            CREATE STREAM merged{seed} (id INT, colour STRING, at BIGINT) WITH (KAFKA_TOPIC='merged{seed}', VALUE_FORMAT='JSON', PARTITIONS=2);
+            INSERT INTO merged{seed} SELECT * FROM parts{seed};
+            INSERT INTO merged{seed} SELECT * FROM others{seed};
+            CREATE TABLE all{seed} AS SELECT colour, COUNT(*) AS n FROM merged{seed} {Window} GROUP BY colour;
+
+            CREATE STREAM twins{seed} AS SELECT id, at FROM parts{seed} PARTITION BY id;
+            CREATE STREAM pairs{seed} AS SELECT a.id AS id, a.colour AS colour
+              FROM by_id{seed} a JOIN twins{seed} b WITHIN 1 SECOND GRACE PERIOD 0 SECONDS ON a.id = b.id;
+            """);
+
+        await WhenCountedAsync(sql, $"direct{seed}", parts);
+        await WhenCountedAsync(sql, $"regrouped{seed}", parts);
+        await WhenCountedAsync(sql, $"shifted{seed}", parts.Select(part => part with { TimeMs = part.TimeMs + MinuteMs }));
+        await WhenCountedAsync(sql, $"all{seed}", parts.Concat(others));
+        await sql.WhenRowsAsync($"SELECT COUNT(*) AS n FROM pairs{seed};", $"[{parts.Count}]");
+
+        // A push query has one task, so the latest record closes all earlier windows.
+        var closed = RowsOf(parts.Where(part => part.TimeMs < BeginMs + ((Minutes - 1) * MinuteMs)));
+        var pushed = await sql.QueryAsync(
+            $"SELECT colour, WINDOWSTART, COUNT(*) FROM copied{seed} {Window} GROUP BY colour EMIT FINAL LIMIT {closed.Length};");
+        Assert.Equal(closed, pushed.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task Windows_close_behind_writers_that_are_idle_paused_or_terminated()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "released_", Options);
+        var random = new Random(1);
+        await CreateAsync(sql, "quiet", random, 0);
+        await CreateAsync(sql, "unread", random, 0, 0);
+        await sql.RunAsync($"""
+            CREATE STREAM joint (id INT, colour STRING, at BIGINT) WITH (KAFKA_TOPIC='joint', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE TABLE closed AS SELECT colour, COUNT(*) AS n FROM joint {Window} GROUP BY colour EMIT FINAL;
+            INSERT INTO joint WITH (QUERY_ID='idle') SELECT * FROM quiet;
+            INSERT INTO joint WITH (QUERY_ID='paused') SELECT * FROM unread;
+            INSERT INTO joint WITH (QUERY_ID='ended') SELECT * FROM unread;
+            PAUSE paused;
+            TERMINATE ended;
+            """);
+        await sql.RunAsync($"INSERT INTO unread (rowtime, colour) VALUES ({BeginMs}, NULL);");
+        var parts = await CreateAsync(sql, "busy", random, 3000, 10, 0);
+        await sql.RunAsync("INSERT INTO joint SELECT * FROM busy;");
+
+        var lastMs = parts.Max(part => part.TimeMs) / MinuteMs * MinuteMs;
+        await WhenCountedAsync(sql, "closed", parts.Where(part => part.TimeMs < lastMs));
+    }
+
+    /// <summary>The reader is so far behind that it looks ahead at the timestamps.</summary>
+    [Fact]
+    public async Task The_history_of_a_terminated_query_is_not_late()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "former_", Options);
+        var parts = await CreateAsync(sql, "former", new Random(1), 60_000, 10, 1000);
+        await sql.RunAsync("""
+            CREATE STREAM kept (colour STRING KEY, id INT) WITH (KAFKA_TOPIC='kept', VALUE_FORMAT='JSON', PARTITIONS=1);
+            INSERT INTO kept WITH (QUERY_ID='former') SELECT colour, id FROM former PARTITION BY colour;
+            """);
+        await sql.WhenCommittedAsync();
+        await sql.RunAsync($"TERMINATE former; CREATE TABLE later AS SELECT colour, COUNT(*) AS n FROM kept {Window} GROUP BY colour EMIT FINAL;");
+
+        var lastMs = parts.Max(part => part.TimeMs) / MinuteMs * MinuteMs;
+        await WhenCountedAsync(sql, "later", parts.Where(part => part.TimeMs < lastMs));
+    }
+
+    private static Task WhenCountedAsync(SqlInTest sql, string table, IEnumerable<Part> parts) =>
+        sql.WhenRowsAsync($"SELECT colour, WINDOWSTART, n FROM {table} ORDER BY colour, WINDOWSTART;", RowsOf(parts));
+
+    private static string[] RowsOf(IEnumerable<Part> parts) =>
+    [
+        .. parts.CountBy(part => (part.Colour, StartMs: part.TimeMs / MinuteMs * MinuteMs)).OrderBy(window => window.Key)
+            .Select(window => $"""["{window.Key.Colour}",{window.Key.StartMs},{window.Value}]"""),
+    ];
+
+    /// <summary>Creates a stream whose partitions are each in order and cover the same time. The tasks of the small ones run ahead.</summary>
+    /// <param name="counts">The records of each partition.</param>
+    private static async Task<List<Part>> CreateAsync(SqlInTest sql, string name, Random random, params int[] counts)
+    {
+        await sql.RunAsync(
+            $"CREATE STREAM {name} (id INT, colour STRING, at BIGINT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS={counts.Length});");
+        random.Shuffle(counts);
+        var parts = new List<Part>();
+        foreach (var (partition, count) in counts.Index())
+        {
+            foreach (var timeMs in Enumerable.Range(0, count).Select(_ => BeginMs + random.NextInt64(Minutes * MinuteMs)).Order())
+            {
+                parts.Add(new Part(Colours[random.Next(Colours.Length)], timeMs));
+                var value = Encoding.UTF8.GetBytes($$"""{"id":{{parts.Count}},"colour":"{{parts[^1].Colour}}","at":{{timeMs}}}""");
+                await sql.Client.Producer.PostAsync(
+                    name, null, value, partition: partition, timestamp: DateTimeOffset.FromUnixTimeMilliseconds(timeMs));
+            }
+        }
+
+        await sql.Client.Producer.FlushAsync();
+        return parts;
+    }
+
+    private sealed record Part(string Colour, long TimeMs);
+}
