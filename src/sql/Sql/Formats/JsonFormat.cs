@@ -10,6 +10,9 @@ namespace Milena.Sql.Formats;
 /// <remarks>Simple values are read directly, without building a JSON document, because most records have only simple values.</remarks>
 internal sealed class JsonFormat : RowFormat
 {
+    /// <summary>The records of a topic are mostly alike, so the short way is not tried for this many after it has declined one.</summary>
+    private const int SkipsAfterDecline = 16;
+
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
     [ThreadStatic]
@@ -17,6 +20,10 @@ internal sealed class JsonFormat : RowFormat
 
     private readonly (JsonEncodedText Text, byte[] Utf8, bool IsUpper, bool IsNeeded, bool IsOnlySpelling)[] _names;
     private readonly bool _isKey;
+    private readonly FlatJson? _flat;
+
+    /// <summary>Threads share it without a lock, because it changes only the speed.</summary>
+    private int _skips;
 
     /// <param name="isNeeded">As in <see cref="Only"/>; null for all columns.</param>
     /// <exception cref="SqlException">A map has keys that are not strings.</exception>
@@ -25,6 +32,7 @@ internal sealed class JsonFormat : RowFormat
     {
         _isKey = isKey;
         IsBare = columns.Count == 1 && !isWrapped;
+        _flat = IsBare ? null : FlatJson.Of(columns, isNeeded);
         _names = [.. columns.Select(column =>
             (
                 JsonEncodedText.Encode(column.Name, Options.Encoder),
@@ -44,6 +52,11 @@ internal sealed class JsonFormat : RowFormat
 
     public override void Write(object?[] value, IBufferWriter<byte> destination)
     {
+        if (_flat is not null && _flat.TryWrite(value, destination))
+        {
+            return;
+        }
+
         var writer = _writer ??= new Utf8JsonWriter(destination, Options);
         writer.Reset(destination);
         if (IsBare)
@@ -67,6 +80,16 @@ internal sealed class JsonFormat : RowFormat
 
     public override object?[] Read(ReadOnlySpan<byte> bytes)
     {
+        if (_flat is not null)
+        {
+            if (_skips <= 0 && _flat.TryRead(bytes) is { } row)
+            {
+                return row;
+            }
+
+            _skips = _skips <= 0 ? SkipsAfterDecline : _skips - 1;
+        }
+
         try
         {
             var reader = new Utf8JsonReader(RecordJson.Repair(bytes));

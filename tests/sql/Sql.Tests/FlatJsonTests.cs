@@ -1,0 +1,62 @@
+using System.Buffers;
+using System.Text;
+using Milena.Sql.Formats;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Tests;
+
+/// <summary>What the short way reads and writes equals the general reader's and writer's result.</summary>
+public sealed class FlatJsonTests
+{
+    private static readonly SqlType[] Types = [SqlType.String, SqlType.Boolean, SqlType.Integer, SqlType.Bigint, SqlType.Double, SqlType.Timestamp];
+
+    private static readonly string[] Texts = ["\"\"", "\"a b<&'+>\"", "\"Jörg 🙂\"", "\"a\\\"b\"", "\"\\u0041\"", "\"\u007f\"", "null"];
+
+    private static readonly string[] Numbers =
+        ["0", "-0", "7", "-12", "2147483647", "2147483648", "-999999999999999999", "9223372036854775807", "0.1", "-3.250", "1e3", "null"];
+
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 200 : 3)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Rows_and_damaged_rows_mean_the_same_as_to_the_general_reader(int seed)
+    {
+        var random = new Random(seed);
+        T Any<T>(params T[] all) => all[random.Next(all.Length)];
+        var (read, written) = (0, 0);
+        for (var i = 0; i < 5000; i++)
+        {
+            var columns = Enumerable.Range(0, random.Next(1, 4)).Select(index => new Column($"{Any("C", "C", "c")}{index}", Any(Types))).ToList();
+            string ValueOf(SqlType type) => Any(type == SqlType.String ? Texts : type == SqlType.Boolean ? ["true", "false"] : Numbers);
+            var members = columns.Select(column => $"\"{Any(column.Name, column.Name.ToLowerInvariant())}\":{Any("", " ")}{ValueOf(column.Type)}");
+            var json = Encoding.UTF8.GetBytes($"{{{string.Join(Any(",", ", "), members)}}}");
+            if (random.Next(2) == 0)
+            {
+                json[random.Next(json.Length)] = Any(Any("0-.,:\"\\{} Cn"u8.ToArray()), (byte)random.Next(256));
+            }
+
+            var flat = FlatJson.Of(columns, null)!;
+            var general = new JsonFormat(columns, isWrapped: true, isKey: false);
+            var isRead = flat.TryRead(json) is not null;
+            Assert.Equal(isRead, FlatJson.Of(columns, _ => false)!.TryRead(json) is not null);
+            if (!isRead)
+            {
+                continue;
+            }
+
+            // The short way declines a leading line break, and a row with a list.
+            var row = general.Read([(byte)'\n', .. json]);
+            Assert.Equal(row, flat.TryRead(json));
+            read++;
+            var (own, expected) = (new ArrayBufferWriter<byte>(), new ArrayBufferWriter<byte>());
+            if (flat.TryWrite(row, own))
+            {
+                new JsonFormat([.. columns, new("L", new ArrayType(SqlType.String))], true, false).Write([.. row, new List<object?>()], expected);
+                Assert.Equal(Encoding.UTF8.GetString(expected.WrittenSpan).Replace(",\"L\":[]", ""), Encoding.UTF8.GetString(own.WrittenSpan));
+                written++;
+            }
+        }
+
+        Assert.True(read > 500 && written > 500, $"{read} rows were read and {written} written.");
+    }
+}
