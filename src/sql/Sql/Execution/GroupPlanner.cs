@@ -88,7 +88,12 @@ internal sealed class GroupPlanner
         var values = rewritten.Except(keys).Select(item => (item.Name, Value: compiler.Compile(item.Value))).ToList();
         var having = _query.Having is null ? null : compiler.Condition(Rewrite(_query.Having, takesAliases: true));
         var compiled = values.ConvertAll(value => value.Value);
-        object?[] Result(object?[] state, KeyWindow? window) => Planner.Results(compiled, Finished(state, window));
+        // Most queries select their aggregates as they are, and need no row to compute them from.
+        var aggregates = rewritten.Except(keys).Select(item => Enumerable.Range(0, _aggregates.Count)
+            .FirstOrDefault(index => item.Value == new ColumnReference(null, $"$A{index}"), -1)).ToArray();
+        var isPlain = !aggregates.Contains(-1);
+        object?[] Result(object?[] state, KeyWindow? window) =>
+            isPlain ? Finished(state, aggregates) : Planner.Results(compiled, Finished(state, window));
         bool Passes(object?[] state, KeyWindow? window) => Planner.Holds(having, Finished(state, window));
 
         KStream<SqlKey, object?[]> results;
@@ -268,6 +273,18 @@ internal sealed class GroupPlanner
             .. key.Values,
             .. _aggregates.Select((aggregate, index) => aggregate.Aggregate.Merge(left[_groups.Count + index], right[_groups.Count + index]))
         ];
+
+    /// <summary>The results of the aggregates with these indexes.</summary>
+    private object?[] Finished(object?[] state, int[] aggregates)
+    {
+        var results = new object?[aggregates.Length];
+        for (var i = 0; i < results.Length; i++)
+        {
+            results[i] = _aggregates[aggregates[i]].Aggregate.Finish(state[_groups.Count + aggregates[i]]);
+        }
+
+        return results;
+    }
 
     /// <summary>The row that results are computed from.</summary>
     private object?[] Finished(object?[] state, KeyWindow? window)

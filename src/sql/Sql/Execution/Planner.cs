@@ -62,7 +62,7 @@ internal sealed class Planner(
 
     internal static object?[] Results(List<Compiled> values, object?[] row)
     {
-        var results = new object?[values.Count];
+        var results = values.Count == 0 ? [] : new object?[values.Count];
         for (var i = 0; i < results.Length; i++)
         {
             results[i] = Try(values[i], row);
