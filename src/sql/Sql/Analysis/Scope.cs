@@ -44,8 +44,9 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
 
     private string Suggest(ColumnReference reference)
     {
+        var isOfSource = reference.Source is not null && Columns.Any(column => column.Source == reference.Source);
         // The names that the planner makes up begin with a dollar sign.
-        var names = Columns.Where(column => (reference.Source is null || column.Source == reference.Source) && !column.Name.StartsWith('$'))
+        var names = Columns.Where(column => (!isOfSource || column.Source == reference.Source) && !column.Name.StartsWith('$'))
             .Select(column => column.Name);
         var similar = Spelling.FindMistyped(reference.Name, names);
         var mayBeString = reference.IsInDoubleQuotes && !reference.Name.Equals(similar, StringComparison.OrdinalIgnoreCase);

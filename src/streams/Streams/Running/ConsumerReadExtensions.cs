@@ -8,8 +8,8 @@ internal static class ConsumerReadExtensions
     /// <remarks>
     /// The limit is needed because a partition's last offsets may be markers or compacted away, so that no record arrives at its end.
     /// </remarks>
-    public static async Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> NextBatchAsync(
-        this Consumer<byte[], byte[]> consumer, TimeSpan timeout, CancellationToken cancellation)
+    public static async Task<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextBatchAsync<TKey, TValue>(
+        this Consumer<TKey, TValue> consumer, TimeSpan timeout, CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         ending.CancelAfter(timeout);

@@ -11,7 +11,8 @@ internal sealed record HeldWatermark(Watermark Watermark, long LatestMs, long Do
 
     /// <summary>Waits for the time after which a writer counts as idle.</summary>
     /// <returns>The watermarks that held something back both before and after the wait.</returns>
-    public static async Task<List<HeldWatermark>> NextAsync(Func<IEnumerable<Watermark>> watermarks, StreamsOptions options, CancellationToken stopping)
+    public static async Task<List<HeldWatermark>> NextAsync(
+        Func<IEnumerable<Watermark>> watermarks, StreamsOptions options, CancellationToken stopping)
     {
         var before = watermarks().Select(watermark => (Watermark: watermark, watermark.Held)).ToList();
         await Task.Delay(options.MaxTaskIdle > Interval ? options.MaxTaskIdle : Interval, options.Time, stopping);

@@ -2,7 +2,7 @@ namespace Milena.Streams;
 
 /// <summary>A topic, and the inputs from which applications fill it.</summary>
 /// <param name="Name">Its name in the cluster.</param>
-/// <param name="IsWritten">Whether applications have ever written to it. A partition's highest time then says nothing about its later records.</param>
+/// <param name="IsWritten">Whether applications have ever written to it. A partition's highest time then does not bound later ones.</param>
 internal sealed record UpstreamTopic(string Name, bool IsWritten, IReadOnlyList<UpstreamInput> Inputs);
 
 /// <summary>A topic as one application reads it.</summary>

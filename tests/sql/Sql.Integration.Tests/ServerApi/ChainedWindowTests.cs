@@ -35,22 +35,22 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
         var others = await CreateAsync(sql, $"others{seed}", random, 0, 30, 1500);
         await sql.RunAsync($"""
             SET 'processing.guarantee'='{(seed % 2 == 0 ? "exactly_once_v2" : "at_least_once")}';
-            CREATE STREAM moved{seed} AS SELECT colour, id, at FROM parts{seed} PARTITION BY colour;
+            CREATE STREAM moved{seed} AS SELECT colour, id, ms FROM parts{seed} PARTITION BY colour;
             CREATE TABLE direct{seed} AS SELECT colour, COUNT(*) AS n FROM moved{seed} {Window} GROUP BY colour;
 
-            CREATE STREAM by_id{seed} AS SELECT id, colour, at FROM moved{seed} PARTITION BY id;
+            CREATE STREAM by_id{seed} AS SELECT id, colour, ms FROM moved{seed} PARTITION BY id;
             CREATE STREAM copied{seed} AS SELECT * FROM by_id{seed};
             CREATE TABLE regrouped{seed} AS SELECT colour, COUNT(*) AS n FROM copied{seed} {Window} GROUP BY colour;
 
-            CREATE STREAM stamped{seed} WITH (TIMESTAMP='at') AS SELECT colour, at + {MinuteMs} AS at FROM parts{seed} PARTITION BY colour;
+            CREATE STREAM stamped{seed} WITH (TIMESTAMP='ms') AS SELECT colour, ms + {MinuteMs} AS ms FROM parts{seed} PARTITION BY colour;
             CREATE TABLE shifted{seed} AS SELECT colour, COUNT(*) AS n FROM stamped{seed} {Window} GROUP BY colour;
 
-            CREATE STREAM merged{seed} (id INT, colour STRING, at BIGINT) WITH (KAFKA_TOPIC='merged{seed}', VALUE_FORMAT='JSON', PARTITIONS=2);
+            CREATE STREAM merged{seed} (id INT, colour STRING, ms BIGINT) WITH (KAFKA_TOPIC='merged{seed}', VALUE_FORMAT='JSON', PARTITIONS=2);
             INSERT INTO merged{seed} SELECT * FROM parts{seed};
             INSERT INTO merged{seed} SELECT * FROM others{seed};
             CREATE TABLE all{seed} AS SELECT colour, COUNT(*) AS n FROM merged{seed} {Window} GROUP BY colour;
 
-            CREATE STREAM twins{seed} AS SELECT id, at FROM parts{seed} PARTITION BY id;
+            CREATE STREAM twins{seed} AS SELECT id, ms FROM parts{seed} PARTITION BY id;
             CREATE STREAM pairs{seed} AS SELECT a.id AS id, a.colour AS colour
               FROM by_id{seed} a JOIN twins{seed} b WITHIN 1 SECOND GRACE PERIOD 0 SECONDS ON a.id = b.id;
             """);
@@ -76,7 +76,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
         await CreateAsync(sql, "quiet", random, 0);
         await CreateAsync(sql, "unread", random, 0, 0);
         await sql.RunAsync($"""
-            CREATE STREAM joint (id INT, colour STRING, at BIGINT) WITH (KAFKA_TOPIC='joint', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM joint (id INT, colour STRING, ms BIGINT) WITH (KAFKA_TOPIC='joint', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE TABLE closed AS SELECT colour, COUNT(*) AS n FROM joint {Window} GROUP BY colour EMIT FINAL;
             INSERT INTO joint WITH (QUERY_ID='idle') SELECT * FROM quiet;
             INSERT INTO joint WITH (QUERY_ID='paused') SELECT * FROM unread;
@@ -123,7 +123,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     private static async Task<List<Part>> CreateAsync(SqlInTest sql, string name, Random random, params int[] counts)
     {
         await sql.RunAsync(
-            $"CREATE STREAM {name} (id INT, colour STRING, at BIGINT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS={counts.Length});");
+            $"CREATE STREAM {name} (id INT, colour STRING, ms BIGINT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS={counts.Length});");
         random.Shuffle(counts);
         var parts = new List<Part>();
         foreach (var (partition, count) in counts.Index())
@@ -131,7 +131,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
             foreach (var timeMs in Enumerable.Range(0, count).Select(_ => BeginMs + random.NextInt64(Minutes * MinuteMs)).Order())
             {
                 parts.Add(new Part(Colours[random.Next(Colours.Length)], timeMs));
-                var value = Encoding.UTF8.GetBytes($$"""{"id":{{parts.Count}},"colour":"{{parts[^1].Colour}}","at":{{timeMs}}}""");
+                var value = Encoding.UTF8.GetBytes($$"""{"id":{{parts.Count}},"colour":"{{parts[^1].Colour}}","ms":{{timeMs}}}""");
                 await sql.Client.Producer.PostAsync(
                     name, null, value, partition: partition, timestamp: DateTimeOffset.FromUnixTimeMilliseconds(timeMs));
             }

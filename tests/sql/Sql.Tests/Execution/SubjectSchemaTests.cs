@@ -14,7 +14,7 @@ public sealed class SubjectSchemaTests : IDisposable
           {"name": "orderId", "type": "long"}, {"name": "colour", "type": {"type": "enum", "name": "Colour", "symbols": ["RED", "BLUE"]}},
           {"name": "quantity", "type": "int", "default": 1}, {"name": "ratio", "type": ["null", "float"], "default": null},
           {"name": "lines", "default": [], "type": {"type": "array", "items": {"type": "record", "name": "Line", "fields": [
-            {"name": "at", "type": {"type": "long", "logicalType": "timestamp-micros"}},
+            {"name": "made", "type": {"type": "long", "logicalType": "timestamp-micros"}},
             {"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "precision": 4, "scale": 2}}]}}},
           {"name": "code", "type": ["null", "int", "string"], "default": null}]}
         """;
@@ -53,8 +53,8 @@ public sealed class SubjectSchemaTests : IDisposable
     [InlineData("AVRO", "(orderId, colour) VALUES (1, 'BLUE')", """{"orderId":1,"colour":"BLUE","quantity":1,"ratio":null,"lines":[],"code":null}""")]
     [InlineData(
         "AVRO",
-        "VALUES (1, 'RED', 2, 0.5, ARRAY[STRUCT(at := '1970-01-01T00:00:01', price := 0.65)], STRUCT(`STRING` := 'x'))",
-        """{"orderId":1,"colour":"RED","quantity":2,"ratio":{"float":0.5},"lines":[{"at":1000000,"price":"A"}],"code":{"string":"x"}}""")]
+        "VALUES (1, 'RED', 2, 0.5, ARRAY[STRUCT(made := '1970-01-01T00:00:01', price := 0.65)], STRUCT(`STRING` := 'x'))",
+        """{"orderId":1,"colour":"RED","quantity":2,"ratio":{"float":0.5},"lines":[{"made":1000000,"price":"A"}],"code":{"string":"x"}}""")]
     [InlineData("JSON_SR", "(orderId, colour) VALUES (1, 'RED')", """{"orderId":1,"colour":"RED"}""")]
     [InlineData(
         "JSON_SR",
@@ -62,7 +62,7 @@ public sealed class SubjectSchemaTests : IDisposable
         """{"orderId":1,"colour":"RED","buyer":{"firstName":"Ann"}}""")]
     [InlineData(
         "PROTOBUF",
-        "VALUES (1, 'BLUE', MAP('2' := 'b'), 3, STRUCT(account := 4))",
+        "VALUES (STRUCT(account := 4), 1, 'BLUE', MAP('2' := 'b'), 3)",
         """{"orderId":"1","colour":"BLUE","notes":{"2":"b"},"count":3,"account":4}""")]
     public void Rows_are_written_with_the_schema_of_the_subject(string format, string row, string expected)
     {
@@ -86,7 +86,7 @@ public sealed class SubjectSchemaTests : IDisposable
     [InlineData("PROTOBUF", "(colour) VALUES ('PINK')", "PINK is no value")]
     [InlineData("PROTOBUF", "(count) VALUES (-1)", "count")]
     [InlineData("PROTOBUF", "(notes) VALUES (MAP('two' := 'b'))", "notes")]
-    [InlineData("PROTOBUF", "VALUES (1, 'RED', NULL, 3, STRUCT(card := 'c', account := 4))", "only one field")]
+    [InlineData("PROTOBUF", "VALUES (STRUCT(card := 'c', account := 4), 1, 'RED', NULL, 3)", "only one field")]
     public void A_value_that_the_schema_cannot_hold_is_refused(string format, string row, string cause)
     {
         Create(format);

@@ -6,8 +6,8 @@ namespace Milena.Sql.Tests.Execution;
 
 public sealed class UnresolvedColumnTests
 {
-    private static readonly Scope Columns =
-        new([new("A", "ID", SqlType.Integer), new("A", "COLOUR", SqlType.String), new("B", "CITY", SqlType.String), new(null, "$G0", SqlType.String)]);
+    private static readonly Scope Columns = new(
+        [new("A", "ID", SqlType.Integer), new("A", "COLOUR", SqlType.String), new("B", "CITY", SqlType.String), new(null, "$G0", SqlType.String)]);
 
     [Theory]
     [InlineData(null, "COLOR", " Did you mean COLOUR?")]

@@ -58,7 +58,7 @@ public sealed class UpstreamTimesTests
         UpstreamPosition PositionOf(WriterTask task)
         {
             var input = LogOf(task.Input.Topic, task.Input.Partition);
-            return new UpstreamPosition(task.Input, task.Committed, input.Count, task.Committed > 0 ? $"time={input.Take(task.Committed).Max()}" : "");
+            return new(task.Input, task.Committed, input.Count, task.Committed > 0 ? $"time={input.Take(task.Committed).Max()}" : "");
         }
     }
 
