@@ -44,10 +44,14 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
         });
         await sql.RunAsync("""
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='memory_numbers', VALUE_FORMAT='AVRO', PARTITIONS=1);
-            CREATE STREAM copies WITH (KAFKA_TOPIC='memory_copies', VALUE_FORMAT='JSON') AS SELECT * FROM numbers;
+            INSERT INTO numbers VALUES (1);
+            INSERT INTO numbers VALUES (2);
             """);
         Volatile.Write(ref failures, 1);
-        await sql.RunAsync("INSERT INTO numbers VALUES (1); INSERT INTO numbers VALUES (2);");
+        await sql.RunAsync("""
+            SET 'auto.offset.reset'='earliest';
+            CREATE STREAM copies WITH (KAFKA_TOPIC='memory_copies', VALUE_FORMAT='JSON') AS SELECT * FROM numbers;
+            """);
         Assert.Equal(["[1]", "[2]"], await sql.WhenHasRowAsync("SELECT * FROM copies;", "[2]"));
         Assert.Equal(0, failures);
 
