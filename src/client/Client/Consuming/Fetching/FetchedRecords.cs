@@ -87,6 +87,18 @@ internal sealed class FetchedRecords(
         }
     }
 
+    /// <summary>Opens the next batch, for a reader that never calls <see cref="TryRead"/>.</summary>
+    /// <param name="records">Valid until the next call. Empty if the batch holds nothing for applications.</param>
+    /// <returns>False at the end.</returns>
+    /// <exception cref="UnreadableRecordException">The batch is damaged.</exception>
+    public bool TryReadBatch(out RecordBatchHeader header, out ReadOnlyMemory<byte> records)
+    {
+        var isRead = NextBatch();
+        (header, records) = (_header, _records);
+        _read += records.IsEmpty ? 0 : header.RecordCount;
+        return isRead;
+    }
+
     /// <summary>Lets the next call of <see cref="TryRead"/> begin with the record that the last one has returned.</summary>
     public void StepBack()
     {

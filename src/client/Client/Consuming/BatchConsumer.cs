@@ -1,0 +1,82 @@
+using Milena.Model;
+
+namespace Milena.Client;
+
+/// <summary>Reads the record batches of one partition at a time in the buffers of the fetch, without a group. Not thread-safe.</summary>
+internal sealed class BatchConsumer(ClusterLink cluster, ConsumerOptions options) : IAsyncDisposable
+{
+    private readonly ConsumerCore _core = new(cluster, group: null, options);
+    private TopicPartition _partition;
+    private FetchedRecords? _current;
+
+    /// <summary>The offset after the last batch that was returned, or to which the position was reset; -1 while that is unknown.</summary>
+    public long Position => _core.Fetcher.Find(_partition)?.ReturnedOffset ?? -1;
+
+    /// <summary>Reads a partition from an offset on, and no other.</summary>
+    public void Seek(TopicPartition partition, long offset)
+    {
+        Unassign();
+        _partition = partition;
+        cluster.Use([partition.Topic]);
+        _core.Fetcher.Set([PartitionPosition.At(partition, new CommittedOffset(offset))]);
+    }
+
+    /// <summary>Waits for a batch, or for anything else that may have moved <see cref="Position"/>.</summary>
+    /// <returns>
+    /// The records are decompressed, and valid until the next call of any method. They are empty without a batch, and for a marker or an aborted
+    /// batch. The first batch may begin before the offset that was sought.
+    /// </returns>
+    /// <exception cref="UnreadableRecordException">The batch is damaged. Only <see cref="Seek"/> continues from there.</exception>
+    public async ValueTask<(RecordBatchHeader Header, ReadOnlyMemory<byte> Records)> NextAsync(CancellationToken cancellation)
+    {
+        for (var hasWaited = false; ; hasWaited = true)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            _core.ThrowIfDisposed();
+            while (_core.NeedsStep)
+            {
+                await _core.StepAsync(cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
+            }
+
+            while ((_current ??= _core.Fetcher.Take(tellsFailures: true)) is { } current)
+            {
+                if (!current.Position.IsDropped && current.TryReadBatch(out var header, out var records))
+                {
+                    (current.Position.ReturnedOffset, current.Position.ReturnedEpoch) = (header.NextOffset, current.LeaderEpoch);
+                    current.Position.Processed();
+                    return (header, records);
+                }
+
+                Leave();
+            }
+
+            if (hasWaited)
+            {
+                return default;
+            }
+
+            await _core.WaitAsync(cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
+        }
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        Unassign();
+        return _core.DisposeAsync();
+    }
+
+    private void Unassign()
+    {
+        _core.Fetcher.Drop([.. _core.Fetcher.Positions.Select(position => position.Partition)]);
+        Leave();
+    }
+
+    private void Leave()
+    {
+        if (_current is { } current)
+        {
+            _current = null;
+            _core.Fetcher.Done(current);
+        }
+    }
+}
