@@ -46,6 +46,12 @@ public sealed record SqlOptions
     /// <summary>The maximum number of concurrent push queries (<c>ksql.max.push.queries</c>). Each reads its topics separately.</summary>
     public int MaxReaders { get; init; } = 100;
 
+    /// <summary>
+    /// The bytes of decoded columns that are kept for later pull queries (<c>ksql.query.pull.cache.max.bytes</c>, which ksqlDB lacks). Null for an
+    /// eighth of the services' memory; 0 for no cache.
+    /// </summary>
+    public long? MaxColumnCacheBytes { get; init; }
+
     /// <summary>The worker of Kafka Connect that statements about connectors go to (<c>ksql.connect.url</c>).</summary>
     public Uri ConnectUrl { get; init; } = new("http://localhost:8083");
 
@@ -130,6 +136,7 @@ public sealed record SqlOptions
             MaxRetryBackoff = Time("ksql.query.retry.backoff.max.ms", defaults.MaxRetryBackoff),
             InternalReplicas = (int?)Number("ksql.internal.topic.replicas"),
             MaxReaders = (int?)Number("ksql.max.push.queries") ?? defaults.MaxReaders,
+            MaxColumnCacheBytes = settings.GetValueOrDefault(KnownSettings.ColumnCache) == "0" ? 0 : Number(KnownSettings.ColumnCache),
             ConnectUrl = Url("ksql.connect.url") ?? defaults.ConnectUrl,
             ConnectTimeout = Time("ksql.connect.request.timeout.ms", defaults.ConnectTimeout),
             AdvertisedAddress = Url("ksql.advertised.listener"),

@@ -6,6 +6,7 @@ namespace Milena.Sql.Server.Running;
 internal static class KnownSettings
 {
     public const string DenyList = "ksql.properties.overrides.denylist";
+    public const string ColumnCache = "ksql.query.pull.cache.max.bytes";
 
     private static readonly string[] Prefixes = ["ksql.", "consumer.", "producer.", "topic."];
 
@@ -52,7 +53,7 @@ internal static class KnownSettings
         "ksql.logging.processing.topic.auto.create", "ksql.logging.processing.topic.name", "ksql.logging.processing.topic.partitions",
         "ksql.logging.processing.topic.replication.factor", "ksql.max.push.queries", DenyList, "ksql.queries.file",
         "ksql.query.retry.backoff.initial.ms", "ksql.query.retry.backoff.max.ms", "ksql.server.command.response.timeout.ms", "ksql.service.id",
-        "ksql.streams.state.dir", "ksql.udfs.enabled",
+        "ksql.streams.state.dir", "ksql.udfs.enabled", ColumnCache,
     ];
 
     /// <summary>For a node's configuration.</summary>

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Milena.Client;
 using Milena.Model;
+using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;
 
@@ -11,7 +12,7 @@ namespace Milena.Sql.Server.Running;
 /// Reads topics for pull queries. Streams are read from the cluster. Tables are read from a copy in memory, which is kept up to date
 /// from the first query on.
 /// </summary>
-internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, IAsyncDisposable
+internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogReader, IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, Lazy<FollowedTable>> _tables = [];
 
@@ -20,7 +21,14 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, IAsyn
 
     public ServiceMemory Memory { get; init; } = ServiceMemory.OfProcess;
 
-    /// <summary>How long a table is followed after its last query.</summary>
+    /// <summary>The limit of <see cref="Cache"/>; null for an eighth of <see cref="Memory"/>.</summary>
+    public long? MaxCacheBytes { get; init; }
+
+    public ColumnCache Cache => LazyInitializer.EnsureInitialized(ref field, () => new ColumnCache(Memory, MaxCacheBytes ?? Memory.MaxBytes / 8));
+
+    public ILogReader Logs => this;
+
+    /// <summary>How long a table is followed, and columns are cached, after their last query.</summary>
     public TimeSpan Idle { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>How many readers share one source at most.</summary>
@@ -29,7 +37,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, IAsyn
     /// <summary>For fewer records, another reader costs more than it saves.</summary>
     public int RecordsPerReader { get; init; } = 10_000;
 
-    /// <summary>How many offsets one summary of <see cref="BlockSummaries"/> covers.</summary>
+    /// <summary>How many offsets one summary of <see cref="BlockSummaries"/> covers: less than a batch of columns has rows, or a multiple.</summary>
     public int BlockLength { get; init; } = 16_384;
 
     public async IAsyncEnumerable<StoredRecord> ReadAsync(
@@ -82,17 +90,33 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, IAsyn
         ? await QueryAsync(source, table => table.CountAsync(cancellation), cancellation)
         : (await SpansAsync(source.Topic, range, cancellation)).Sum(span => span.Length);
 
+    public async Task<ScanPlan> PlanAsync(Source source, RecordRange range, bool keepsPartitions, CancellationToken cancellation)
+    {
+        var chunkLength = Math.Min(BlockLength, ColumnBatch.MaxCount);
+        var versions = new Dictionary<int, LogVersion>();
+        var spans = await SpansAsync(source.Topic, range, cancellation, versions);
+        var isCached = Cache.IsEnabled && source.Decoder is null && spans.Exists(span => span.Length >= chunkLength)
+            && await KeepsRecordsAsync(source.Topic, cancellation);
+        return new ScanPlan(Divide(spans, keepsPartitions), chunkLength, isCached ? versions : []);
+    }
+
+    public IBatchCursor Open(string topic) => new BatchCursor(client, topic, Memory);
+
     public KeylessRecords? FindKeyless(Source table) => _tables.GetValueOrDefault(NameOf(table))?.Value.Keyless;
 
     /// <summary>Waits for a while, then releases idle copies. Otherwise they would hold their memory until a table is queried again.</summary>
     public async Task SweepAsync(CancellationToken stopping)
     {
         await Task.Delay(Idle / 10, stopping);
+        Cache.DropIdle(Idle);
         await DropIdleAsync();
     }
 
-    public async ValueTask DisposeAsync() =>
+    public async ValueTask DisposeAsync()
+    {
+        Cache.Dispose();
         await Task.WhenAll(_tables.Values.Select(table => table.Value).Concat(_replaced.Keys).Select(table => table.DisposeAsync().AsTask()));
+    }
 
     private static string NameOf(Source table) => $"{table.Topic} {table.Window?.Kind}";
 
@@ -160,12 +184,39 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, IAsyn
         }
     }
 
+    /// <summary>Whether a topic is known not to be compacted. Otherwise its cached columns are dropped: a cleaner runs unnoticed.</summary>
+    private async Task<bool> KeepsRecordsAsync(string topic, CancellationToken cancellation)
+    {
+        try
+        {
+            var configs = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation: cancellation);
+            if (configs.GetValueOrDefault("cleanup.policy")?.Value is { } policy && !policy.Contains("compact", StringComparison.OrdinalIgnoreCase))
+            {
+                return true;
+            }
+        }
+        catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
+        {
+            // On another cluster, the node may have the right to read a topic, and not its settings.
+        }
+
+        Cache.Forget(topic);
+        return false;
+    }
+
     /// <summary>The offsets that a topic holds now, as far as they can have records of the range.</summary>
-    private async Task<List<OffsetSpan>> SpansAsync(string topic, RecordRange range, CancellationToken cancellation)
+    /// <param name="versions">Gets those of the partitions whose version the cluster tells.</param>
+    private async Task<List<OffsetSpan>> SpansAsync(
+        string topic, RecordRange range, CancellationToken cancellation, Dictionary<int, LogVersion>? versions = null)
     {
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
         var found = await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation);
-        var epochs = found.Partitions.ToDictionary(partition => partition.Partition, partition => partition.LeaderEpoch);
+        versions ??= [];
+        foreach (var partition in found.Partitions.Where(partition => found.Id != Guid.Empty && partition.LeaderEpoch >= 0))
+        {
+            versions[partition.Partition] = new LogVersion(found.Id, partition.LeaderEpoch, BlockLength);
+        }
+
         var partitions = Enumerable.Range(0, found.Partitions.Count)
             .Where(range.HasPartition)
             .Select(partition => new TopicPartition(topic, partition))
@@ -186,8 +237,8 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, IAsyn
                 .Select(partition => new OffsetSpan(
                     partition.Partition, Math.Max(begins[partition], range.FromOffset), Math.Min(ends[partition], range.EndOffset)))
                 .Where(span => span.Length > 0)
-                .SelectMany(span => range.Summaries is { } summaries && found.Id != Guid.Empty && epochs[span.Partition] >= 0
-                    ? summaries.Cut(span, new LogVersion(found.Id, epochs[span.Partition], BlockLength))
+                .SelectMany(span => range.Summaries is { } summaries && versions.TryGetValue(span.Partition, out var version)
+                    ? summaries.Cut(span, version)
                     : [span])
         ];
     }

@@ -76,7 +76,7 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
 
             var missing = total - _reservedBytes + _stepBytes;
             _dedicated ??= Dedicated?.Open(owner);
-            if (_dedicated?.TryGrow(missing) == true || (missing <= MaxBytes - memory.ReservedBytes && _reservation.TryGrow(missing)))
+            if (_dedicated?.TryGrow(missing) == true || TryReserve(missing) || (Caches.Release(memory) && TryReserve(missing)))
             {
                 CountReserved(missing);
                 return;
@@ -86,6 +86,8 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
             throw Rejection(missing);
         }
     }
+
+    private bool TryReserve(long bytes) => bytes <= MaxBytes - memory.ReservedBytes && _reservation.TryGrow(bytes);
 
     private void CountReserved(long bytes)
     {

@@ -12,6 +12,12 @@ internal abstract class Accumulator
     /// <param name="held">Counts what the state keeps.</param>
     public abstract void Add(object?[] arguments, Run.Holding held);
 
+    /// <summary>Adds several rows to a count, sum or average of exact numbers.</summary>
+    /// <param name="sum">Of their values, without the point. For a count, each row has the value 1.</param>
+    /// <param name="scale">The digits behind the point of a decimal sum.</param>
+    /// <param name="count">How many rows there are; at least one. None has a null argument.</param>
+    public virtual void AddSum(Int128 sum, int scale, long count) => throw new NotSupportedException($"{GetType().Name} is no sum.");
+
     /// <summary>Adds the state of rows that come after its own.</summary>
     public abstract void Merge(Accumulator later);
 
@@ -27,6 +33,8 @@ internal sealed class CountAccumulator : Accumulator
     public override bool IsAssociative => true;
 
     public override void Add(object?[] arguments, Run.Holding held) => _count += arguments is [null] ? 0 : 1;
+
+    public override void AddSum(Int128 sum, int scale, long count) => _count += count;
 
     public override void Merge(Accumulator later) => _count += ((CountAccumulator)later)._count;
 
@@ -50,6 +58,8 @@ internal sealed class IntegerSum(Func<Int128, long, object?> finish) : Accumulat
             _count++;
         }
     }
+
+    public override void AddSum(Int128 sum, int scale, long count) => (_sum, _count) = (_sum + sum, _count + count);
 
     public override void Merge(Accumulator later) => (_sum, _count) = (_sum + ((IntegerSum)later)._sum, _count + ((IntegerSum)later)._count);
 
@@ -75,6 +85,8 @@ internal sealed class FoldAccumulator(Func<object, object, object> combine, Func
             held.Grow(Sizes.Of(_value) - Sizes.Of(before));
         }
     }
+
+    public override void AddSum(Int128 sum, int scale, long count) => Add(Decimals.Of(sum, scale), count);
 
     public override void Merge(Accumulator later) => Add(((FoldAccumulator)later)._value, ((FoldAccumulator)later)._count);
 
@@ -136,6 +148,9 @@ internal sealed class StreamAggregate(Aggregate aggregate) : Accumulator
             _addedBytes = 0;
         }
     }
+
+    /// <remarks>These sums wrap around.</remarks>
+    public override void AddSum(Int128 sum, int scale, long count) => _state = aggregate.Merge(_state, _state is int ? (object)(int)sum : (long)sum);
 
     public override void Merge(Accumulator later) => _state = aggregate.Merge(_state, ((StreamAggregate)later)._state);
 

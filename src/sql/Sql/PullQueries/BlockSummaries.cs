@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 
 namespace Milena.Sql.PullQueries;
@@ -100,6 +101,24 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
                     open.Values[i] = (Math.Min(open.Values[i].Min, number), Math.Max(open.Values[i].Max, number));
                 }
             }
+        }
+
+        /// <summary>Sees the rows of a chunk that are stored as columns. A chunk lies within one block.</summary>
+        /// <param name="slots">For each column of a row, that of the chunk.</param>
+        public void See(Chunk chunk, int[] slots)
+        {
+            var (lows, highs) = (new object?[slots.Length], new object?[slots.Length]);
+            foreach (var column in columns)
+            {
+                if (chunk.Columns[slots[column.Index]] is { } values && values.Min <= values.Max)
+                {
+                    (lows[column.Index], highs[column.Index]) = (values.Min, values.Max);
+                }
+            }
+
+            var place = new StoredRecord { Partition = chunk.Partition, Offset = chunk.FromOffset };
+            See(place, lows, isDecoded: true);
+            See(place, highs, isDecoded: true);
         }
 
         private sealed record Open(long Block, long EndOffset, bool IsFirst)

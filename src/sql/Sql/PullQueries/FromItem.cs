@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Columns;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 
@@ -21,11 +22,8 @@ internal abstract class FromNode(Scope scope, IReadOnlyList<ScopeColumn> selecta
     /// <summary>Whether a condition names a column, and only columns of this part.</summary>
     public bool Decides(Expression condition) => Names.ColumnsOf(condition) is { Count: > 0 } columns && columns.TrueForAll(Scope.Has);
 
-    protected static Relation Where(Relation rows, IEnumerable<Expression> conditions, FunctionCatalog functions, Run run)
-    {
-        var compiler = functions.CreateCompiler(rows.Scope);
-        return conditions.Aggregate(rows, (result, condition) => result.Where(compiler.Condition(condition), run));
-    }
+    protected static Relation Where(Relation rows, IEnumerable<Expression> conditions, FunctionCatalog functions, Run run) =>
+        rows.Where([.. conditions], functions, run);
 }
 
 /// <summary>A source, subquery or function in FROM or JOIN.</summary>

@@ -10,7 +10,7 @@ namespace Milena.Sql.PullQueries;
 /// Each reader aggregates its own part, and the parts are merged at the end. The key of a group has the grouping values, and then the start of its
 /// window or the number of its grouping set.
 /// </remarks>
-internal sealed class HashAggregation
+internal sealed partial class HashAggregation
 {
     private readonly Relation _input;
     private readonly WindowClause? _window;
@@ -44,6 +44,7 @@ internal sealed class HashAggregation
         var calls = asked.SelectMany(expression => expression.All).Where(functions.IsAggregate).Cast<Call>().DistinctBy(input.Scope.TextOf).ToList();
         _callTexts.AddRange(calls.Select(input.Scope.TextOf));
         _calls = [.. calls.Select(call => Aggregation.Of(call, input.Scope, functions, run))];
+        _vectors = new(() => CompileVectors(groups, calls));
         Rows = Relation.Of(
             [
                 .. _groups.Select((group, index) => new ScopeColumn(null, $"$G{index}", group.Type ?? SqlType.String)),
@@ -128,9 +129,7 @@ internal sealed class HashAggregation
     private async IAsyncEnumerable<object?[]> ReadAsync()
     {
         using var held = _run.Hold();
-        var parts = Array.TrueForAll(_calls, call => call.Merges)
-            ? await Parts.ReduceAsync(_input, part => GroupAsync(part, held), _run)
-            : [await GroupAsync(_input.Read(), held)];
+        var parts = Array.TrueForAll(_calls, call => call.Merges) ? await GroupPartsAsync(held) : [await GroupAsync(_input.Read(), held)];
         var groups = parts[0];
         foreach (var (key, states) in parts.Skip(1).SelectMany(part => part))
         {
@@ -161,10 +160,10 @@ internal sealed class HashAggregation
             .Where(set => !_sets[set].Contains(true))
             .Select(set => (object?[])[.. new object?[_groups.Length], (long)set]);
 
-    private async Task<Groups> GroupAsync(IAsyncEnumerable<object?[]> rows, Run.Holding held)
+    private async Task<Groups> GroupAsync(IAsyncEnumerable<object?[]> rows, Run.Holding held, Groups? begun = null)
     {
         var timeOf = _window is null ? null : _input.TimeFor("WINDOW");
-        var (groups, arguments) = (new Groups(RowEqualityComparer.Instance), ArgumentBuffers());
+        var (groups, arguments) = (begun ?? new Groups(RowEqualityComparer.Instance), ArgumentBuffers());
         var values = new object?[_groups.Length + (_window is null && _sets is null ? 0 : 1)];
         await foreach (var row in rows)
         {

@@ -8,7 +8,7 @@ namespace Milena.Sql.PullQueries;
 
 /// <summary>A hash join. The rows of one side are held in memory, indexed by the values that must be equal, and the others are streamed.</summary>
 /// <remarks>ksqlDB's dialect holds the right side, so that the results have the order of the left. PostgreSQL's holds the smaller side.</remarks>
-internal sealed class HashJoin
+internal sealed partial class HashJoin
 {
     private readonly Relation _left;
     private readonly Relation _right;
@@ -28,6 +28,7 @@ internal sealed class HashJoin
         {
             CountAsync = async () => Math.Max(await left.CountAsync(), await right.CountAsync()),
         };
+        Rows = left.Batches is null && right.Batches is null ? Rows : Rows.WithBatches(SplitBatchesAsync, run);
         var whole = functions.CreateCompiler(Rows.Scope);
         foreach (var condition in on)
         {
@@ -37,10 +38,12 @@ internal sealed class HashJoin
                 functions.CreateCompiler(left.Scope).Compile(first), functions.CreateCompiler(right.Scope).Compile(second)) is { } sides)
             {
                 _equal.Add(sides);
+                _keys.Add((first, second));
             }
             else
             {
                 _conditions.Add(compiled);
+                _others.Add(condition);
             }
         }
 
@@ -124,9 +127,11 @@ internal sealed class HashJoin
 
     private bool Keeps(bool isLeft) => _clause.Kind == "OUTER" || _clause.Kind == (isLeft ? "LEFT" : "RIGHT");
 
+    private async Task<bool> HoldsLeftAsync() => _functions.Dialect.Rules.ReordersJoins && await _left.CountAsync() < await _right.CountAsync();
+
     private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(bool keepsPartitions, CancellationToken cancellation)
     {
-        var holdsLeft = _functions.Dialect.Rules.ReordersJoins && await _left.CountAsync() < await _right.CountAsync();
+        var holdsLeft = await HoldsLeftAsync();
         var table = new HeldSide(holdsLeft, _run.Hold());
         table.Fill(await Parts.ListAsync(holdsLeft ? _left : _right, table.Held, _run), this);
         var streamed = holdsLeft ? _right : _left;

@@ -1,4 +1,5 @@
 using Milena.Model;
+using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 
 namespace Milena.Sql.PullQueries;
@@ -8,6 +9,9 @@ internal interface ITopicReader
 {
     /// <summary>The memory budget that all queries of this reader share.</summary>
     ServiceMemory Memory => ServiceMemory.OfProcess;
+
+    /// <summary>Reads streams as record batches; null if all queries must read records, and work on rows.</summary>
+    ILogReader? Logs => null;
 
     /// <summary>Reads the records that a source's topic holds when the reading begins.</summary>
     /// <remarks>

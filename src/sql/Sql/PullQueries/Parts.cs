@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Milena.Model;
 using Milena.Sql.Analysis;
+using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 
 namespace Milena.Sql.PullQueries;
@@ -57,14 +58,13 @@ internal static class Parts
 
     /// <summary>Computes a result for each part.</summary>
     /// <returns>At least one result, in the order of the parts.</returns>
-    public static async Task<T[]> ReduceAsync<T>(Relation rows, Func<IAsyncEnumerable<object?[]>, Task<T>> reduce, Run run)
-    {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
-        var parts = await rows.SplitAsync(keepsPartitions: false, ending.Token);
-        return parts.Count > 1
-            ? await AllAsync(parts, reduce, ending)
-            : [await reduce(parts.Count == 0 ? AsyncEnumerable.Empty<object?[]>() : parts[0])];
-    }
+    public static Task<T[]> ReduceAsync<T>(Relation rows, Func<IAsyncEnumerable<object?[]>, Task<T>> reduce, Run run) =>
+        ReducePartsAsync(ending => rows.SplitAsync(keepsPartitions: false, ending), reduce, run);
+
+    /// <summary>Computes a result for each part of some batches.</summary>
+    /// <returns>At least one result, in the order of the parts.</returns>
+    public static Task<T[]> ReduceAsync<T>(BatchSplit batches, Func<IAsyncEnumerable<Batch>, Task<T>> reduce, Run run) =>
+        ReducePartsAsync(ending => batches(keepsPartitions: false, ending), reduce, run);
 
     /// <summary>Reads all rows into memory.</summary>
     public static async Task<List<object?[]>> ListAsync(Relation rows, Run.Holding held, Run run)
@@ -98,6 +98,14 @@ internal static class Parts
         }
 
         return into;
+    }
+
+    private static async Task<T[]> ReducePartsAsync<TItem, T>(
+        Func<CancellationToken, Task<IReadOnlyList<IAsyncEnumerable<TItem>>>> split, Func<IAsyncEnumerable<TItem>, Task<T>> reduce, Run run)
+    {
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
+        var parts = await split(ending.Token);
+        return parts.Count > 1 ? await AllAsync(parts, reduce, ending) : [await reduce(parts.Count == 0 ? AsyncEnumerable.Empty<TItem>() : parts[0])];
     }
 
     private static async Task FillAsync(
@@ -137,8 +145,8 @@ internal static class Parts
     }
 
     /// <remarks>Throws the error of a part that failed. The parts that it has ended count as cancelled, and not as failed.</remarks>
-    private static Task<T[]> AllAsync<T>(
-        IReadOnlyList<IAsyncEnumerable<object?[]>> parts, Func<IAsyncEnumerable<object?[]>, Task<T>> read, CancellationTokenSource ending) =>
+    private static Task<T[]> AllAsync<TItem, T>(
+        IReadOnlyList<IAsyncEnumerable<TItem>> parts, Func<IAsyncEnumerable<TItem>, Task<T>> read, CancellationTokenSource ending) =>
         Task.WhenAll(parts.Select(part => ServiceThreads.Inherited.Run(async () =>
         {
             try

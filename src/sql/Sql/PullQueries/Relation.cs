@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 
 namespace Milena.Sql.PullQueries;
@@ -25,6 +26,9 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
 
     /// <summary>The result columns that are untyped literals or parameters, by position. A set operation gives them a type.</summary>
     public IReadOnlyDictionary<int, Compiled>? Untyped { get; init; }
+
+    /// <summary>Reads the same rows in batches; null if they have none.</summary>
+    public BatchSplit? Batches { get; private init; }
 
     /// <summary>Null if the rows cannot be read in parts.</summary>
     private Split? Split { get; init; }
@@ -84,7 +88,7 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
         }
 
         Split mapped = async (keepsPartitions, cancellation) => [.. (await split(keepsPartitions, cancellation)).Select(step)];
-        return this with { Split = mapped, Read = () => Parts.GatherAsync(mapped, Run!) };
+        return this with { Batches = null, Split = mapped, Read = () => Parts.GatherAsync(mapped, Run!) };
     }
 
     /// <summary>As <see cref="Map"/>, for a step whose rows have other columns.</summary>
@@ -92,7 +96,15 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
         Map(step) with { Scope = new Scope(columns), Selectable = columns, Keys = [], Narrow = null, Untyped = null };
 
     /// <summary>The same columns with other rows.</summary>
-    public Relation With(Func<IAsyncEnumerable<object?[]>> read) => this with { Read = read, Split = null };
+    public Relation With(Func<IAsyncEnumerable<object?[]>> read) => this with { Read = read, Split = null, Batches = null };
+
+    /// <summary>The same columns with the rows of batches.</summary>
+    public Relation WithBatches(BatchSplit batches, Run run)
+    {
+        Split rows = async (keepsPartitions, cancellation) =>
+            [.. (await batches(keepsPartitions, cancellation)).Select(part => part.SelectMany(batch => batch.ReadRows()))];
+        return this with { Batches = batches, Split = rows, Run = run, Read = () => Parts.GatherAsync(rows, run) };
+    }
 
     /// <summary>Finds the time of a row: its ROWTIME, or the latest where several rows were joined.</summary>
     /// <exception cref="SqlException">The rows have no ROWTIME column.</exception>

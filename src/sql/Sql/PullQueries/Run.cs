@@ -106,6 +106,9 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
         /// <param name="moreBytes">What else is kept for the row.</param>
         public void Add(object?[] row, long moreBytes = 0) => Change(1, Sizes.Entry + Sizes.Of(row) + moreBytes);
 
+        /// <summary>Counts rows that are kept as columns.</summary>
+        public void AddRows(long rows, long bytes) => Change(rows, bytes);
+
         public void Remove(object?[] row, long moreBytes = 0) => Change(-1, -(Sizes.Entry + Sizes.Of(row) + moreBytes));
 
         /// <summary>Counts memory that is no row.</summary>

@@ -58,6 +58,13 @@ internal sealed class ScanPruner
         _compiled = [.. _conditions.Select(_compiler.Condition)];
     }
 
+    /// <summary>Whether <see cref="Admits"/> tests anything.</summary>
+    public bool HasConditions => _compiled.Length > 0;
+
+    /// <summary>Whether a part of a condition of <see cref="Admits"/> can fail and count as null, which drops the record.</summary>
+    public bool MayDrop => !_functions.Dialect.Rules.HasThreeValuedLogic && _conditions.SelectMany(condition => condition.All)
+        .Any(part => part is Cast or ArrayOf || (part is In @in && !@in.Values.All(value => value is Literal { Value: string or int or long })));
+
     /// <summary>Whether a record may satisfy the conditions.</summary>
     /// <param name="row">Has the columns of <see cref="RecordColumns"/>.</param>
     public bool Admits(object?[] row)

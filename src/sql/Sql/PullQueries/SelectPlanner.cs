@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
@@ -35,7 +36,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope around, F
         var count = results.Items.Count;
         var columns = results.Items.Select((item, index) => new ScopeColumn(null, item.Name, values[index].Type ?? SqlType.String)).ToList();
         columns.ForEach(column => Nesting.Computed(column.Type));
-        rows = rows.Map(columns, read => read.Select(row => Parts.ValuesOf(values, row)));
+        rows = rows.Select(columns, expressions, values, functions, run);
 
         var order = new RowOrder(sorts, functions.Dialect.Compare);
         Then(query.IsDistinct, before => RowSorter.DistinctAsync(before.Read(), run));

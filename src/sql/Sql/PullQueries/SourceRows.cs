@@ -9,12 +9,12 @@ using Milena.Streams;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>The rows of a stream or table. Unreadable records are skipped and counted, as in persistent queries.</summary>
-internal sealed class SourceRows
+internal sealed partial class SourceRows
 {
     private const string TableScans = "ksql.query.pull.table.scan.enabled";
 
     /// <summary>What decoding allocates for a byte of a record, without and with collections.</summary>
-    private const int FlatGrowth = 4, NestedGrowth = 32;
+    public const int FlatGrowth = 4, NestedGrowth = 32;
 
     private static readonly string[] Bounds = ["WINDOWSTART", "WINDOWEND"];
 
@@ -62,6 +62,7 @@ internal sealed class SourceRows
             Keys = source.IsTable ? [.. keys.Select(column => column.Name)] : [],
             CountAsync = CountAsync,
         };
+        Rows = HasBatches ? Rows.WithBatches(SplitBatchesAsync, run) : Rows;
 
         int IndexOf(string column) => all.FindLastIndex(scopeColumn => scopeColumn.Name == column);
 

@@ -33,7 +33,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     {
         var (random, topic) = (new Random(seed), $"pruned-{seed}");
         var times = await FillAsync(topic, random);
-        var engine = EngineOn(topic);
+        var (engine, other) = (EngineOn(topic), EngineOn(topic));
         await using var reader = new PullQueryReader(broker.Client) { MaxReaders = 4, RecordsPerReader = 20, BlockLength = 8 };
         await using var single = new PullQueryReader(broker.Client) { MaxReaders = 1 };
         var (pruned, whole, hasRows) = (new Counted(reader), new Replayed(single), 0);
@@ -54,8 +54,12 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
             // No condition is handed down into a subquery, and its star needs every column.
             var everything = $"(SELECT *, rowtime, rowpartition, rowoffset FROM {source}) x";
             var wanted = await QueryAsync(engine, query.Replace("{0}", everything, StringComparison.Ordinal), whole);
-            var actual = await QueryAsync(engine, query.Replace("{0}", source, StringComparison.Ordinal), pruned);
+            var actual = await QueryAsync(other, query.Replace("{0}", source, StringComparison.Ordinal), pruned);
             Assert.True(wanted.SequenceEqual(actual), $"Seed {seed}, {source}: {query}\n{string.Join("; ", wanted)}\n{string.Join("; ", actual)}");
+
+            // The counting reader hides the record batches. This one reads them, and learns its own summaries.
+            actual = await QueryAsync(engine, query.Replace("{0}", source, StringComparison.Ordinal), reader);
+            Assert.True(wanted.SequenceEqual(actual), $"Seed {seed}, batches of {source}: {query}");
             hasRows += wanted.Count > 0 ? 1 : 0;
         }
 

@@ -1,0 +1,227 @@
+using System.Runtime.CompilerServices;
+using Milena.Sql.PullQueries;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>How the values of an aggregate function can be reduced before its <see cref="Accumulator"/> gets them. Nulls are left out.</summary>
+internal enum Reduction
+{
+    Count,
+    Sum,
+    Min,
+    Max,
+
+    /// <summary>The accumulator gets each value of a group at least once.</summary>
+    Distinct,
+}
+
+/// <param name="Argument">Null in the rows that FILTER leaves out.</param>
+internal sealed record BatchCall(Reduction Reduction, VectorFunction Argument);
+
+/// <summary>Adds the batches of one reader to the accumulators of the row path, which compute the results.</summary>
+/// <remarks>
+/// Counts, and the sums and extremes of exact numbers, are kept in arrays until <see cref="Flush"/>. Sums have 128 bits, and cannot overflow.
+/// Other values, such as floating-point numbers, reach their accumulators one by one, in the order of the rows.
+/// </remarks>
+/// <param name="statesOf">Finds or begins the accumulators of a key, which it may keep.</param>
+internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, Func<object?[], Accumulator[]> statesOf, Run.Holding held)
+{
+    private readonly KeyTable[] _tables = Array.ConvertAll(keys, _ => new KeyTable(held));
+    private readonly VectorFunction[] _arguments = Array.ConvertAll(calls, call => call.Argument);
+    private readonly Pending[] _pending =
+        Array.ConvertAll(calls, call => new Pending(call.Reduction == Reduction.Distinct ? new KeyTable(held) : null));
+    private readonly List<Accumulator[]> _states = [];
+    private readonly object?[] _argument = [null];
+
+    /// <returns>False if the batch must take the row path. Nothing was added then.</returns>
+    public bool TryAdd(ColumnBatch batch)
+    {
+        if (BatchSteps.Evaluate(keys, batch) is not { } values || BatchSteps.Evaluate(_arguments, batch) is not { } arguments
+            || !values.Zip(_tables).All(key => key.Second.Accepts(key.First))
+            || !arguments.Zip(_pending).All(call => call.Second.Seen?.Accepts(call.First) != false))
+        {
+            return false;
+        }
+
+        var groups = FindGroups(values, batch);
+        var boxed = new List<(int Call, ColumnVector Values)>();
+        for (var call = 0; call < calls.Length; call++)
+        {
+            var (pending, argument) = (_pending[call], arguments[call]);
+            if (pending.Layout != argument.Layout)
+            {
+                Flush(call);
+                pending.Layout = argument.Layout;
+            }
+
+            if (pending.Seen is { } seen)
+            {
+                boxed.Add((call, OnlyNew(argument, groups, seen, batch)));
+            }
+            else if (calls[call].Reduction == Reduction.Count || argument.Layout.IsExact)
+            {
+                pending.Add(calls[call].Reduction, argument.Codes.AsSpan(0, batch.Count), keys.Length == 0 ? null : groups, _states.Count, held);
+            }
+            else
+            {
+                boxed.Add((call, argument));
+            }
+        }
+
+        AddBoxed(boxed, groups, batch);
+        return true;
+    }
+
+    /// <summary>Brings the accumulators up to date. Must be called before a row is added to them, and at the end.</summary>
+    public void Flush()
+    {
+        for (var call = 0; call < calls.Length; call++)
+        {
+            Flush(call);
+        }
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static ColumnVector OnlyNew(ColumnVector values, long[] groups, KeyTable seen, ColumnBatch batch)
+    {
+        var (ids, next) = (batch.Rent(), seen.Count);
+        groups.AsSpan(0, batch.Count).CopyTo(ids);
+        seen.Add(values, batch, ids);
+        for (var row = 0; row < batch.Count; row++)
+        {
+            var isNew = ids[row] == next;
+            next += isNew ? 1 : 0;
+            ids[row] = isNew ? values.Codes[row] : Layout.Null;
+        }
+
+        return values with { Codes = ids };
+    }
+
+    private long[] FindGroups(ColumnVector[] values, ColumnBatch batch)
+    {
+        var groups = batch.Rent();
+        groups.AsSpan(0, batch.Count).Clear();
+        for (var i = 0; i < values.Length; i++)
+        {
+            _tables[i].Add(values[i], batch, groups);
+        }
+
+        // New groups have the next numbers, in the order of their first rows.
+        for (var row = 0; _states.Count < (_tables is [.., var last] ? last.Count : 1); row++)
+        {
+            row += groups.AsSpan(row, batch.Count - row).IndexOf(_states.Count);
+            var key = new object?[values.Length];
+            for (var i = 0; i < key.Length; i++)
+            {
+                key[i] = values[i][row];
+            }
+
+            _states.Add(statesOf(key));
+        }
+
+        return groups;
+    }
+
+    private void AddBoxed(List<(int Call, ColumnVector Values)> boxed, long[] groups, ColumnBatch batch)
+    {
+        for (var row = 0; boxed.Count > 0 && row < batch.Count; row++)
+        {
+            foreach (var (call, values) in boxed)
+            {
+                if (values.Codes[row] != Layout.Null)
+                {
+                    _argument[0] = values[row];
+                    _states[(int)groups[row]][call].Add(_argument, held);
+                }
+            }
+        }
+    }
+
+    private void Flush(int call)
+    {
+        var pending = _pending[call];
+        foreach (var group in pending.Changed)
+        {
+            var (total, state) = (pending.Totals[group], _states[group][call]);
+            pending.Totals[group] = default;
+            if (calls[call].Reduction is Reduction.Min or Reduction.Max)
+            {
+                _argument[0] = pending.Layout.Decode((long)total.Value);
+                state.Add(_argument, held);
+            }
+            else
+            {
+                state.AddSum(calls[call].Reduction == Reduction.Count ? total.Count : total.Value, pending.Layout.Scale, total.Count);
+            }
+        }
+
+        pending.Changed.Clear();
+    }
+
+    private record struct Total(Int128 Value, long Count);
+
+    /// <summary>What the accumulators of one call have not got yet.</summary>
+    /// <param name="Seen">For DISTINCT, the values of all groups.</param>
+    private sealed record Pending(KeyTable? Seen)
+    {
+        private const int BytesPerGroup = 40;
+
+        public Layout Layout { get; set; }
+
+        public Total[] Totals { get; private set; } = [];
+
+        /// <summary>The groups whose total is not empty.</summary>
+        public List<int> Changed { get; } = [];
+
+        /// <param name="groups">Null if all rows are of the first group.</param>
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+        public void Add(Reduction reduction, ReadOnlySpan<long> codes, long[]? groups, int groupCount, Run.Holding held)
+        {
+            var totals = Totals;
+            if (totals.Length < groupCount)
+            {
+                var length = Math.Max(groupCount, totals.Length * 3 / 2);
+                held.Grow((long)BytesPerGroup * (length - totals.Length));
+                Array.Resize(ref totals, length);
+                Totals = totals;
+            }
+
+            if (groups is null && reduction == Reduction.Count)
+            {
+                var count = codes.Length - codes.Count(Layout.Null);
+                if (totals[0].Count == 0 && count > 0)
+                {
+                    Changed.Add(0);
+                }
+
+                totals[0].Count += count;
+                return;
+            }
+
+            for (var row = 0; row < codes.Length; row++)
+            {
+                var code = codes[row];
+                if (code == Layout.Null)
+                {
+                    continue;
+                }
+
+                var group = groups is null ? 0 : (int)groups[row];
+                ref var total = ref totals[group];
+                if (total.Count++ == 0)
+                {
+                    Changed.Add(group);
+                    total.Value = code;
+                }
+                else if (reduction == Reduction.Sum)
+                {
+                    total.Value += code;
+                }
+                else if (reduction != Reduction.Count && (reduction == Reduction.Min ? code < (long)total.Value : code > (long)total.Value))
+                {
+                    total.Value = code;
+                }
+            }
+        }
+    }
+}

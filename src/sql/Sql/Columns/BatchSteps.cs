@@ -1,0 +1,124 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Execution;
+using Milena.Sql.Functions;
+using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>Filters and projections. They work on batches where a relation has them, and otherwise on rows.</summary>
+internal static class BatchSteps
+{
+    /// <summary>Each result of a projection takes a buffer. A wider one works on rows.</summary>
+    private const int MaxResults = 64;
+
+    /// <summary>The rows that satisfy all conditions, which are applied in their order.</summary>
+    public static Relation Where(this Relation rows, IReadOnlyList<Expression> conditions, FunctionCatalog functions, Run run)
+    {
+        Compiled[] compiled = [.. conditions.Select(functions.CreateCompiler(rows.Scope).Condition)];
+        if (rows.Batches is null || compiled.Length == 0)
+        {
+            return compiled.Aggregate(rows, (result, condition) => result.Where(condition, run));
+        }
+
+        return MapBatches(rows, conditions, functions, run, (batch, vectors) => Filter(batch, vectors, compiled, run));
+    }
+
+    /// <summary>Computes other columns from each row.</summary>
+    /// <param name="values">The compiled expressions.</param>
+    public static Relation Select(
+        this Relation rows, IReadOnlyList<ScopeColumn> columns, List<Expression> expressions, Compiled[] values, FunctionCatalog functions, Run run)
+    {
+        var mapped = rows.Map(columns, SelectRows);
+
+        // The row path measures rows that have many values of any length.
+        if (rows.Batches is null || values.Length > MaxResults
+            || values.Count(value => value.Type is { } type && !Sizes.IsFixed(type)) > Sizes.FewValues)
+        {
+            return mapped;
+        }
+
+        var batches = MapBatches(rows, expressions, functions, run, SelectBatch);
+        return mapped.WithBatches(batches.Batches!, run);
+
+        Batch SelectBatch(Batch batch, VectorFunction[] vectors) => (Batch?)Project(batch, vectors) ?? new RowBatch(SelectRows(batch.ReadRows()));
+
+        IAsyncEnumerable<object?[]> SelectRows(IAsyncEnumerable<object?[]> read) => read.Select(row => Parts.ValuesOf(values, row));
+    }
+
+    /// <returns>Null if no row is left.</returns>
+    public static Batch? Filter(Batch batch, VectorFunction[] vectors, IReadOnlyList<Compiled> conditions, Run run)
+    {
+        var done = 0;
+        if (batch is ColumnBatch columns)
+        {
+            for (; done < vectors.Length && columns.Count > 0 && vectors[done](columns) is { Layout.Kind: ValueKind.Boolean } holds; done++)
+            {
+                columns.Keep(holds);
+            }
+
+            if (columns.Count == 0 || done == vectors.Length)
+            {
+                columns.Admits = null;
+                return columns.Count == 0 ? null : columns;
+            }
+        }
+
+        return new RowBatch(conditions.Skip(done).Aggregate(
+            batch.ReadRows(), (rows, condition) => rows.Where(row => Planner.Holds(condition, row, run.Report))));
+    }
+
+    /// <summary>Evaluates several expressions for a batch.</summary>
+    /// <returns>Null if the batch must take the row path.</returns>
+    public static ColumnVector[]? Evaluate(VectorFunction[] functions, ColumnBatch batch)
+    {
+        var results = new ColumnVector[functions.Length];
+        for (var i = 0; i < results.Length; i++)
+        {
+            if (functions[i](batch) is not { } result)
+            {
+                return null;
+            }
+
+            results[i] = result;
+        }
+
+        return results;
+    }
+
+    private static Relation MapBatches(
+        Relation rows, IReadOnlyList<Expression> expressions, FunctionCatalog functions, Run run, Func<Batch, VectorFunction[], Batch?> step)
+    {
+        // Parameters have no values yet while a statement is only described.
+        var compiled = new Lazy<VectorFunction[]>(() => [.. expressions.Select(new VectorCompiler(rows.Scope, functions).Compile)]);
+        return rows.WithBatches(
+            async (keepsPartitions, cancellation) =>
+            {
+                var vectors = compiled.Value;
+                var parts = await rows.Batches!(keepsPartitions, cancellation);
+                return [.. parts.Select(part => part.Select(batch => step(batch, vectors)).OfType<Batch>())];
+            },
+            run);
+    }
+
+    private static ColumnBatch? Project(Batch batch, VectorFunction[] vectors)
+    {
+        if (batch is not ColumnBatch input || Evaluate(vectors, input) is not { } results)
+        {
+            return null;
+        }
+
+        // A later filter moves the codes of each column in place.
+        for (var i = 0; i < results.Length; i++)
+        {
+            if (Array.IndexOf(results, results[i]) < i)
+            {
+                var copy = input.Rent();
+                results[i].Codes.AsSpan(0, input.Count).CopyTo(copy);
+                results[i] = results[i] with { Codes = copy };
+            }
+        }
+
+        return new ColumnBatch(results, input.Count, input.Scratch);
+    }
+}

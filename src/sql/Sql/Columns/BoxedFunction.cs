@@ -1,0 +1,73 @@
+using System.Text.RegularExpressions;
+using Milena.Sql.Analysis;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>Evaluates a pure expression for a batch with the row path's own code. Over one text column, it runs once for each text.</summary>
+/// <param name="columns">Those that the expression reads.</param>
+/// <param name="usual">The layout of the result if it has only nulls.</param>
+internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout usual)
+{
+    /// <summary>A batch with larger results takes the row path, which holds one at a time.</summary>
+    public const int MaxResultBytes = 512 << 10;
+
+    private const long Unknown = -1;
+
+    /// <returns>False if the expression or a part of it fails. The row path reports that, if it comes to the row.</returns>
+    public static bool TryEvaluate(Compiled compiled, object?[] row, out object? value)
+    {
+        try
+        {
+            value = compiled.Evaluate(row);
+            return RowProblems.TakeFailure(row, null) is null;
+        }
+        catch (Exception e) when (e is SqlException or ArithmeticException or FormatException or ArgumentException or InvalidCastException
+            or RegexMatchTimeoutException)
+        {
+            value = null;
+            return false;
+        }
+    }
+
+    /// <inheritdoc cref="VectorFunction"/>
+    public ColumnVector? Evaluate(ColumnBatch batch)
+    {
+        var row = new object?[batch.Columns.Length];
+        var results = new List<object>();
+        var indexes = batch.Rent();
+        var only = columns is [var column] && batch.Columns[column] is { Dictionary: not null } coded ? coded : null;
+
+        // The place after those of the dictionary is for null.
+        var ofNull = only?.Dictionary!.Length ?? 0;
+        var known = batch.Scratch.Rent(ofNull + 1);
+        known.AsSpan(0, ofNull + 1).Fill(Unknown);
+        var bytes = 0L;
+        for (var index = 0; index < batch.Count; index++)
+        {
+            ref var result = ref known[only is null || only.Codes[index] == Layout.Null ? ofNull : only.Codes[index]];
+            if (only is null || result == Unknown)
+            {
+                foreach (var needed in columns)
+                {
+                    row[needed] = batch.Columns[needed]?[index];
+                }
+
+                if (!TryEvaluate(compiled, row, out var value) || (bytes += Sizes.Of(value)) > MaxResultBytes)
+                {
+                    return null;
+                }
+
+                result = value is null ? Layout.Null : results.Count;
+                if (value is not null)
+                {
+                    results.Add(value);
+                }
+            }
+
+            indexes[index] = result;
+        }
+
+        batch.Scratch.Count(bytes);
+        return ColumnVector.Of(results, indexes, batch.Count, usual, batch.Scratch);
+    }
+}

@@ -1,0 +1,230 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using Milena.Model;
+using Milena.Sql.Dialects;
+using Milena.Sql.Execution;
+using Milena.Sql.Formats;
+using Milena.Sql.PullQueries;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>Decodes some columns of record batches into chunks, for one reader.</summary>
+/// <remarks>It drops no record itself. One that it cannot decode stays in the chunk as it is, and the row path decides about it.</remarks>
+internal sealed class ChunkDecoder : IDisposable
+{
+    /// <summary>What a reader needs for each row of a column: to build it, to pack it and to unpack it.</summary>
+    public const int BytesPerValue = 48;
+
+    /// <summary>The end of the year 9999.</summary>
+    private const long MaxTimeMs = 253_402_300_799_999;
+
+    private readonly Source _source;
+    private readonly ColumnBuilder?[] _builders;
+    private readonly ColumnBuilder[] _boxed;
+    private readonly RowFormat _keys;
+    private readonly RowFormat _values;
+    private readonly JsonScanner? _json;
+    private readonly ColumnBuilder? _time, _partition, _offset, _timeColumn;
+
+    /// <summary>The type of a key in Kafka's own format; otherwise null.</summary>
+    private readonly SqlType? _plainKey;
+    private readonly bool _hasKeys;
+    private readonly List<IrregularRecords> _irregular = [];
+    private readonly PeakMemory _memory;
+    private readonly long _maxBytes;
+    private readonly int _growth;
+    private readonly long _bufferBytes;
+    private OffsetSpan _span;
+    private long _nextOffset;
+    private long _irregularBytes;
+    private int _count;
+
+    /// <summary>So many more bytes of records can be decoded before memory must be counted again.</summary>
+    private long _creditBytes;
+
+    /// <param name="slots">The columns of <see cref="Chunk.Columns"/> that are needed.</param>
+    /// <param name="capacity">The most offsets of a chunk.</param>
+    public ChunkDecoder(Source source, int[] slots, int capacity, IDialect dialect, Run run)
+    {
+        _source = source;
+        _memory = new PeakMemory(run.Memory);
+        _bufferBytes = (long)BytesPerValue * capacity * slots.Length;
+        _memory.Fit(_bufferBytes);
+        _maxBytes = Math.Min(run.Topics.Memory.MaxBytes >> 8, 4 << 20);
+        SqlType[] types = [.. source.Keys.Concat(source.Values).Select(column => column.Type), SqlType.Bigint, SqlType.Integer, SqlType.Bigint];
+        _growth = types.Any(type => type is ArrayType or MapType or StructType) ? SourceRows.NestedGrowth : SourceRows.FlatGrowth;
+        var timeSlot = TimeSlotOf(source);
+        var layouts = Array.ConvertAll(types, type => Layout.Of(type, dialect));
+        _builders = [.. layouts.Select((layout, slot) => slots.Contains(slot) || slot == timeSlot ? new ColumnBuilder(layout, capacity) : null)];
+        _boxed = [.. _builders.Where((_, slot) => layouts[slot].Kind == ValueKind.Object).OfType<ColumnBuilder>()];
+        (_time, _partition, _offset) = (_builders[^3], _builders[^2], _builders[^1]);
+        _timeColumn = timeSlot < 0 ? null : _builders[timeSlot];
+
+        var ofValues = _builders[source.Keys.Count..^3];
+        var needed = source.Values.Where((_, index) => ofValues[index] is not null).Select(column => column.Name).ToHashSet();
+        _keys = source.CreateKeyFormat();
+        _values = source.CreateValueFormat().Only(needed.Contains);
+        _json = _values is JsonFormat { IsBare: false } ? new JsonScanner(source.Values, ofValues) : null;
+        _hasKeys = source.Keys.Count > 0;
+        _plainKey = _keys is KafkaFormat && source.Keys is [var key] ? key.Type : null;
+    }
+
+    /// <summary>Whether the values take so much memory that <see cref="Take"/> must be called before the next record.</summary>
+    public bool IsFull { get; private set; }
+
+    /// <summary>Whether the records of a stream can be decoded into chunks.</summary>
+    public static bool Reads(Source source) => source is { Window: null, Headers.Count: 0, KeyFormat: "KAFKA" or "JSON" or "DELIMITED" or "NONE" }
+        && source.ValueFormat is "JSON" or "DELIMITED" or "KAFKA"
+        && (source.TimeColumn is null || (source.TimeFormat is null && TimeSlotOf(source) >= source.Keys.Count));
+
+    /// <summary>The column of a chunk that TIMESTAMP names; -1 for none.</summary>
+    public static int TimeSlotOf(Source source) => source.Keys.Concat(source.Values).ToList().FindIndex(column => column.Name == source.TimeColumn);
+
+    public void Begin(OffsetSpan span) => (_span, _nextOffset) = (span, span.FromOffset);
+
+    /// <summary>Decodes the records of a batch that belong to the chunk, until <see cref="IsFull"/>.</summary>
+    /// <param name="position">In the records of the batch.</param>
+    /// <returns>Whether the chunk has all its records.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public bool Decode(in StoredBatch batch, ref int position)
+    {
+        var header = batch.Header;
+        var records = batch.Records.Span[position..];
+        var reader = new RecordReader(records);
+        var start = 0;
+        for (; reader.TryRead(out var record); start = reader.Position)
+        {
+            var offset = header.BaseOffset + record.OffsetDelta;
+            if (offset >= _span.EndOffset || ((_creditBytes -= reader.Position - start) < 0 && !TryReserve(reader.Position - start)))
+            {
+                position += start;
+                return !IsFull;
+            }
+
+            if (offset < _nextOffset || !record.HasValue)
+            {
+                continue;
+            }
+
+            _nextOffset = offset + 1;
+            records.Overlaps(record.Value, out var valueStart);
+            if ((!_hasKeys || TryReadKey(record))
+                && (_json?.TryRead(records[valueStart..], record.Value.Length, _count) == true || TryRead(_values, record.Value, _source.Keys.Count))
+                && (_timeColumn is null || _timeColumn.Codes[_count] is >= 0 and <= MaxTimeMs))
+            {
+                _time?.Codes[_count] = TimeOf(header, record);
+                _partition?.Codes[_count] = _span.Partition;
+                _offset?.Codes[_count] = offset;
+                _count++;
+            }
+            else
+            {
+                AddIrregular(record, TimeOf(header, record), offset);
+            }
+        }
+
+        position += start;
+        return reader.Failed ? throw batch.Malformed() : batch.NextOffset >= _span.EndOffset;
+    }
+
+    /// <summary>Returns the rows that were decoded since the last call.</summary>
+    public Chunk Take()
+    {
+        var columns = Array.ConvertAll(_builders, builder => builder?.Take(_count));
+        var chunk = new Chunk(_span.Partition, _span.FromOffset, _count, columns, [.. _irregular]);
+        _irregular.Clear();
+        (_count, _irregularBytes, IsFull) = (0, 0, false);
+        return chunk;
+    }
+
+    public void Dispose() => _memory.Dispose();
+
+    /// <summary>As consumers report it.</summary>
+    private static long TimeOf(in RecordBatchHeader header, in RecordView record) => Math.Clamp(
+        header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta, 0, MaxTimeMs);
+
+    /// <summary>Reserves the memory for decoding the next record, and some more.</summary>
+    /// <returns>False if the chunk is full.</returns>
+    private bool TryReserve(int recordBytes)
+    {
+        var held = _irregularBytes;
+        foreach (var builder in _boxed)
+        {
+            held += builder.Bytes;
+        }
+
+        IsFull = held > _maxBytes;
+        _creditBytes = IsFull ? 0 : Math.Min(16 << 10, _maxBytes >> 5);
+        _memory.Fit(_bufferBytes + held + (_growth * (_creditBytes + recordBytes)));
+        return !IsFull;
+    }
+
+    private bool TryReadKey(in RecordView record)
+    {
+        var key = record.Key;
+        var builder = _builders[0];
+        if (!record.HasKey)
+        {
+            for (var slot = 0; slot < _source.Keys.Count; slot++)
+            {
+                _builders[slot]?.Codes[_count] = Layout.Null;
+            }
+
+            return true;
+        }
+
+        if (ReferenceEquals(_plainKey, SqlType.String))
+        {
+            builder?.SetText(_count, key, key.Length);
+            return true;
+        }
+
+        if (ReferenceEquals(_plainKey, SqlType.Integer) && key.Length == sizeof(int))
+        {
+            builder?.Codes[_count] = BinaryPrimitives.ReadInt32BigEndian(key);
+            return true;
+        }
+
+        return TryRead(_keys, key, 0);
+    }
+
+    private bool TryRead(RowFormat format, ReadOnlySpan<byte> bytes, int firstSlot)
+    {
+        object?[] values;
+        try
+        {
+            values = format.Read(bytes);
+        }
+        catch (Exception e) when (!FailureClassifier.IsTransient(e))
+        {
+            // The row path meets the same error, and reports it.
+            return false;
+        }
+
+        for (var i = 0; i < (format == _keys ? _source.Keys : _source.Values).Count; i++)
+        {
+            if (_builders[firstSlot + i]?.TrySet(_count, values[i]) == false)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private void AddIrregular(in RecordView record, long timeMs, long offset)
+    {
+        if (_irregular is not [.., var last] || last.Row != _count)
+        {
+            _irregular.Add(new IrregularRecords(_count, []));
+        }
+
+        var stored = new StoredRecord(record.HasKey ? record.Key.ToArray() : null, record.Value.ToArray(), timeMs)
+        {
+            Partition = _span.Partition,
+            Offset = offset,
+        };
+        _irregular[^1].Records.Add(stored);
+        _irregularBytes += Chunk.SizeOf(stored);
+    }
+}

@@ -1,0 +1,76 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Milena.Sql.Dialects;
+using Milena.Sql.Execution;
+using Milena.Sql.PullQueries;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>One read of a stream. It takes each chunk from the cache, or else fetches and decodes it.</summary>
+/// <param name="slots">The columns that the chunks must have.</param>
+internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogReader logs, IDialect dialect, Run run)
+{
+    private readonly long _began = Stopwatch.GetTimestamp();
+    private readonly Dictionary<int, ColumnCache.Log> _cached = plan.Parts.SelectMany(part => part)
+        .Where(span => plan.Versions.ContainsKey(span.Partition))
+        .GroupBy(span => span.Partition)
+        .ToDictionary(
+            same => same.Key,
+            same => logs.Cache.Open(source, same.First() with { EndOffset = same.Last().EndOffset }, plan.Versions[same.Key]));
+
+    /// <summary>Reads the part of one reader.</summary>
+    public async IAsyncEnumerable<Chunk> ReadAsync(List<OffsetSpan> spans, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await using var cursor = logs.Open(source.Topic);
+        using var decoder = new ChunkDecoder(source, slots, (int)Math.Min(plan.ChunkLength, spans.Max(span => span.Length)), dialect, run);
+        foreach (var span in spans)
+        {
+            var (batch, position, cursorOffset) = (default(StoredBatch), 0, -1L);
+            for (var from = span.FromOffset; from < span.EndOffset;)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                var end = Math.Min(from - (from % plan.ChunkLength) + plan.ChunkLength, span.EndOffset);
+                var log = end - from == plan.ChunkLength ? _cached.GetValueOrDefault(span.Partition) : null;
+                if (log is not null && logs.Cache.Find(log, from) is { } known && Array.TrueForAll(slots, slot => known.Columns[slot] is not null))
+                {
+                    yield return known;
+                    from = end;
+                    continue;
+                }
+
+                if (cursorOffset != from)
+                {
+                    cursor.Seek(span.Partition, from);
+                    (batch, position) = (default, 0);
+                }
+
+                decoder.Begin(new OffsetSpan(span.Partition, from, end));
+                while (!decoder.Decode(batch, ref position))
+                {
+                    if (decoder.IsFull)
+                    {
+                        // Large values are handed on in pieces, and are not cached.
+                        log = null;
+                        yield return decoder.Take();
+                    }
+                    else
+                    {
+                        (batch, position) = (await cursor.NextAsync(cancellation), 0);
+                    }
+                }
+
+                var chunk = decoder.Take();
+                if (log is not null)
+                {
+                    logs.Cache.Add(log, chunk, _began);
+                }
+
+                yield return chunk;
+
+                // Compaction and retention can leave gaps of many chunks.
+                var next = batch.Records.IsEmpty ? batch.NextOffset : batch.Header.BaseOffset;
+                from = cursorOffset = Math.Max(end, next - (next % plan.ChunkLength));
+            }
+        }
+    }
+}

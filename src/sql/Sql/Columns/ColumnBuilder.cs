@@ -1,0 +1,101 @@
+using System.Buffers.Binary;
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Text;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>Collects the values of one column of a chunk. A row may be set again.</summary>
+internal sealed class ColumnBuilder(Layout layout, int capacity)
+{
+    /// <summary>A text that is not found in so many slots enters the dictionary again. So collisions cannot make decoding slow.</summary>
+    private const int MaxProbes = 4;
+
+    /// <summary>In a key, a text of up to seven bytes stands itself, below its length. A longer one has this mark above its hash.</summary>
+    private const ulong LongText = 0xFFUL << 56;
+
+    private readonly List<object> _dictionary = [];
+
+    /// <summary>Finds the texts of the dictionary by their UTF-8. The key of an empty slot is 0.</summary>
+    private readonly (ulong Key, int Code)[] _texts =
+        new (ulong, int)[layout.Kind == ValueKind.Object ? BitOperations.RoundUpToPowerOf2((uint)capacity) : 0];
+
+    public long[] Codes { get; } = new long[capacity];
+
+    /// <summary>What the values of the dictionary take on the heap.</summary>
+    public long Bytes { get; private set; }
+
+    /// <returns>False if the layout has no code for the value.</returns>
+    public bool TrySet(int row, object? value)
+    {
+        if (value is null || layout.Kind == ValueKind.Object)
+        {
+            Codes[row] = value is null ? Layout.Null : Add(value);
+            return true;
+        }
+
+        return layout.TryEncode(value, out Codes[row]);
+    }
+
+    /// <param name="bytes">Begins with the text in UTF-8. More bytes may follow.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public void SetText(int row, ReadOnlySpan<byte> bytes, int length)
+    {
+        var key = length < sizeof(ulong) && bytes.Length >= sizeof(ulong)
+            ? (BinaryPrimitives.ReadUInt64LittleEndian(bytes) & ((1UL << (8 * length)) - 1)) | ((ulong)(length + 1) << 56)
+            : LongText | HashOf(bytes[..length]);
+        var first = (int)((key * 0x9E37_79B9_7F4A_7C15) >> 40);
+        for (var probe = 0; probe < MaxProbes; probe++)
+        {
+            ref var slot = ref _texts[(first + probe) & (_texts.Length - 1)];
+            if (slot.Key == 0)
+            {
+                slot = (key, Add(Encoding.UTF8.GetString(bytes[..length])));
+            }
+            else if (slot.Key != key || (key >= LongText && !AreEqual(bytes[..length], (string)_dictionary[slot.Code])))
+            {
+                continue;
+            }
+
+            Codes[row] = slot.Code;
+            return;
+        }
+
+        Codes[row] = Add(Encoding.UTF8.GetString(bytes[..length]));
+    }
+
+    /// <summary>Returns the first rows, and begins again.</summary>
+    public PackedColumn Take(int count)
+    {
+        var column = new PackedColumn(new ColumnVector(layout, Codes, layout.Kind == ValueKind.Object ? [.. _dictionary] : null), count);
+        _dictionary.Clear();
+        Array.Clear(_texts);
+        Bytes = 0;
+        return column;
+    }
+
+    private static bool AreEqual(ReadOnlySpan<byte> utf8, string text) => Ascii.Equals(utf8, text) || Encoding.UTF8.GetString(utf8) == text;
+
+    private static uint HashOf(ReadOnlySpan<byte> bytes)
+    {
+        var hash = (uint)bytes.Length;
+        if (bytes.Length < sizeof(ulong))
+        {
+            return hash;
+        }
+
+        for (var at = 0; at < bytes.Length - sizeof(ulong); at += sizeof(ulong))
+        {
+            hash = BitOperations.Crc32C(hash, BinaryPrimitives.ReadUInt64LittleEndian(bytes[at..]));
+        }
+
+        return BitOperations.Crc32C(hash, BinaryPrimitives.ReadUInt64LittleEndian(bytes[^sizeof(ulong)..]));
+    }
+
+    private int Add(object value)
+    {
+        Bytes += Sizes.Of(value);
+        _dictionary.Add(value);
+        return _dictionary.Count - 1;
+    }
+}

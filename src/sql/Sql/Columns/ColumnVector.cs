@@ -1,0 +1,82 @@
+using System.Numerics;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>The values of one column in a batch.</summary>
+/// <param name="Codes">From <see cref="Scratch"/>. Only the first, one for each row of the batch, mean something.</param>
+/// <param name="Dictionary">The values of the kind <see cref="ValueKind.Object"/>. They may repeat, and some may belong to no row.</param>
+internal sealed record ColumnVector(Layout Layout, long[] Codes, object[]? Dictionary = null)
+{
+    public object? this[int row] => Codes[row] == Layout.Null ? null : Dictionary?[Codes[row]] ?? Layout.Decode(Codes[row]);
+
+    /// <summary>Encodes boxed values in the layout of the first, if that holds all of them.</summary>
+    /// <param name="indexes">For each row, an index into the values or <see cref="Layout.Null"/>. The result takes this array over.</param>
+    /// <param name="usual">The layout if there are no values.</param>
+    public static ColumnVector Of(List<object> values, long[] indexes, int count, Layout usual, Scratch scratch)
+    {
+        var layout = values.Count == 0 ? usual : Layout.Of(values[0]);
+        var codes = scratch.Rent(values.Count);
+        var fits = layout.Kind != ValueKind.Object;
+        for (var i = 0; fits && i < values.Count; i++)
+        {
+            fits = layout.TryEncode(values[i], out codes[i]);
+        }
+
+        if (!fits)
+        {
+            return new ColumnVector(default, indexes, [.. values]);
+        }
+
+        foreach (ref var index in indexes.AsSpan(0, count))
+        {
+            index = index == Layout.Null ? index : codes[index];
+        }
+
+        return new ColumnVector(layout, indexes);
+    }
+}
+
+/// <summary>The buffers of one reader. Each batch uses them again, so a batch is valid only until the reader is asked for the next.</summary>
+internal sealed class Scratch(MemoryAccount memory) : IDisposable
+{
+    /// <summary>Loops run on to the end of a hardware vector, which has at most so many items.</summary>
+    public const int Padding = 64;
+
+    private readonly List<long[]> _buffers = [];
+    private readonly PeakMemory _values = new(memory);
+    private long _valueBytes;
+    private int _used;
+
+    /// <returns>A buffer with any contents, and with at least <see cref="Padding"/> more items.</returns>
+    /// <exception cref="SqlException">The budget lacks the bytes.</exception>
+    public long[] Rent(int length)
+    {
+        if (_used == _buffers.Count)
+        {
+            _buffers.Add([]);
+        }
+
+        if (_buffers[_used].Length < length + Padding)
+        {
+            var size = (int)BitOperations.RoundUpToPowerOf2((uint)length) + Padding;
+            memory.Add(sizeof(long) * (size - _buffers[_used].LongLength));
+            _buffers[_used] = new long[size];
+        }
+
+        return _buffers[_used++];
+    }
+
+    /// <summary>Counts boxed values that were computed for the current batch.</summary>
+    /// <exception cref="SqlException">The budget lacks the bytes.</exception>
+    public void Count(long bytes) => _values.Fit(_valueBytes += bytes);
+
+    public void Reset() => (_used, _valueBytes) = (0, 0);
+
+    public void Dispose()
+    {
+        memory.Add(-sizeof(long) * _buffers.Sum(buffer => buffer.LongLength));
+        _buffers.Clear();
+        _values.Dispose();
+        Reset();
+    }
+}

@@ -1,0 +1,335 @@
+using System.Buffers.Binary;
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
+using System.Text.Json;
+using System.Text.Unicode;
+using Milena.Sql.Formats;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>Reads JSON records that have the shape of an earlier one. It compares the text between the values, and does not parse it.</summary>
+/// <remarks>
+/// It accepts a record only if <see cref="JsonFormat"/> would give the same values, so it checks the columns that are not needed too.
+/// An unusual value is read by the general reader alone, and a record of an unknown shape is declined.
+/// </remarks>
+/// <param name="builders">For each column; null for those that are not needed.</param>
+internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[] builders)
+{
+    /// <summary>A step begins within the record, and loads less than so many bytes from there. Loops check the record's end too.</summary>
+    private const int Slack = 128;
+    private const int MaxShapes = 8;
+
+    /// <summary>Learning takes longer than the general reader. After the first few shapes, only one in so many unknown records is learned.</summary>
+    private const int MissesPerShape = 32;
+
+    /// <summary>A double holds every number with so many digits, and each power of ten up to it. So their quotient is rounded correctly.</summary>
+    private const int ExactDigits = 15;
+
+    private const int Declined = -1;
+
+    /// <summary>A shape moves forward each time it fits.</summary>
+    private readonly List<JsonShape> _shapes = [];
+    private int _credit = MaxShapes * MissesPerShape;
+    private byte[] _padded = [];
+
+    /// <param name="bytes">Begins with the record's value. More bytes may follow.</param>
+    /// <returns>False if the general reader must read the record. Some columns of the row may be set then.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public bool TryRead(ReadOnlySpan<byte> bytes, int length, int row)
+    {
+        bytes = bytes.Length - length >= Slack ? bytes : Pad(bytes[..length]);
+        return (_shapes.Count > 0 && TryRead(_shapes[0], bytes, length, row)) || TryOtherShapes(bytes, length, row);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static bool TryRead(JsonShape shape, ReadOnlySpan<byte> bytes, int length, int row)
+    {
+        ref var first = ref MemoryMarshal.GetReference(bytes);
+        var at = 0;
+        foreach (var step in shape.Steps)
+        {
+            if ((uint)at >= (uint)length || (~Vector128.Equals(Load(ref first, at), step.Text).ExtractMostSignificantBits() & step.Mask) != 0)
+            {
+                return false;
+            }
+
+            at += step.Length;
+            var end = step.Value switch
+            {
+                JsonValue.Integer => ReadInteger(ref first, at, step, row),
+                JsonValue.Text => ReadText(bytes, at, length, step.Builder, row),
+                JsonValue.Decimal => ReadDecimal(ref first, at, step, row),
+                JsonValue.None => at,
+                JsonValue.Double => ReadDouble(bytes, at, step.Builder, row),
+                JsonValue.Boolean => ReadBoolean(bytes, at, step.Builder, row),
+                _ => Declined,
+            };
+            at = end >= 0 ? end : ReadOther(bytes[..length], at, step, row);
+        }
+
+        foreach (var builder in shape.Missing)
+        {
+            builder.Codes[row] = Layout.Null;
+        }
+
+        return at <= length;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector128<byte> Load(ref byte first, int at) => Vector128.LoadUnsafe(ref first, (uint)at);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static byte ByteAt(ref byte first, int at) => Unsafe.Add(ref first, (uint)at);
+
+    /// <summary>A bit for each of 16 bytes that is no digit, and all bits above them.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static uint NonDigits(ref byte first, int at) =>
+        ~Vector128.LessThan((Load(ref first, at) + Vector128.Create((byte)(128 - '0'))).AsSByte(), Vector128.Create((sbyte)(10 - 128)))
+            .ExtractMostSignificantBits();
+
+    /// <summary>Whether the digits before a point are valid JSON, and were counted to their end.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool IsWhole(ref byte first, int at, int digits) =>
+        (uint)(digits - 1) < 15 && ((ByteAt(ref first, at) != '0') | (digits == 1));
+
+    /// <summary>Whether a number ends with this byte. Which bytes may follow a value is for the next step to check.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool EndsNumber(byte next) => next == ',' || (next != '.' && (next | 0x20) != 'e');
+
+    /// <param name="digits">1 to 16.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static long Parse(ref byte first, int at, int digits) => digits <= 8
+        ? ParseEight(ref first, at, digits)
+        : (ParseEight(ref first, at, digits - 8) * 100_000_000) + ParseEight(ref first, at + digits - 8, 8);
+
+    /// <summary>Adds neighbouring digits, then pairs, then groups of four. The shift drops the bytes after the number, and brings in zeros.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static long ParseEight(ref byte first, int at, int digits)
+    {
+        var word = BinaryPrimitives.ReadUInt64LittleEndian(MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref first, (uint)at), sizeof(ulong)));
+        word = (word << (64 - (8 * digits))) & 0x0F0F_0F0F_0F0F_0F0F;
+        word = ((word * 10) + (word >> 8)) & 0x00FF_00FF_00FF_00FF;
+        word = ((word * 100) + (word >> 16)) & 0x0000_FFFF_0000_FFFF;
+        return (uint)((word * 10_000) + (word >> 32));
+    }
+
+    // Each of the following returns the position after the value, or Declined.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int ReadInteger(ref byte first, int at, JsonStep step, int row)
+    {
+        var sign = 1;
+        if (ByteAt(ref first, at) == '-')
+        {
+            sign = -1;
+            at++;
+        }
+
+        var digits = BitOperations.TrailingZeroCount(NonDigits(ref first, at));
+        if (!IsWhole(ref first, at, digits) || digits > step.WholeDigits || !EndsNumber(ByteAt(ref first, at + digits)))
+        {
+            return Declined;
+        }
+
+        step.Builder?.Codes[row] = sign * Parse(ref first, at, digits);
+        return at + digits;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int ReadDecimal(ref byte first, int at, JsonStep step, int row)
+    {
+        var sign = 1;
+        if (ByteAt(ref first, at) == '-')
+        {
+            sign = -1;
+            at++;
+        }
+
+        var others = NonDigits(ref first, at);
+        var digits = BitOperations.TrailingZeroCount(others);
+        var (length, places) = (digits, 0);
+        if (ByteAt(ref first, at + digits) == '.')
+        {
+            length = BitOperations.TrailingZeroCount(others & (others - 1));
+            places = length - digits - 1;
+            if (places == 0 || length > 15)
+            {
+                return Declined;
+            }
+        }
+
+        if (!IsWhole(ref first, at, digits) || places > step.Scale || !EndsNumber(ByteAt(ref first, at + length))
+            || (digits > step.WholeDigits && (ByteAt(ref first, at) != '0' || step.WholeDigits < 0)))
+        {
+            return Declined;
+        }
+
+        if (step.Builder is { } builder)
+        {
+            var fraction = places == 0 ? 0 : Parse(ref first, at + digits + 1, places) * Layout.Powers[step.Scale - places];
+            var size = (Parse(ref first, at, digits) * Layout.Powers[step.Scale]) + fraction;
+            builder.Codes[row] = sign * size;
+
+            // A decimal keeps the sign of a zero.
+            return sign < 0 && size == 0 ? Declined : at + length;
+        }
+
+        return at + length;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static int ReadDouble(ReadOnlySpan<byte> bytes, int start, ColumnBuilder? builder, int row)
+    {
+        ref var first = ref MemoryMarshal.GetReference(bytes);
+        var at = start + (bytes[start] == '-' ? 1 : 0);
+        var digits = BitOperations.TrailingZeroCount(NonDigits(ref first, at));
+        var (end, places) = (at + digits, 0);
+        if (bytes[end] == '.')
+        {
+            places = BitOperations.TrailingZeroCount(NonDigits(ref first, end + 1));
+            places += places == 16 ? BitOperations.TrailingZeroCount(NonDigits(ref first, end + 17)) : 0;
+            end += places is 0 or 32 ? 0 : places + 1;
+        }
+
+        if (!IsWhole(ref first, at, digits) || !EndsNumber(bytes[end]))
+        {
+            return Declined;
+        }
+
+        if (builder is null)
+        {
+            return end;
+        }
+
+        var size = digits + places > ExactDigits
+            ? double.Parse(bytes[at..end], System.Globalization.CultureInfo.InvariantCulture)
+            : ((Parse(ref first, at, digits) * Layout.Powers[places]) + (places == 0 ? 0 : Parse(ref first, end - places, places)))
+                / (double)Layout.Powers[places];
+        builder.Codes[row] = Layout.CodeOf(at > start ? -size : size);
+        return builder.Codes[row] == Layout.Null ? Declined : end;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int ReadText(ReadOnlySpan<byte> bytes, int at, int length, ColumnBuilder? builder, int row)
+    {
+        ref var first = ref MemoryMarshal.GetReference(bytes);
+        if (ByteAt(ref first, at++) != '"')
+        {
+            return Declined;
+        }
+
+        var end = at;
+        uint stops;
+        while (true)
+        {
+            // As signed numbers, the bytes beyond ASCII are below the space too.
+            var next = Load(ref first, end);
+            stops = (Vector128.Equals(next, Vector128.Create((byte)'"')) | Vector128.Equals(next, Vector128.Create((byte)'\\'))
+                | Vector128.LessThan(next.AsSByte(), Vector128.Create((sbyte)' ')).AsByte()).ExtractMostSignificantBits();
+            if (stops != 0 || end >= length)
+            {
+                break;
+            }
+
+            end += Vector128<byte>.Count;
+        }
+
+        end += BitOperations.TrailingZeroCount(stops);
+        if (end >= length || (ByteAt(ref first, end) != '"' && (end = FindEndOfUnicode(bytes[..length], end)) < 0))
+        {
+            return Declined;
+        }
+
+        builder?.SetText(row, bytes[at..], end - at);
+        return end + 1;
+    }
+
+    /// <returns>The position of the closing quote; negative unless the rest of the text is valid UTF-8 without escapes.</returns>
+    private static int FindEndOfUnicode(ReadOnlySpan<byte> json, int at)
+    {
+        var length = json[at..].IndexOfAny((byte)'"', (byte)'\\');
+        return length > 0 && json[at + length] == '"' && !json.Slice(at, length).ContainsAnyInRange((byte)0, (byte)0x1F)
+            && Utf8.IsValid(json.Slice(at, length))
+            ? at + length
+            : Declined;
+    }
+
+    private static int ReadBoolean(ReadOnlySpan<byte> bytes, int at, ColumnBuilder? builder, int row)
+    {
+        var isTrue = bytes[at..].StartsWith("true"u8);
+        builder?.Codes[row] = isTrue ? 1 : 0;
+        return isTrue ? at + "true".Length : bytes[at..].StartsWith("false"u8) ? at + "false".Length : Declined;
+    }
+
+    /// <summary>Reads null, and with the general reader any other value.</summary>
+    private static int ReadOther(ReadOnlySpan<byte> json, int at, JsonStep step, int row)
+    {
+        var rest = json[Math.Min(at, json.Length)..];
+        if (rest.StartsWith("null"u8))
+        {
+            step.Builder?.Codes[row] = Layout.Null;
+            return at + "null".Length;
+        }
+
+        try
+        {
+            // The record itself is the first level. An escaped half of a surrogate pair fails here: the general reader repairs it first.
+            var reader = new Utf8JsonReader(rest, new JsonReaderOptions { MaxDepth = 63 });
+            reader.Read();
+            if (step.Type is null)
+            {
+                reader.Skip();
+                return at + (int)reader.BytesConsumed;
+            }
+
+            var isNested = reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray;
+            var value = SqlJsonCodec.Read(ref reader, step.Type);
+            var end = (int)reader.BytesConsumed;
+            return (isNested && rest[..end].IndexOf("\\u"u8) >= 0) || step.Builder?.TrySet(row, value) == false ? Declined : at + end;
+        }
+        catch (Exception e) when (!FailureClassifier.IsTransient(e))
+        {
+            // The general reader gets the whole record.
+            return Declined;
+        }
+    }
+
+    private ReadOnlySpan<byte> Pad(ReadOnlySpan<byte> json)
+    {
+        if (_padded.Length < json.Length + Slack)
+        {
+            _padded = new byte[json.Length + (2 * Slack)];
+        }
+
+        json.CopyTo(_padded);
+        return _padded;
+    }
+
+    private bool TryOtherShapes(ReadOnlySpan<byte> bytes, int length, int row)
+    {
+        for (var index = 1; index < _shapes.Count; index++)
+        {
+            if (TryRead(_shapes[index], bytes, length, row))
+            {
+                (_shapes[index - 1], _shapes[index]) = (_shapes[index], _shapes[index - 1]);
+                return true;
+            }
+        }
+
+        if (++_credit < MissesPerShape)
+        {
+            return false;
+        }
+
+        _credit -= MissesPerShape;
+        if (JsonShape.Learn(bytes[..length], columns, builders) is not { } shape || !TryRead(shape, bytes, length, row))
+        {
+            return false;
+        }
+
+        _shapes.Insert(0, shape);
+        _shapes.RemoveRange(Math.Min(MaxShapes, _shapes.Count), Math.Max(0, _shapes.Count - MaxShapes));
+        return true;
+    }
+}

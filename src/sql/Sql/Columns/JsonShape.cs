@@ -1,0 +1,131 @@
+using System.Runtime.Intrinsics;
+using System.Text.Json;
+using Milena.Sql.Formats;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>How <see cref="JsonScanner"/> tries to read a value first.</summary>
+internal enum JsonValue : byte
+{
+    /// <summary>There is no value: the text of the step continues in the next step, or ends the object.</summary>
+    None,
+    Integer,
+    Decimal,
+    Double,
+    Text,
+    Boolean,
+
+    /// <summary>Only the general reader reads the value.</summary>
+    Other,
+}
+
+/// <summary>Up to 16 bytes that a record must have next, and the value that follows them.</summary>
+internal sealed class JsonStep
+{
+    public Vector128<byte> Text;
+
+    /// <summary>A bit for each byte of <see cref="Text"/> that counts.</summary>
+    public uint Mask;
+    public int Length;
+    public JsonValue Value;
+
+    /// <summary>A number with so many digits before the point is sure to fit its type.</summary>
+    public int WholeDigits;
+    public int Scale;
+
+    /// <summary>Null for a field that is no column.</summary>
+    public SqlType? Type;
+
+    /// <summary>Null if the value is only checked.</summary>
+    public ColumnBuilder? Builder;
+}
+
+/// <summary>The exact text between the values of a JSON object: its names in their order and spelling, its punctuation and its spaces.</summary>
+/// <param name="Missing">The needed columns that such a record has no field for.</param>
+internal sealed record JsonShape(JsonStep[] Steps, ColumnBuilder[] Missing)
+{
+    /// <summary>Bounds the memory of a shape.</summary>
+    private const int MaxSteps = 512;
+
+    /// <param name="builders">For each column; null for those that are not needed.</param>
+    /// <returns>Null unless the JSON is an object whose names have no escapes, and mean no column twice.</returns>
+    public static JsonShape? Learn(ReadOnlySpan<byte> json, IReadOnlyList<Column> columns, ColumnBuilder?[] builders)
+    {
+        try
+        {
+            return Read(json, [.. columns], builders);
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            // The general reader gets the record, and finds the same.
+            return null;
+        }
+    }
+
+    private static JsonShape? Read(ReadOnlySpan<byte> json, List<Column> columns, ColumnBuilder?[] builders)
+    {
+        var reader = new Utf8JsonReader(json);
+        if (!reader.Read() || reader.TokenType != JsonTokenType.StartObject)
+        {
+            return null;
+        }
+
+        var (steps, found, end) = (new List<JsonStep>(), new HashSet<int>(), 0);
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        {
+            var column = reader.ValueIsEscaped ? -1 : FindColumn(reader.GetString()!, columns);
+            if (reader.ValueIsEscaped || (column >= 0 && !found.Add(column)) || !reader.Read()
+                || !TryAddText(json[end..(int)reader.TokenStartIndex], steps))
+            {
+                return null;
+            }
+
+            var step = steps[^1];
+            (step.Type, step.Builder) = column < 0 ? default : (columns[column].Type, builders[column]);
+            (step.Value, step.WholeDigits, step.Scale) = ValueOf(step.Type, reader.TokenType);
+            reader.Skip();
+            end = (int)reader.BytesConsumed;
+        }
+
+        // Like the general reader, a shape ignores what follows the object.
+        return TryAddText(json[end..(int)reader.BytesConsumed], steps)
+            ? new JsonShape([.. steps], [.. builders.Where((_, column) => !found.Contains(column)).OfType<ColumnBuilder>()])
+            : null;
+    }
+
+    /// <summary>As <see cref="JsonFormat"/> does: by the exact name, or else by the name in upper case.</summary>
+    private static int FindColumn(string name, List<Column> columns)
+    {
+        var upper = name.ToUpperInvariant();
+        var exact = columns.FindIndex(column => column.Name == name);
+        return exact >= 0 ? exact : columns.FindIndex(column => column.Name == upper && column.Name == column.Name.ToUpperInvariant());
+    }
+
+    private static bool TryAddText(ReadOnlySpan<byte> text, List<JsonStep> steps)
+    {
+        Span<byte> padded = stackalloc byte[Vector128<byte>.Count];
+        for (; text.Length > 0 && steps.Count < MaxSteps; text = text[steps[^1].Length..])
+        {
+            var length = Math.Min(text.Length, padded.Length);
+            text[..length].CopyTo(padded);
+            steps.Add(new JsonStep { Text = Vector128.Create<byte>(padded), Mask = (1u << length) - 1, Length = length });
+        }
+
+        return text.IsEmpty;
+    }
+
+    private static (JsonValue Value, int WholeDigits, int Scale) ValueOf(SqlType? type, JsonTokenType token) => type switch
+    {
+        null when token == JsonTokenType.Number => (JsonValue.Double, Layout.MaxDigits, 0),
+        null when token is JsonTokenType.True or JsonTokenType.False => (JsonValue.Boolean, 0, 0),
+        null => (JsonValue.Text, 0, 0),
+        DecimalType { Scale: <= Layout.MaxDigits } digits =>
+            (JsonValue.Decimal, Math.Min(digits.Precision, Layout.MaxDigits) - digits.Scale, digits.Scale),
+        _ when type == SqlType.Integer || type == SqlType.Date || type == SqlType.Time => (JsonValue.Integer, 9, 0),
+        _ when type == SqlType.Bigint || type == SqlType.Timestamp => (JsonValue.Integer, Layout.MaxDigits, 0),
+        _ when type == SqlType.Double => (JsonValue.Double, Layout.MaxDigits, 0),
+        _ when type == SqlType.String => (JsonValue.Text, 0, 0),
+        _ when type == SqlType.Boolean => (JsonValue.Boolean, 0, 0),
+        _ => (JsonValue.Other, 0, 0),
+    };
+}

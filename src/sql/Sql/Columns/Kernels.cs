@@ -1,0 +1,287 @@
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using Lanes = System.Numerics.Vector<long>;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>Loops over whole columns. Logic has three values.</summary>
+/// <remarks>No kernel throws or rounds. It returns null if the layouts do not suit it, or if a result might not fit.</remarks>
+internal static class Kernels
+{
+    private interface IOperation
+    {
+        static abstract Lanes Apply(Lanes left, Lanes right);
+    }
+
+    private static Lanes Nulls => new(Layout.Null);
+
+    /// <param name="sign">=, &lt;&gt;, &lt;, &lt;=, &gt; or &gt;=.</param>
+    public static ColumnVector? Compare(string sign, ColumnVector left, ColumnVector right, ColumnBatch batch)
+    {
+        if (Align(left, right, batch) is not var (first, second))
+        {
+            return null;
+        }
+
+        if (sign is ">" or "<=")
+        {
+            (first, second) = (second, first);
+        }
+
+        var holds = sign is "=" or "<>" ? Map<Strict<Equal>>(first, second, Layout.Boolean, batch)
+            : first.Layout.Kind == ValueKind.Double ? Map<Strict<LessDouble>>(first, second, Layout.Boolean, batch)
+            : Map<Strict<Less>>(first, second, Layout.Boolean, batch);
+        return sign is "=" or "<" or ">" ? holds : Not(holds, batch);
+    }
+
+    /// <param name="kind">That of the result: an integer or a decimal.</param>
+    public static ColumnVector? Calculate(char sign, ColumnVector left, ColumnVector right, ValueKind kind, ColumnBatch batch)
+    {
+        if (!left.Layout.IsExact || !right.Layout.IsExact || (sign == '*' ? (left, right) : Align(left, right, batch)) is not var (first, second))
+        {
+            return null;
+        }
+
+        var layout = new Layout(kind, first.Layout.Scale + (sign == '*' ? second.Layout.Scale : 0));
+        var (firstSize, secondSize) = ((Int128)Magnitude(first, batch), (Int128)Magnitude(second, batch));
+        var result = sign switch
+        {
+            '+' when firstSize + secondSize <= long.MaxValue => Map<Strict<Sum>>(first, second, layout, batch),
+            '-' when firstSize + secondSize <= long.MaxValue => Map<Strict<Difference>>(first, second, layout, batch),
+            '*' when firstSize * secondSize <= long.MaxValue && layout.Scale <= Layout.MaxDigits =>
+                Map<Strict<Product>>(first, second, layout, batch),
+            '/' or '%' when layout.IsInteger => Divide(sign, first, second, layout, batch),
+            _ => null,
+        };
+        return result is null || (kind == ValueKind.Int32 && Magnitude(result, batch) > int.MaxValue) ? null : result;
+    }
+
+    /// <param name="sign">+, -, * or /.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public static ColumnVector? CalculateDoubles(char sign, ColumnVector left, ColumnVector right, ColumnBatch batch)
+    {
+        if (left.Layout.Kind != ValueKind.Double || right.Layout.Kind != ValueKind.Double)
+        {
+            return null;
+        }
+
+        var codes = batch.Rent();
+        for (var row = 0; row < batch.Count; row++)
+        {
+            var (x, y) = (BitConverter.Int64BitsToDouble(left.Codes[row]), BitConverter.Int64BitsToDouble(right.Codes[row]));
+            var isNull = left.Codes[row] == Layout.Null || right.Codes[row] == Layout.Null;
+            codes[row] = isNull ? Layout.Null : Layout.CodeOf(sign switch { '+' => x + y, '-' => x - y, '*' => x * y, _ => x / y });
+            if (codes[row] == Layout.Null && !isNull)
+            {
+                return null;
+            }
+        }
+
+        return new ColumnVector(left.Layout, codes);
+    }
+
+    public static ColumnVector? ToDoubles(ColumnVector integers, ColumnBatch batch) =>
+        integers.Layout.IsInteger ? Map<Strict<AsDouble>>(integers, integers, new Layout(ValueKind.Double), batch) : null;
+
+    public static ColumnVector? Logic(bool isOr, ColumnVector left, ColumnVector right, ColumnBatch batch) =>
+        left.Layout != Layout.Boolean || right.Layout != Layout.Boolean ? null
+        : isOr ? Map<Or>(left, right, Layout.Boolean, batch)
+        : Map<And>(left, right, Layout.Boolean, batch);
+
+    public static ColumnVector? Not(ColumnVector flags, ColumnBatch batch) =>
+        flags.Layout == Layout.Boolean ? Map<Strict<Negation>>(flags, flags, Layout.Boolean, batch) : null;
+
+    /// <summary>Turns null into false.</summary>
+    public static ColumnVector IsTrue(ColumnVector flags, ColumnBatch batch) => Map<LowestBit>(flags, flags, Layout.Boolean, batch);
+
+    public static ColumnVector IsNull(ColumnVector values, ColumnBatch batch) => Map<NullTest>(values, values, Layout.Boolean, batch);
+
+    /// <summary>Takes the first value where a condition is true, and otherwise the second.</summary>
+    /// <param name="otherwise">Has the layout and dictionary of the first, or only nulls.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public static ColumnVector Choose(ColumnVector condition, ColumnVector then, ColumnVector otherwise, ColumnBatch batch)
+    {
+        var codes = batch.Rent();
+        Span<Lanes> result = LanesOf(codes, batch), flags = LanesOf(condition.Codes, batch);
+        Span<Lanes> first = LanesOf(then.Codes, batch), second = LanesOf(otherwise.Codes, batch);
+        for (var i = 0; i < result.Length; i++)
+        {
+            result[i] = Vector.ConditionalSelect(Vector.Equals(flags[i], Lanes.One), first[i], second[i]);
+        }
+
+        return then with { Codes = codes };
+    }
+
+    /// <param name="rows">A negative one gives null. They must ascend if the target is the source.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public static void Gather(long[] source, ReadOnlySpan<long> rows, long[] target)
+    {
+        for (var i = 0; i < rows.Length; i++)
+        {
+            target[i] = rows[i] < 0 ? Layout.Null : source[(int)rows[i]];
+        }
+    }
+
+    /// <returns>The smallest and largest codes but null. The first is above the second if there are none.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public static (long Min, long Max) Range(ReadOnlySpan<long> codes)
+    {
+        // Less one, null wraps around to the largest number.
+        var (lows, highs) = (new Lanes(long.MaxValue), Nulls);
+        var whole = MemoryMarshal.Cast<long, Lanes>(codes);
+        foreach (var lanes in whole)
+        {
+            lows = Vector.Min(lows, lanes - Lanes.One);
+            highs = Vector.Max(highs, lanes);
+        }
+
+        var (low, high) = (long.MaxValue, Layout.Null);
+        for (var lane = 0; lane < Lanes.Count; lane++)
+        {
+            low = Math.Min(low, lows[lane]);
+            high = Math.Max(high, highs[lane]);
+        }
+
+        foreach (var code in codes[(whole.Length * Lanes.Count)..])
+        {
+            low = Math.Min(low, code - 1);
+            high = Math.Max(high, code);
+        }
+
+        return (low == long.MaxValue ? low : low + 1, high);
+    }
+
+    private static long Magnitude(ColumnVector values, ColumnBatch batch) =>
+        Range(values.Codes.AsSpan(0, batch.Count)) is var (min, max) && min <= max ? Math.Max(-min, max) : 0;
+
+    /// <summary>Gives two columns codes of the same meaning.</summary>
+    private static (ColumnVector, ColumnVector)? Align(ColumnVector left, ColumnVector right, ColumnBatch batch)
+    {
+        if (!left.Layout.IsExact || !right.Layout.IsExact)
+        {
+            return left.Layout == right.Layout && left.Layout.Kind != ValueKind.Object ? (left, right) : null;
+        }
+
+        var scale = Math.Max(left.Layout.Scale, right.Layout.Scale);
+        return Rescale(left, scale, batch) is { } first && Rescale(right, scale, batch) is { } second ? (first, second) : null;
+    }
+
+    private static ColumnVector? Rescale(ColumnVector values, int scale, ColumnBatch batch)
+    {
+        var factor = Layout.Powers[scale - values.Layout.Scale];
+        return factor == 1 ? values
+            : Magnitude(values, batch) > long.MaxValue / factor ? null
+            : Map<Strict<Product>>(values, batch.Constant(factor, default), new Layout(ValueKind.Decimal, scale), batch);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static ColumnVector? Divide(char sign, ColumnVector left, ColumnVector right, Layout layout, ColumnBatch batch)
+    {
+        if (right.Codes.AsSpan(0, batch.Count).Contains(0))
+        {
+            return null;
+        }
+
+        var codes = batch.Rent();
+        for (var row = 0; row < batch.Count; row++)
+        {
+            var (x, y) = (left.Codes[row], right.Codes[row]);
+            codes[row] = x == Layout.Null || y == Layout.Null ? Layout.Null : sign == '/' ? x / y : x % y;
+        }
+
+        return new ColumnVector(layout, codes);
+    }
+
+    private static Span<Lanes> LanesOf(long[] codes, ColumnBatch batch) =>
+        MemoryMarshal.Cast<long, Lanes>(codes.AsSpan(0, batch.Count + Lanes.Count - 1));
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static ColumnVector Map<TOperation>(ColumnVector left, ColumnVector right, Layout layout, ColumnBatch batch)
+        where TOperation : struct, IOperation
+    {
+        var codes = batch.Rent();
+        Span<Lanes> result = LanesOf(codes, batch), first = LanesOf(left.Codes, batch), second = LanesOf(right.Codes, batch);
+        for (var i = 0; i < result.Length; i++)
+        {
+            result[i] = TOperation.Apply(first[i], second[i]);
+        }
+
+        return new ColumnVector(layout, codes);
+    }
+
+    /// <summary>Gives null if an operand is null.</summary>
+    private readonly struct Strict<TOperation> : IOperation
+        where TOperation : struct, IOperation
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public static Lanes Apply(Lanes left, Lanes right) =>
+            Vector.ConditionalSelect(Vector.Equals(left, Nulls) | Vector.Equals(right, Nulls), Nulls, TOperation.Apply(left, right));
+    }
+
+    private readonly struct Sum : IOperation
+    {
+        public static Lanes Apply(Lanes left, Lanes right) => left + right;
+    }
+
+    private readonly struct Difference : IOperation
+    {
+        public static Lanes Apply(Lanes left, Lanes right) => left - right;
+    }
+
+    private readonly struct Product : IOperation
+    {
+        public static Lanes Apply(Lanes left, Lanes right) => left * right;
+    }
+
+    private readonly struct AsDouble : IOperation
+    {
+        public static Lanes Apply(Lanes left, Lanes right) => Vector.AsVectorInt64(Vector.ConvertToDouble(left));
+    }
+
+    private readonly struct Equal : IOperation
+    {
+        public static Lanes Apply(Lanes left, Lanes right) => Vector.Equals(left, right) & Lanes.One;
+    }
+
+    private readonly struct Less : IOperation
+    {
+        public static Lanes Apply(Lanes left, Lanes right) => Vector.LessThan(left, right) & Lanes.One;
+    }
+
+    private readonly struct LessDouble : IOperation
+    {
+        public static Lanes Apply(Lanes left, Lanes right) => Vector.LessThan(Vector.AsVectorDouble(left), Vector.AsVectorDouble(right)) & Lanes.One;
+    }
+
+    private readonly struct Negation : IOperation
+    {
+        public static Lanes Apply(Lanes left, Lanes right) => left ^ Lanes.One;
+    }
+
+    private readonly struct LowestBit : IOperation
+    {
+        public static Lanes Apply(Lanes left, Lanes right) => left & Lanes.One;
+    }
+
+    private readonly struct NullTest : IOperation
+    {
+        public static Lanes Apply(Lanes left, Lanes right) => Vector.Equals(left, Nulls) & Lanes.One;
+    }
+
+    /// <summary>Without a false operand, the smaller is the result: null is below true.</summary>
+    private readonly struct And : IOperation
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public static Lanes Apply(Lanes left, Lanes right) =>
+            Vector.AndNot(Vector.Min(left, right), Vector.Equals(left, Lanes.Zero) | Vector.Equals(right, Lanes.Zero));
+    }
+
+    /// <summary>Without a true operand, the smaller is the result: null is below false.</summary>
+    private readonly struct Or : IOperation
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public static Lanes Apply(Lanes left, Lanes right) =>
+            Vector.ConditionalSelect(Vector.Equals((left | right) & Lanes.One, Lanes.One), Lanes.One, Vector.Min(left, right));
+    }
+}

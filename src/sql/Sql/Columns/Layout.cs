@@ -1,0 +1,103 @@
+using Milena.Sql.Dialects;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>What the 64-bit codes of a column mean.</summary>
+internal enum ValueKind
+{
+    /// <summary>An index into a dictionary of boxed values. This kind holds every value.</summary>
+    Object,
+
+    /// <summary>0 or 1.</summary>
+    Boolean,
+    Int32,
+    Int64,
+
+    /// <summary>The digits without the point.</summary>
+    Decimal,
+
+    /// <summary>The bits of a finite number other than the negative zero. So equal numbers have equal codes in both dialects.</summary>
+    Double,
+}
+
+/// <summary>Converts between the boxed values of rows and the codes of a column. A value comes back exactly as it was, with its scale.</summary>
+/// <param name="Scale">The digits behind the point of a decimal.</param>
+internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
+{
+    /// <summary>The code for null in every layout.</summary>
+    public const long Null = long.MinValue;
+
+    /// <summary>A code holds every number with so many digits.</summary>
+    public const int MaxDigits = 18;
+
+    private static readonly object True = true, False = false;
+
+    public static ReadOnlySpan<long> Powers =>
+    [
+        1, 10, 100, 1_000, 10_000, 100_000, 1_000_000, 10_000_000, 100_000_000, 1_000_000_000, 10_000_000_000, 100_000_000_000, 1_000_000_000_000,
+        10_000_000_000_000, 100_000_000_000_000, 1_000_000_000_000_000, 10_000_000_000_000_000, 100_000_000_000_000_000, 1_000_000_000_000_000_000,
+    ];
+
+    public static Layout Boolean => new(ValueKind.Boolean);
+
+    public bool IsInteger => Kind is ValueKind.Int32 or ValueKind.Int64;
+
+    public bool IsExact => IsInteger || Kind == ValueKind.Decimal;
+
+    /// <summary>The layout that fits the usual values of a type.</summary>
+    public static Layout Of(SqlType? type, IDialect dialect) => type switch
+    {
+        DecimalType { Scale: <= MaxDigits } digits => new(ValueKind.Decimal, digits.Scale),
+        _ when type == SqlType.Integer || type == SqlType.Date || type == SqlType.Time => new(ValueKind.Int32),
+        _ when type == SqlType.Bigint || type == SqlType.Timestamp || type == dialect.TimeType => new(ValueKind.Int64),
+        _ when type == SqlType.Double => new(ValueKind.Double),
+        _ when type == SqlType.Boolean => Boolean,
+        _ => default,
+    };
+
+    public static Layout Of(object value) => value switch
+    {
+        int => new(ValueKind.Int32),
+        long => new(ValueKind.Int64),
+        decimal { Scale: <= MaxDigits } number => new(ValueKind.Decimal, number.Scale),
+        double => new(ValueKind.Double),
+        bool => Boolean,
+        _ => default,
+    };
+
+    /// <returns><see cref="Null"/> if the number has no code.</returns>
+    public static long CodeOf(double number) => double.IsFinite(number) ? BitConverter.DoubleToInt64Bits(number) : Null;
+
+    /// <returns>False if this layout has no code for the value.</returns>
+    public bool TryEncode(object value, out long code)
+    {
+        code = (Kind, value) switch
+        {
+            (ValueKind.Int32, int number) => number,
+            (ValueKind.Int64, long number) => number,
+            (ValueKind.Decimal, decimal number) when number.Scale == Scale => CodeOf(number),
+            (ValueKind.Double, double number) => CodeOf(number),
+            (ValueKind.Boolean, bool flag) => flag ? 1 : 0,
+            _ => Null,
+        };
+        return code != Null;
+    }
+
+    /// <param name="code">Not <see cref="Null"/>, and not of the kind <see cref="ValueKind.Object"/>.</param>
+    public object Decode(long code) => Kind switch
+    {
+        ValueKind.Int32 => (object)(int)code,
+        ValueKind.Int64 => code,
+        ValueKind.Decimal => new decimal((int)Math.Abs(code), (int)(Math.Abs(code) >> 32), 0, code < 0, (byte)Scale),
+        ValueKind.Double => BitConverter.Int64BitsToDouble(code),
+        _ => code == 0 ? False : True,
+    };
+
+    private static long CodeOf(decimal number)
+    {
+        Span<int> bits = stackalloc int[4];
+        decimal.GetBits(number, bits);
+        var size = ((long)bits[1] << 32) | (uint)bits[0];
+        return bits[2] != 0 || size < 0 || (size == 0 && bits[3] < 0) ? Null : bits[3] < 0 ? -size : size;
+    }
+}

@@ -1,0 +1,113 @@
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>An immutable column that stores each code as its distance from the smallest, in 1, 2, 4 or 8 bytes. Null is stored as 0.</summary>
+internal sealed class PackedColumn
+{
+    private const int OverheadBytes = 128;
+
+    private readonly byte[] _packed;
+    private readonly int _width;
+
+    public PackedColumn(ColumnVector column, int count)
+    {
+        var codes = column.Codes.AsSpan(0, count);
+        Layout = column.Layout;
+        Dictionary = column.Dictionary;
+        (Min, Max) = Kernels.Range(codes);
+        _width = (Min > Max ? 0 : (ulong)(Max - Min)) switch { < byte.MaxValue => 1, < ushort.MaxValue => 2, < uint.MaxValue => 4, _ => 8 };
+        _packed = new byte[(count * _width) + Scratch.Padding];
+        switch (_width)
+        {
+            case 1:
+                Pack<byte>(codes);
+                break;
+            case 2:
+                Pack<ushort>(codes);
+                break;
+            case 4:
+                Pack<uint>(codes);
+                break;
+            default:
+                Pack<ulong>(codes);
+                break;
+        }
+
+        Bytes = OverheadBytes + _packed.Length + (Dictionary is null ? 0 : Sizes.Of(Dictionary));
+    }
+
+    public Layout Layout { get; }
+
+    public object[]? Dictionary { get; }
+
+    /// <summary>The smallest code. It is above <see cref="Max"/> if all values are null.</summary>
+    public long Min { get; }
+
+    public long Max { get; }
+
+    /// <summary>What the column takes on the heap.</summary>
+    public long Bytes { get; }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public ColumnVector Unpack(int from, int count, Scratch scratch)
+    {
+        var codes = scratch.Rent(count);
+        var target = MemoryMarshal.Cast<long, Vector<long>>(codes.AsSpan());
+        var source = MemoryMarshal.Cast<byte, Vector<byte>>(_packed.AsSpan(from * _width));
+        var origin = new Vector<long>(Min - 1);
+        for (int i = 0, next = 0; next * Vector<long>.Count < count; i++, next += sizeof(long) / _width)
+        {
+            switch (_width)
+            {
+                case 1:
+                    Widen(Vector.WidenLower(source[i]), origin, target[next..]);
+                    Widen(Vector.WidenUpper(source[i]), origin, target[(next + 4)..]);
+                    break;
+                case 2:
+                    Widen(Vector.AsVectorUInt16(source[i]), origin, target[next..]);
+                    break;
+                case 4:
+                    Widen(Vector.AsVectorUInt32(source[i]), origin, target[next..]);
+                    break;
+                default:
+                    target[next] = CodesOf(Vector.AsVectorUInt64(source[i]), origin);
+                    break;
+            }
+        }
+
+        return new ColumnVector(Layout, codes, Dictionary);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static void Widen(Vector<ushort> distances, Vector<long> origin, Span<Vector<long>> target)
+    {
+        Widen(Vector.WidenLower(distances), origin, target);
+        Widen(Vector.WidenUpper(distances), origin, target[2..]);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static void Widen(Vector<uint> distances, Vector<long> origin, Span<Vector<long>> target)
+    {
+        target[0] = CodesOf(Vector.WidenLower(distances), origin);
+        target[1] = CodesOf(Vector.WidenUpper(distances), origin);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector<long> CodesOf(Vector<ulong> distances, Vector<long> origin) => Vector.ConditionalSelect(
+        Vector.Equals(Vector.AsVectorInt64(distances), Vector<long>.Zero), new Vector<long>(Layout.Null), Vector.AsVectorInt64(distances) + origin);
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private void Pack<T>(ReadOnlySpan<long> codes)
+        where T : struct, IBinaryInteger<T>
+    {
+        var target = MemoryMarshal.Cast<byte, T>(_packed.AsSpan())[..codes.Length];
+        var origin = Min - 1;
+        for (var i = 0; i < codes.Length; i++)
+        {
+            target[i] = T.CreateTruncating(codes[i] == Layout.Null ? 0 : codes[i] - origin);
+        }
+    }
+}

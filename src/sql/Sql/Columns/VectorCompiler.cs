@@ -1,0 +1,188 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Functions;
+using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>Evaluates an expression for all rows of a batch, without any other effect.</summary>
+/// <returns>Null if the batch must take the row path, for example because the expression fails for a row. May be a column of the batch.</returns>
+internal delegate ColumnVector? VectorFunction(ColumnBatch batch);
+
+/// <summary>Compiles valid expressions for batches. Must be used when parameters have their values.</summary>
+/// <remarks>
+/// Types, casts and constants come from the dialect's compiler. An expression without a kernel, or whose kernel declines a batch, is evaluated by
+/// <see cref="BoxedFunction"/>.
+/// </remarks>
+internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
+{
+    /// <summary>Each part takes a buffer, and is compiled again for each level above it. Larger expressions get no kernels.</summary>
+    private const int MaxParts = 48;
+
+    private readonly IExpressionCompiler _compiler = functions.CreateCompiler(scope);
+
+    private bool HasThreeValues => functions.Dialect.Rules.HasThreeValuedLogic;
+
+    public VectorFunction Compile(Expression expression)
+    {
+        if (expression is ColumnReference reference)
+        {
+            var index = scope.Find(reference);
+            var layout = LayoutOf(scope.Columns[index].Type);
+            return batch => batch.Columns[index] ?? batch.Constant(null, layout);
+        }
+
+        if (!IsPure(expression))
+        {
+            return _ => null;
+        }
+
+        var compiled = _compiler.Compile(expression);
+        int[] columns = [.. Names.ColumnsOf(expression).Select(scope.Find).Distinct()];
+        if (columns.Length == 0)
+        {
+            return Constant(compiled);
+        }
+
+        VectorFunction boxed = new BoxedFunction(compiled, columns, LayoutOf(compiled.Type)).Evaluate;
+        var kernel = expression.All.Skip(MaxParts).Any() ? null : FindKernel(expression, compiled.Type);
+        return kernel is null ? boxed : batch => kernel(batch) ?? boxed(batch);
+    }
+
+    private static bool IsExact(SqlType? type) => type is DecimalType || type == SqlType.Integer || type == SqlType.Bigint;
+
+    private static bool IsTime(SqlType? type) => type == SqlType.Timestamp || type == SqlType.Date || type == SqlType.Time;
+
+    private static VectorFunction Then(VectorFunction operand, Func<ColumnVector, ColumnBatch, ColumnVector?> kernel) =>
+        batch => operand(batch) is { } values ? kernel(values, batch) : null;
+
+    private static VectorFunction Then(
+        VectorFunction left, VectorFunction right, Func<ColumnVector, ColumnVector, ColumnBatch, ColumnVector?> kernel) =>
+        batch => left(batch) is { } first && right(batch) is { } second ? kernel(first, second, batch) : null;
+
+    private Layout LayoutOf(SqlType? type) => Layout.Of(type, functions.Dialect);
+
+    /// <summary>Whether the value depends only on the row, so that it may be computed early, again, or once for equal rows.</summary>
+    private bool IsPure(Expression expression)
+    {
+        if (!functions.Dialect.Rules.MarksConstants)
+        {
+            return expression.All.All(part => part is Literal or ColumnReference or Unary or Binary or Between or In or Like or IsNull or Case or Cast
+                or Field or Subscript);
+        }
+
+        // The dialect knows which functions are volatile: only without them is the expression constant for constant columns.
+        return !expression.All.Any(part => part is Computed or Lambda) && _compiler.Compile(expression.ReplaceColumns(AsConstant)).IsConstant;
+
+        Expression? AsConstant(Expression part) => part is ColumnReference column
+            ? new Computed(column.Name, [], _ => new Compiled(scope.Columns[scope.Find(column)].Type, _ => null) { IsConstant = true })
+            : null;
+    }
+
+    private VectorFunction Constant(Compiled constant)
+    {
+        // A constant is not evaluated before a row needs it.
+        var known = new Lazy<(bool IsKnown, object? Value)>(() => (BoxedFunction.TryEvaluate(constant, [null], out var value), value));
+        var layout = LayoutOf(constant.Type);
+        return batch => known.Value.IsKnown ? batch.Constant(known.Value.Value, layout) : null;
+    }
+
+    private VectorFunction? FindKernel(Expression expression, SqlType? type) => expression switch
+    {
+        Binary { Operator: "AND" or "OR" } both =>
+            Logical(Then(Compile(both.Left), Compile(both.Right), (left, right, batch) => Kernels.Logic(both.Operator == "OR", left, right, batch))),
+        Binary { Operator: "=" or "<>" or "<" or "<=" or ">" or ">=" } comparison =>
+            Comparison(HasThreeValues ? comparison : Comparisons.WithTimes(comparison)),
+        Binary { Operator: "+" or "-" or "*" or "/" or "%", IsRounded: false } arithmetic when type is { IsNumber: true } =>
+            Arithmetic(arithmetic, type),
+        Unary { Operator: "NOT" } not => Then(Compile(not.Operand), Kernels.Not),
+        Unary { Operator: "IS NOT NULL", Operand: ColumnReference column } =>
+            Then(Then(Compile(column), Kernels.IsNull), Kernels.Not),
+        IsNull { Value: ColumnReference column } => Then(Compile(column), Kernels.IsNull),
+        Between between => Compile(new Binary("AND", new Binary(">=", between.Value, between.Low), new Binary("<=", between.Value, between.High))),
+        In { Value: ColumnReference column, Values.Count: > 0 and <= 8 } @in
+            when IsExact(_compiler.Compile(column).Type) && @in.Values.All(value => value is Literal { Value: int or long }) =>
+            Compile(@in.Values.Select(value => new Binary("=", column, value)).Aggregate((left, right) => new Binary("OR", left, right))),
+        Case { Value: null } @case when LayoutOf(type).Kind != ValueKind.Object => Choice(@case, type!),
+        _ => null,
+    };
+
+    /// <summary>In ksqlDB's dialect, comparisons, AND and OR are never null.</summary>
+    private VectorFunction Logical(VectorFunction flags) => HasThreeValues ? flags : Then(flags, Kernels.IsTrue);
+
+    private VectorFunction? Comparison(Binary comparison) => Operands(comparison, isComparison: true) is var (left, right)
+        ? Logical(Then(left, right, (first, second, batch) => Kernels.Compare(comparison.Operator, first, second, batch)))
+        : null;
+
+    private VectorFunction? Arithmetic(Binary arithmetic, SqlType type)
+    {
+        var sign = arithmetic.Operator[0];
+        if ((type == SqlType.Double && sign == '%') || Operands(arithmetic, isComparison: false) is not var (left, right))
+        {
+            return null;
+        }
+
+        var kind = type is DecimalType ? ValueKind.Decimal : LayoutOf(type).Kind;
+        return kind == ValueKind.Double
+            ? Then(left, right, (first, second, batch) => Kernels.CalculateDoubles(sign, first, second, batch))
+            : Then(left, right, (first, second, batch) => Kernels.Calculate(sign, first, second, kind, batch));
+    }
+
+    /// <returns>Null unless the dialect's casts of the operands are those that the kernels make.</returns>
+    private (VectorFunction, VectorFunction)? Operands(Binary binary, bool isComparison)
+    {
+        var (left, right) = (_compiler.Compile(binary.Left), _compiler.Compile(binary.Right));
+        if (!isComparison && Array.Exists([left, right], operand => !operand.IsUntyped && operand.Type is not { IsNumber: true }))
+        {
+            return null;
+        }
+
+        var casts = !HasThreeValues && IsTime(left.Type) && binary.Right is Literal { Value: string }
+            ? (left, right.As(left.Type!))
+            : functions.Dialect.AsHashKeys(left, right);
+        return casts is var (leftCast, rightCast) && (leftCast.Type is DecimalType || LayoutOf(leftCast.Type).Kind != ValueKind.Object)
+            && Operand(binary.Left, left, leftCast, isComparison) is { } first && Operand(binary.Right, right, rightCast, isComparison) is { } second
+            ? (first, second)
+            : null;
+    }
+
+    private VectorFunction? Operand(Expression expression, Compiled own, Compiled cast, bool isComparison)
+    {
+        if (own.Type == cast.Type || (IsExact(own.Type) && IsExact(cast.Type)))
+        {
+            return Compile(expression);
+        }
+
+        if (Names.ColumnsOf(expression).Count > 0)
+        {
+            return cast.Type == SqlType.Double && LayoutOf(own.Type).IsInteger ? Then(Compile(expression), Kernels.ToDoubles) : null;
+        }
+
+        // ksqlDB's dialect compares a DECIMAL with the digits of a DOUBLE. That is the same only if a DOUBLE has exactly the DECIMAL's digits.
+        var isSame = HasThreeValues || !isComparison || own.Type is not DecimalType
+            || (BoxedFunction.TryEvaluate(own, [null], out var digits) && BoxedFunction.TryEvaluate(cast, [null], out var value)
+                && value is double number && double.IsFinite(number) && Decimals.Compare(Decimals.Of(number), digits!) == 0);
+        return isSame ? Constant(cast) : null;
+    }
+
+    private VectorFunction? Choice(Case @case, SqlType type)
+    {
+        if (@case.Cases.Select(entry => entry.Then).Append(@case.Else).OfType<Expression>().Any(result => _compiler.Compile(result).Type != type))
+        {
+            return null;
+        }
+
+        var rest = @case.Else is null ? null : Compile(@case.Else);
+        foreach (var entry in @case.Cases.Reverse())
+        {
+            var otherwise = rest;
+            rest = Then(Compile(entry.When), Compile(entry.Then), (condition, then, batch) =>
+                (otherwise is null ? batch.Constant(null, then.Layout) : otherwise(batch)) is { } other
+                && condition.Layout == Layout.Boolean && then.Layout == other.Layout && then.Layout.Kind != ValueKind.Object
+                    ? Kernels.Choose(condition, then, other, batch)
+                    : null);
+        }
+
+        return rest;
+    }
+}

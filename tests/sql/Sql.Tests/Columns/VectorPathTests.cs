@@ -1,0 +1,241 @@
+using System.Collections;
+using System.Globalization;
+using System.Text;
+using Milena.Model;
+using Milena.Sql.Execution;
+using Milena.Sql.Limits;
+using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Parsing;
+using Milena.Sql.PullQueries;
+using Milena.Sql.Testing;
+using Milena.Sql.Tests.PullQueries;
+using Milena.Support;
+
+namespace Milena.Sql.Tests.Columns;
+
+/// <summary>The row path is the oracle: batches of columns give the same rows, errors and dropped records, whether they are cached or not.</summary>
+public sealed class VectorPathTests
+{
+    private const string Items =
+        "CREATE STREAM items (n BIGINT, price DECIMAL(12,2), mode STRING) WITH (KAFKA_TOPIC='items', VALUE_FORMAT='JSON', PARTITIONS=1);";
+
+    private static int Rounds => TestProfile.IsNightly ? 150 : 30;
+
+    public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 3, nightly: 60)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task Random_queries_give_what_the_row_path_gives(int seed)
+    {
+        var random = new Random(seed);
+        var (hasIntKeys, partitions) = (seed % 2 == 0, random.GetItems([1, 3, 12], 1)[0]);
+        var records = new RandomRecords(random, oddity: (seed % 3) switch { 0 => 0, 1 => 0.01, _ => 0.1 });
+        using var logs = new MemoryLogs { ChunkLength = random.GetItems([7, 64, 256], 1)[0] };
+        logs.Fill("l", records.Generate(400, partitions, hasIntKeys), partitions, random);
+        logs.Fill("r", records.Generate(60, 1, hasIntKeys), 1, random);
+        var engine = EngineOn(hasIntKeys);
+        var succeeded = 0;
+        for (var round = 0; round < Rounds; round++)
+        {
+            logs.Readers = round % 5 == 0 ? 3 : 1;
+            var isPostgres = round % 3 > 0;
+            var query = new RandomScans(random, isPostgres, hasIntKeys).Next(mayEndEarly: logs.Readers == 1);
+            if (random.Next(4) == 0)
+            {
+                logs.Cache.Clear();
+            }
+
+            succeeded += await CompareAsync(engine, query, isPostgres, logs) ? 1 : 0;
+        }
+
+        Assert.InRange(succeeded, Rounds / 4, Rounds);
+    }
+
+    /// <summary>One column at a time, so that the other columns are only checked.</summary>
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task Odd_records_are_decoded_and_dropped_as_on_the_row_path(int seed)
+    {
+        var random = new Random(seed);
+        using var logs = new MemoryLogs { ChunkLength = 512 };
+        logs.Fill("l", new RandomRecords(random, oddity: 0.2).Generate(800, 2, hasIntKeys: seed % 2 == 0), 2, random);
+        var engine = EngineOn(hasIntKeys: seed % 2 == 0);
+        foreach (var columns in new[] { "rowoffset", "*", random.GetItems(["i, d", "b, s", "e, f", "w, ok", "k, tm"], 1)[0] })
+        {
+            logs.Cache.Clear();
+            Assert.True(await CompareAsync(engine, $"SELECT {columns} FROM l", isPostgres: true, logs));
+        }
+    }
+
+    [Theory]
+    [InlineData("SELECT count(*) FROM items")]
+    [InlineData("SELECT mode, sum(price * (1 - price)), avg(n), max(price) FROM items WHERE n % 7 < 5 AND mode LIKE 'M%' GROUP BY mode")]
+    [InlineData("SELECT x.mode, count(*) FILTER (WHERE y.mode IN ('M1', 'M2')) FROM items x, few y WHERE x.n = y.n GROUP BY 1")]
+    public async Task Usual_queries_make_no_object_for_a_row(string query)
+    {
+        const int count = 40_000;
+        using var logs = new MemoryLogs();
+        logs.Fill("items", ItemsOf(count));
+        logs.Fill("few", ItemsOf(100));
+        var engine = EngineOf(Items + Items.Replace("items", "few", StringComparison.Ordinal));
+        Assert.True(await CompareAsync(engine, query, isPostgres: true, logs));
+        logs.Cache.Clear();
+
+        // One reader of these logs never leaves its thread. The row path takes more than 100 bytes for a row.
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        await AskAsync(engine, query, isPostgres: true, logs);
+        Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / count, 0, 50);
+    }
+
+    [Fact]
+    public async Task Only_the_columns_and_offsets_that_the_cache_lacks_are_fetched()
+    {
+        using var logs = new MemoryLogs { ChunkLength = 100 };
+        logs.Fill("items", ItemsOf(1050));
+        var engine = EngineOf(Items);
+        foreach (var (results, batches) in new[] { ("max(n)", 11), ("count(*)", 1), ("max(price)", 11), ("max(n), min(price)", 1) })
+        {
+            await AskAsync(engine, $"SELECT {results} FROM items", isPostgres: true, logs);
+            Assert.Equal((results, batches), (results, logs.TakeFetched()));
+        }
+    }
+
+    [Fact]
+    public async Task Another_leader_epoch_or_definition_finds_nothing_in_the_cache()
+    {
+        using var logs = new MemoryLogs { ChunkLength = 100 };
+        logs.Fill("items", ItemsOf(300));
+        var engine = EngineOf(Items);
+        Assert.True(await CompareAsync(engine, "SELECT sum(n), sum(price) FROM items", isPostgres: true, logs));
+        var bytes = logs.Cache.Bytes;
+
+        logs.Fill("items", ItemsOf(600).Skip(300));
+        logs.LeaderEpoch++;
+        Assert.True(await CompareAsync(engine, "SELECT sum(n), sum(price) FROM items", isPostgres: true, logs));
+        engine = EngineOf(Items.Replace("(12,2)", "(12,1)", StringComparison.Ordinal));
+        Assert.True(await CompareAsync(engine, "SELECT sum(n), sum(price) FROM items", isPostgres: true, logs));
+        Assert.InRange(logs.Cache.Bytes, 1, bytes);
+    }
+
+    [Fact]
+    public async Task A_scan_that_is_larger_than_the_cache_finds_its_beginning_again()
+    {
+        using var logs = new MemoryLogs(cacheBytes: 4000) { ChunkLength = 100 };
+        logs.Fill("items", ItemsOf(2000));
+        logs.Fill("other", ItemsOf(2000));
+        var engine = EngineOf(Items + Items.Replace("items", "other", StringComparison.Ordinal));
+        foreach (var stream in new[] { "items", "other" })
+        {
+            await AskAsync(engine, $"SELECT sum(n) FROM {stream}", isPostgres: true, logs);
+            Assert.Equal(20, logs.TakeFetched());
+            await AskAsync(engine, $"SELECT sum(n) FROM {stream}", isPostgres: true, logs);
+            Assert.InRange(logs.TakeFetched(), 10, 17);
+            Assert.InRange(logs.Memory.ReservedBytes, 3000, 4000);
+        }
+
+        logs.Cache.DropIdle(TimeSpan.Zero);
+        Assert.Equal(0, logs.Memory.ReservedBytes);
+    }
+
+    [Fact]
+    public async Task The_cache_gives_its_memory_to_a_statement_that_needs_it()
+    {
+        using var logs = new MemoryLogs(memoryBytes: 64 << 20);
+        logs.Fill("items", ItemsOf(50_000));
+        await AskAsync(EngineOf(Items), "SELECT sum(n) FROM items", isPostgres: true, logs);
+        Assert.InRange(logs.Memory.ReservedBytes, 50_000, 200_000);
+
+        using var account = new MemoryAccount(logs.Memory, "The statement");
+        account.Add(logs.Memory.MaxBytes - 10_000);
+        Assert.Equal(0, logs.Cache.Bytes);
+    }
+
+    [Fact]
+    public async Task Large_values_are_read_in_pieces_within_a_small_budget()
+    {
+        using var logs = new MemoryLogs(memoryBytes: 32 << 20);
+        logs.Fill("items", Enumerable.Range(0, 400).Select(n => RecordOf($"{{\"mode\":\"{n}{new string('x', 100_000)}\"}}")));
+        Assert.True(await CompareAsync(EngineOf(Items), "SELECT count(*) FROM items WHERE mode LIKE '1%'", isPostgres: true, logs));
+        Assert.NotEqual(0, logs.TakeFetched());
+    }
+
+    private static StoredRecord RecordOf(string json) => new(null, Encoding.UTF8.GetBytes(json), 0);
+
+    private static IEnumerable<StoredRecord> ItemsOf(int count) =>
+        Enumerable.Range(0, count).Select(n => RecordOf($"{{\"n\":{n},\"price\":{n % 100}.25,\"mode\":\"M{n % 3}\"}}"));
+
+    private static Engine EngineOn(bool hasIntKeys)
+    {
+        var (key, rest) = (hasIntKeys ? "k INT" : "k STRING", $"KEY, {RandomRecords.Columns}) WITH (VALUE_FORMAT='JSON', PARTITIONS=1, KAFKA_TOPIC=");
+        return EngineOf(
+            $"CREATE STREAM l ({key} {rest}'l'); CREATE STREAM timed ({key} {rest}'l', TIMESTAMP='b'); CREATE STREAM r ({key} {rest}'r');"
+                + $"CREATE TABLE t ({key} PRIMARY {rest}'r');");
+    }
+
+    private static Engine EngineOf(string statements)
+    {
+        using var host = new TestHost();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        foreach (var statement in engine.Parse(statements))
+        {
+            engine.Execute(statement);
+        }
+
+        return engine;
+    }
+
+    /// <returns>Whether the query succeeds.</returns>
+    private static async Task<bool> CompareAsync(Engine engine, string query, bool isPostgres, MemoryLogs logs)
+    {
+        logs.UsesVectors = false;
+        var wanted = await AskAsync(engine, query, isPostgres, logs);
+        logs.UsesVectors = true;
+        foreach (var run in new[] { "first", "repeated" })
+        {
+            var actual = await AskAsync(engine, query, isPostgres, logs);
+            var same = wanted.Zip(actual).TakeWhile(pair => pair.First == pair.Second).Count();
+            Assert.True(
+                wanted.SequenceEqual(actual),
+                $"{query}\n{run} run, {logs.Readers} readers, line {same}\n"
+                    + $"rows:    {wanted.ElementAtOrDefault(same)}\nvectors: {actual.ElementAtOrDefault(same)}");
+            Assert.Equal(logs.Cache.Bytes, logs.Memory.ReservedBytes);
+        }
+
+        return !wanted[^1].StartsWith("error", StringComparison.Ordinal);
+    }
+
+    /// <returns>The rows, the dropped records, and the error. Of several readers, only what does not depend on their race.</returns>
+    private static async Task<List<string>> AskAsync(Engine engine, string query, bool isPostgres, MemoryLogs logs)
+    {
+        var lines = new List<string>();
+        try
+        {
+            var result = isPostgres
+                ? engine.Ask(PgParser.ParseSelect(query), logs, new PgDialect(PlainSession.Of(engine.Catalog)))
+                : engine.Ask(query + ";", logs);
+            await foreach (var row in result.Rows)
+            {
+                lines.Add(TextOf(row));
+            }
+
+            // The counter's type is internal to another project.
+            object counter = result.Dropped;
+            var dropped = (DropReport)counter.GetType().GetMethod("Report")!.Invoke(counter, null)!;
+            return logs.Readers > 1
+                ? [.. lines.Order(StringComparer.Ordinal), $"dropped {dropped.Total}"]
+                : [.. lines, $"dropped {dropped.Total}: {dropped.Last?.Cause} at {dropped.Last?.Offset}"];
+        }
+        catch (Exception e) when (e is SqlException or ArithmeticException)
+        {
+            return logs.Readers > 1 ? ["error"] : [.. lines, $"error: {e.Message}"];
+        }
+    }
+
+    private static string TextOf(object? value) => value switch
+    {
+        null => "null",
+        IList items => $"[{string.Join(", ", items.Cast<object?>().Select(TextOf))}]",
+        string { Length: > 100 } text => $"{text[..100]}… {text.Length}",
+        _ => $"{value.GetType().Name} {Convert.ToString(value, CultureInfo.InvariantCulture)}",
+    };
+}
