@@ -84,7 +84,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _host = new ClusterHost(client, schemas, options, address, _log, _changes.Notify, logs);
         Engine = new Engine(_host, options.Settings, FunctionsOf(options, _logger), PostgresViews.Instance);
         Readers = new ReaderQueries(client, _host.Writers, _log, _changes.Notify, logs);
-        _reader = new PullQueryReader(client) { Memory = options.Memory };
+        _reader = new PullQueryReader(client) { Memory = options.Memory, MaxCacheBytes = options.MaxColumnCacheBytes };
         Schemas = schemas;
         _connect = new ConnectWorker(options.ConnectUrl, options.ConnectTimeout, options.ConnectHandler);
         Others = new PeerNodes(client, address, options);
