@@ -8,7 +8,10 @@ using Npgsql;
 namespace Milena.Benchmarks;
 
 /// <summary>Sends a node and a PostgreSQL server the same queries about the same rows, compares the responses, and prints the times.</summary>
-/// <remarks>The rows resemble those of TPC-H, and the queries its simpler ones and those of ClickBench. Neither side has an index.</remarks>
+/// <remarks>
+/// The rows resemble those of TPC-H, and the queries its simpler ones and those of ClickBench. Neither side has an index, and both read files that
+/// the operating system has cached. The streams are declared again before each query, so that its first run finds no cached column or summary.
+/// </remarks>
 internal static class SqlScans
 {
     public const string Name = "sql-scans";
@@ -25,9 +28,17 @@ internal static class SqlScans
     private static readonly string[] Priorities = ["1-URGENT", "2-HIGH", "3-MEDIUM", "4-LOW"];
     private static readonly string[] Words = ["quick", "final", "special", "pending", "regular", "express", "careful", "silent"];
 
+    private static readonly Dictionary<string, string> Columns = new()
+    {
+        ["orders"] = "id BIGINT, customer INT, priority VARCHAR",
+        ["items"] = "order_id BIGINT, part INT, quantity INT, price DECIMAL(12,2), discount DECIMAL(4,2), flag VARCHAR, mode VARCHAR, "
+            + "shipped TIMESTAMP, paid TIMESTAMP, remark VARCHAR",
+    };
+
     private static readonly (string Name, string Sql)[] Queries =
     [
         ("count", "SELECT count(*) FROM items"),
+        ("count of the topic", "SELECT count(*) FROM topics.items"),
         ("sums by flag (TPC-H 1)", """
             SELECT flag, sum(quantity), sum(price), sum(price * (1 - discount)), avg(quantity), avg(discount), count(*)
             FROM items WHERE shipped < '2024-12-01' GROUP BY flag ORDER BY flag
@@ -64,17 +75,27 @@ internal static class SqlScans
         await using var ours = await ConnectAsync(port);
         await using var theirs = await ConnectAsync(server.Port);
         await FillAsync(count, node.Address, ours, theirs);
+        await ExecuteAsync(theirs, "CREATE SCHEMA topics; CREATE VIEW topics.items AS SELECT * FROM public.items");
 
-        Console.WriteLine($"{count} items, {count / ItemsPerOrder} orders; seconds for the first run, and for the fastest of {Runs}");
-        Console.WriteLine($"{"",-32}{"Milena",9}{"best",9}{"PostgreSQL",12}{"best",9}  answers");
+        Console.WriteLine($"{count} items, {count / ItemsPerOrder} orders. Seconds, and their ratio to the fastest of PostgreSQL's {Runs} runs.");
+        Console.WriteLine($"{"",-32}{"PostgreSQL",10}{"first",9}{"ratio",7}{"CPU",7}{"repeated",10}{"ratio",7}{"CPU",7}  responses");
+        using var process = Process.GetProcessById(node.ProcessId);
         var areEqual = true;
         foreach (var (name, sql) in Queries)
         {
-            var (own, other) = (await MeasureAsync(ours, sql), await MeasureAsync(theirs, sql));
+            foreach (var stream in Columns.Keys)
+            {
+                await ExecuteAsync(ours, $"DROP STREAM {stream}");
+                await DeclareAsync(ours, stream);
+            }
+
+            var (own, other) = (await MeasureAsync(ours, sql, process), await MeasureAsync(theirs, sql, process));
+            var (first, repeated, best) = (own[0], own.Skip(1).MinBy(run => run.Seconds)!, other.Min(run => run.Seconds));
             var wrong = own.Select(run => run.Response).FirstOrDefault(response => response != other[0].Response);
             areEqual &= wrong is null;
-            Console.WriteLine(FormattableString.Invariant(
-                $"{name,-32}{own[0].Seconds,9:F2}{own.Min(run => run.Seconds),9:F2}{other[0].Seconds,12:F2}{other.Min(run => run.Seconds),9:F2}  ")
+            Console.WriteLine(
+                FormattableString.Invariant($"{name,-32}{best,10:F2}{first.Seconds,9:F2}{first.Seconds / best,7:F2}{first.NodeCpuSeconds,7:F2}")
+                + FormattableString.Invariant($"{repeated.Seconds,10:F3}{repeated.Seconds / best,7:F2}{repeated.NodeCpuSeconds,7:F2}  ")
                 + (wrong is null ? "equal" : $"DIFFER\nMilena:\n{wrong}PostgreSQL:\n{other[0].Response}"));
         }
 
@@ -91,12 +112,13 @@ internal static class SqlScans
     }
 
     /// <summary>The responses are the texts that the servers send, so they have to agree in every digit.</summary>
-    private static async Task<List<(double Seconds, string Response)>> MeasureAsync(NpgsqlConnection connection, string sql)
+    private static async Task<List<Measurement>> MeasureAsync(NpgsqlConnection connection, string sql, Process node)
     {
-        var runs = new List<(double, string)>();
+        var runs = new List<Measurement>();
         while (runs.Count < Runs)
         {
-            var (began, response) = (Stopwatch.GetTimestamp(), new StringBuilder());
+            node.Refresh();
+            var (cpu, began, response) = (node.TotalProcessorTime, Stopwatch.GetTimestamp(), new StringBuilder());
             await using var command = new NpgsqlCommand(sql, connection) { AllResultTypesAreUnknown = true };
             await using var rows = await command.ExecuteReaderAsync();
             while (await rows.ReadAsync())
@@ -104,7 +126,9 @@ internal static class SqlScans
                 response.AppendJoin('|', Enumerable.Range(0, rows.FieldCount).Select(rows.GetValue)).Append('\n');
             }
 
-            runs.Add((Stopwatch.GetElapsedTime(began).TotalSeconds, response.ToString()));
+            var elapsed = Stopwatch.GetElapsedTime(began);
+            node.Refresh();
+            runs.Add(new Measurement(elapsed.TotalSeconds, (node.TotalProcessorTime - cpu).TotalSeconds, response.ToString()));
         }
 
         return runs;
@@ -116,17 +140,17 @@ internal static class SqlScans
         await command.ExecuteNonQueryAsync();
     }
 
+    private static Task DeclareAsync(NpgsqlConnection connection, string name) =>
+        ExecuteAsync(connection, $"CREATE STREAM {name} ({Columns[name]}) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON')");
+
     private static async Task FillAsync(int count, string broker, NpgsqlConnection ours, NpgsqlConnection theirs)
     {
         var random = new Random(1);
         await using var client = MilenaClient.Connect(broker);
         await using var producer = client.CreateProducer(new ProducerOptions());
-        await LoadAsync("orders", "id BIGINT, customer INT, priority VARCHAR", count / ItemsPerOrder, (number, _) =>
-            [number, random.Next(100_000), Pick(Priorities)]);
+        await LoadAsync("orders", count / ItemsPerOrder, (number, _) => [number, random.Next(100_000), Pick(Priorities)]);
         await LoadAsync(
             "items",
-            "order_id BIGINT, part INT, quantity INT, price DECIMAL(12,2), discount DECIMAL(4,2), flag VARCHAR, mode VARCHAR, shipped TIMESTAMP, "
-                + "paid TIMESTAMP, remark VARCHAR",
             count,
             (number, time) =>
             [
@@ -137,10 +161,11 @@ internal static class SqlScans
 
         string Pick(string[] texts) => texts[random.Next(texts.Length)];
 
-        async Task LoadAsync(string name, string columns, int rows, Func<int, DateTime, object[]> rowOf)
+        async Task LoadAsync(string name, int rows, Func<int, DateTime, object[]> rowOf)
         {
+            var columns = Columns[name];
             await client.Admin.CreateTopicAsync(name, Partitions, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
-            await ExecuteAsync(ours, $"CREATE STREAM {name} ({columns}) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON')");
+            await DeclareAsync(ours, name);
             await ExecuteAsync(theirs, $"CREATE UNLOGGED TABLE {name} ({columns}, rowtime timestamptz)");
             var fields = columns.Split(", ").Select(column => column.Split(' ')[0]).ToArray();
             await using (var copy = await theirs.BeginTextImportAsync($"COPY {name} FROM STDIN"))
@@ -169,4 +194,6 @@ internal static class SqlScans
         DateTime time => TextOf((time - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond),
         _ => TextOf(value),
     };
+
+    private sealed record Measurement(double Seconds, double NodeCpuSeconds, string Response);
 }
