@@ -95,8 +95,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         var chunkLength = Math.Min(BlockLength, ColumnBatch.MaxCount);
         var versions = new Dictionary<int, LogVersion>();
         var spans = await SpansAsync(source.Topic, range, cancellation, versions);
-        var isCached = Cache.IsEnabled && source.Decoder is null && spans.Exists(span => span.Length >= chunkLength)
-            && await KeepsRecordsAsync(source.Topic, cancellation);
+        var isCached = Cache.IsEnabled && spans.Exists(span => span.Length >= chunkLength) && await KeepsRecordsAsync(source.Topic, cancellation);
         return new ScanPlan(Divide(spans, keepsPartitions), chunkLength, isCached ? versions : []);
     }
 

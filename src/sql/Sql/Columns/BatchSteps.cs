@@ -9,14 +9,14 @@ namespace Milena.Sql.Columns;
 /// <summary>Filters and projections. They work on batches where a relation has them, and otherwise on rows.</summary>
 internal static class BatchSteps
 {
-    /// <summary>Each result of a projection takes a buffer. A wider one works on rows.</summary>
-    private const int MaxResults = 64;
+    /// <summary>A step with more expressions works on rows, because each takes memory for its plan and its buffer.</summary>
+    private const int MaxExpressions = 64;
 
     /// <summary>The rows that satisfy all conditions, which are applied in their order.</summary>
     public static Relation Where(this Relation rows, IReadOnlyList<Expression> conditions, FunctionCatalog functions, Run run)
     {
         Compiled[] compiled = [.. conditions.Select(functions.CreateCompiler(rows.Scope).Condition)];
-        if (rows.Batches is null || compiled.Length == 0)
+        if (rows.Batches is null || compiled.Length is 0 or > MaxExpressions)
         {
             return compiled.Aggregate(rows, (result, condition) => result.Where(condition, run));
         }
@@ -32,7 +32,7 @@ internal static class BatchSteps
         var mapped = rows.Map(columns, SelectRows);
 
         // The row path measures rows that have many values of any length.
-        if (rows.Batches is null || values.Length > MaxResults
+        if (rows.Batches is null || values.Length > MaxExpressions
             || values.Count(value => value.Type is { } type && !Sizes.IsFixed(type)) > Sizes.FewValues)
         {
             return mapped;
@@ -52,9 +52,11 @@ internal static class BatchSteps
         var done = 0;
         if (batch is ColumnBatch columns)
         {
+            var used = columns.Scratch.Used;
             for (; done < vectors.Length && columns.Count > 0 && vectors[done](columns) is { Layout.Kind: ValueKind.Boolean } holds; done++)
             {
                 columns.Keep(holds);
+                columns.Scratch.Release(used);
             }
 
             if (columns.Count == 0 || done == vectors.Length)
@@ -75,12 +77,14 @@ internal static class BatchSteps
         var results = new ColumnVector[functions.Length];
         for (var i = 0; i < results.Length; i++)
         {
+            var used = batch.Scratch.Used;
             if (functions[i](batch) is not { } result)
             {
                 return null;
             }
 
             results[i] = result;
+            batch.Scratch.Release(used, result.Codes);
         }
 
         return results;

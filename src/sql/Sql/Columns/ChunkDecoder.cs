@@ -10,7 +10,7 @@ namespace Milena.Sql.Columns;
 
 /// <summary>Decodes some columns of record batches into chunks, for one reader.</summary>
 /// <remarks>It drops no record itself. One that it cannot decode stays in the chunk as it is, and the row path decides about it.</remarks>
-internal sealed class ChunkDecoder : IDisposable
+internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
 {
     /// <summary>What a reader needs for each row of a column: to build it, to pack it and to unpack it.</summary>
     public const int BytesPerValue = 48;
@@ -69,7 +69,6 @@ internal sealed class ChunkDecoder : IDisposable
         _plainKey = _keys is KafkaFormat && source.Keys is [var key] ? key.Type : null;
     }
 
-    /// <summary>Whether the values take so much memory that <see cref="Take"/> must be called before the next record.</summary>
     public bool IsFull { get; private set; }
 
     /// <summary>Whether the records of a stream can be decoded into chunks.</summary>
@@ -82,52 +81,51 @@ internal sealed class ChunkDecoder : IDisposable
 
     public void Begin(OffsetSpan span) => (_span, _nextOffset) = (span, span.FromOffset);
 
-    /// <summary>Decodes the records of a batch that belong to the chunk, until <see cref="IsFull"/>.</summary>
-    /// <param name="position">In the records of the batch.</param>
-    /// <returns>Whether the chunk has all its records.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public bool Decode(in StoredBatch batch, ref int position)
     {
         var header = batch.Header;
-        var records = batch.Records.Span[position..];
-        var reader = new RecordReader(records);
-        var start = 0;
-        for (; reader.TryRead(out var record); start = reader.Position)
+        var records = batch.Records.Span;
+        for (var at = position; at < records.Length; position = at)
         {
-            var offset = header.BaseOffset + record.OffsetDelta;
-            if (offset >= _span.EndOffset || ((_creditBytes -= reader.Position - start) < 0 && !TryReserve(reader.Position - start)))
+            if (!RecordPlaces.TryRead(records, at, out var record))
             {
-                position += start;
+                throw batch.Malformed();
+            }
+
+            var offset = header.BaseOffset + record.OffsetDelta;
+            if (offset >= _span.EndOffset || ((_creditBytes -= record.End - at) < 0 && !TryReserve(record.End - at)))
+            {
                 return !IsFull;
             }
 
-            if (offset < _nextOffset || !record.HasValue)
+            at = record.End;
+            if (offset < _nextOffset || record.ValueLength < 0)
             {
                 continue;
             }
 
             _nextOffset = offset + 1;
-            records.Overlaps(record.Value, out var valueStart);
-            if ((!_hasKeys || TryReadKey(record))
-                && (_json?.TryRead(records[valueStart..], record.Value.Length, _count) == true || TryRead(_values, record.Value, _source.Keys.Count))
+            var value = records[record.ValueStart..];
+            if ((!_hasKeys || TryReadKey(records[record.KeyStart..], record.KeyLength))
+                && (_json?.TryRead(value, record.ValueLength, _count) == true || TryRead(_values, value[..record.ValueLength], _source.Keys.Count))
                 && (_timeColumn is null || _timeColumn.Codes[_count] is >= 0 and <= MaxTimeMs))
             {
-                _time?.Codes[_count] = TimeOf(header, record);
+                _time?.Codes[_count] = TimeOf(header, record.TimestampDelta);
                 _partition?.Codes[_count] = _span.Partition;
                 _offset?.Codes[_count] = offset;
                 _count++;
             }
             else
             {
-                AddIrregular(record, TimeOf(header, record), offset);
+                var key = record.KeyLength < 0 ? null : records.Slice(record.KeyStart, record.KeyLength).ToArray();
+                AddIrregular(key, value[..record.ValueLength].ToArray(), TimeOf(header, record.TimestampDelta), offset);
             }
         }
 
-        position += start;
-        return reader.Failed ? throw batch.Malformed() : batch.NextOffset >= _span.EndOffset;
+        return batch.NextOffset >= _span.EndOffset;
     }
 
-    /// <summary>Returns the rows that were decoded since the last call.</summary>
     public Chunk Take()
     {
         var columns = Array.ConvertAll(_builders, builder => builder?.Take(_count));
@@ -140,8 +138,8 @@ internal sealed class ChunkDecoder : IDisposable
     public void Dispose() => _memory.Dispose();
 
     /// <summary>As consumers report it.</summary>
-    private static long TimeOf(in RecordBatchHeader header, in RecordView record) => Math.Clamp(
-        header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta, 0, MaxTimeMs);
+    private static long TimeOf(in RecordBatchHeader header, long delta) => Math.Clamp(
+        header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + delta, 0, MaxTimeMs);
 
     /// <summary>Reserves the memory for decoding the next record, and some more.</summary>
     /// <returns>False if the chunk is full.</returns>
@@ -159,11 +157,12 @@ internal sealed class ChunkDecoder : IDisposable
         return !IsFull;
     }
 
-    private bool TryReadKey(in RecordView record)
+    /// <param name="bytes">Begins with the key.</param>
+    /// <param name="length">Negative for null.</param>
+    private bool TryReadKey(ReadOnlySpan<byte> bytes, int length)
     {
-        var key = record.Key;
         var builder = _builders[0];
-        if (!record.HasKey)
+        if (length < 0)
         {
             for (var slot = 0; slot < _source.Keys.Count; slot++)
             {
@@ -175,17 +174,17 @@ internal sealed class ChunkDecoder : IDisposable
 
         if (ReferenceEquals(_plainKey, SqlType.String))
         {
-            builder?.SetText(_count, key, key.Length);
+            builder?.SetText(_count, bytes, length);
             return true;
         }
 
-        if (ReferenceEquals(_plainKey, SqlType.Integer) && key.Length == sizeof(int))
+        if (ReferenceEquals(_plainKey, SqlType.Integer) && length == sizeof(int))
         {
-            builder?.Codes[_count] = BinaryPrimitives.ReadInt32BigEndian(key);
+            builder?.Codes[_count] = BinaryPrimitives.ReadInt32BigEndian(bytes);
             return true;
         }
 
-        return TryRead(_keys, key, 0);
+        return TryRead(_keys, bytes[..length], 0);
     }
 
     private bool TryRead(RowFormat format, ReadOnlySpan<byte> bytes, int firstSlot)
@@ -212,18 +211,14 @@ internal sealed class ChunkDecoder : IDisposable
         return true;
     }
 
-    private void AddIrregular(in RecordView record, long timeMs, long offset)
+    private void AddIrregular(byte[]? key, byte[] value, long timeMs, long offset)
     {
         if (_irregular is not [.., var last] || last.Row != _count)
         {
             _irregular.Add(new IrregularRecords(_count, []));
         }
 
-        var stored = new StoredRecord(record.HasKey ? record.Key.ToArray() : null, record.Value.ToArray(), timeMs)
-        {
-            Partition = _span.Partition,
-            Offset = offset,
-        };
+        var stored = new StoredRecord(key, value, timeMs) { Partition = _span.Partition, Offset = offset };
         _irregular[^1].Records.Add(stored);
         _irregularBytes += Chunk.SizeOf(stored);
     }

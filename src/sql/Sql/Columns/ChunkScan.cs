@@ -7,7 +7,7 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Columns;
 
 /// <summary>One read of a stream. It takes each chunk from the cache, or else fetches and decodes it.</summary>
-/// <param name="slots">The columns that the chunks must have.</param>
+/// <param name="slots">The columns that the chunks must have. None for a source with its own decoder, which has a row for each record.</param>
 internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogReader logs, IDialect dialect, Run run)
 {
     private readonly long _began = Stopwatch.GetTimestamp();
@@ -22,7 +22,9 @@ internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogR
     public async IAsyncEnumerable<Chunk> ReadAsync(List<OffsetSpan> spans, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var cursor = logs.Open(source.Topic);
-        using var decoder = new ChunkDecoder(source, slots, (int)Math.Min(plan.ChunkLength, spans.Max(span => span.Length)), dialect, run);
+        var capacity = (int)Math.Min(plan.ChunkLength, spans.Max(span => span.Length));
+        using var ofColumns = source.Decoder is null ? new ChunkDecoder(source, slots, capacity, dialect, run) : null;
+        var decoder = ofColumns ?? (IChunkDecoder)new RecordCounter();
         foreach (var span in spans)
         {
             var (batch, position, cursorOffset) = (default(StoredBatch), 0, -1L);

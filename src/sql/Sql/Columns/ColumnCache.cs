@@ -14,7 +14,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
 {
     private readonly Lock _gate = new();
     private readonly MemoryReservation _reservation = memory.Open("The column cache");
-    private readonly Dictionary<(string Source, int Partition), Log> _logs = [];
+    private readonly Dictionary<(string? Stream, string Topic, int Partition), Log> _logs = [];
 
     /// <summary>The least recently used comes first.</summary>
     private readonly LinkedList<Entry> _entries = [];
@@ -29,15 +29,18 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
         lock (_gate)
         {
             Caches.Register(memory, this);
-            var key = (source.Name, span.Partition);
-            if (!_logs.TryGetValue(key, out var log) || !ReferenceEquals(log.Source, source) || log.Version != version)
+
+            // The chunks of a source with its own decoder only count records, which no definition changes.
+            var definition = source.Decoder is null ? source : null;
+            var key = (definition?.Name, source.Topic, span.Partition);
+            if (!_logs.TryGetValue(key, out var log) || !ReferenceEquals(log.Definition, definition) || log.Version != version)
             {
                 if (log is not null)
                 {
                     Close(log);
                 }
 
-                _logs[key] = log = new Log(source, span.Partition, version);
+                _logs[key] = log = new Log(definition, source.Topic, span.Partition, version);
             }
 
             log.OpenedAt = Stopwatch.GetTimestamp();
@@ -106,7 +109,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
     {
         lock (_gate)
         {
-            _logs.Values.Where(log => log.Source.Topic == topic).ToList().ForEach(Close);
+            _logs.Values.Where(log => log.Topic == topic).ToList().ForEach(Close);
         }
     }
 
@@ -160,15 +163,17 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
     {
         log.Chunks.Values.ToList().ForEach(Remove);
         log.IsClosed = true;
-        _logs.Remove((log.Source.Name, log.Partition));
+        _logs.Remove((log.Definition?.Name, log.Topic, log.Partition));
     }
 
     internal record struct Entry(Log Log, Chunk Chunk, long Bytes, long UsedAt);
 
     /// <summary>The chunks of one partition. Only the cache uses the members, under its lock.</summary>
-    internal sealed class Log(Source source, int partition, LogVersion version)
+    internal sealed class Log(Source? definition, string topic, int partition, LogVersion version)
     {
-        public Source Source => source;
+        public Source? Definition => definition;
+
+        public string Topic => topic;
 
         public int Partition => partition;
 

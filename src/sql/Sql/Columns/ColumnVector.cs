@@ -45,32 +45,46 @@ internal sealed class Scratch(MemoryAccount memory) : IDisposable
     private readonly List<long[]> _buffers = [];
     private readonly PeakMemory _values = new(memory);
     private long _valueBytes;
-    private int _used;
+
+    /// <summary>How many buffers are rented.</summary>
+    public int Used { get; private set; }
 
     /// <returns>A buffer with any contents, and with at least <see cref="Padding"/> more items.</returns>
     /// <exception cref="SqlException">The budget lacks the bytes.</exception>
     public long[] Rent(int length)
     {
-        if (_used == _buffers.Count)
+        if (Used == _buffers.Count)
         {
             _buffers.Add([]);
         }
 
-        if (_buffers[_used].Length < length + Padding)
+        if (_buffers[Used].Length < length + Padding)
         {
             var size = (int)BitOperations.RoundUpToPowerOf2((uint)length) + Padding;
-            memory.Add(sizeof(long) * (size - _buffers[_used].LongLength));
-            _buffers[_used] = new long[size];
+            memory.Add(sizeof(long) * (size - _buffers[Used].LongLength));
+            _buffers[Used] = new long[size];
         }
 
-        return _buffers[_used++];
+        return _buffers[Used++];
     }
 
     /// <summary>Counts boxed values that were computed for the current batch.</summary>
     /// <exception cref="SqlException">The budget lacks the bytes.</exception>
     public void Count(long bytes) => _values.Fit(_valueBytes += bytes);
 
-    public void Reset() => (_used, _valueBytes) = (0, 0);
+    /// <summary>Takes back the buffers that were rented since <see cref="Used"/> had a value, except for one.</summary>
+    public void Release(int used, long[]? kept = null)
+    {
+        var index = kept is null ? -1 : _buffers.IndexOf(kept, used, Used - used);
+        if (index >= 0)
+        {
+            (_buffers[used], _buffers[index]) = (_buffers[index], _buffers[used]);
+        }
+
+        Used = index >= 0 ? used + 1 : used;
+    }
+
+    public void Reset() => (Used, _valueBytes) = (0, 0);
 
     public void Dispose()
     {

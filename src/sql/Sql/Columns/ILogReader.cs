@@ -34,24 +34,5 @@ internal sealed record ScanPlan(List<List<OffsetSpan>> Parts, int ChunkLength, I
 /// <param name="NextOffset">All records below this offset were returned.</param>
 internal readonly record struct StoredBatch(RecordBatchHeader Header, ReadOnlyMemory<byte> Records, long NextOffset)
 {
-    /// <summary>Counts the records in a range of offsets.</summary>
-    public int Count(long fromOffset, long endOffset)
-    {
-        if (Records.IsEmpty || (Header.BaseOffset >= fromOffset && Header.NextOffset <= endOffset))
-        {
-            return Records.IsEmpty ? 0 : Header.RecordCount;
-        }
-
-        var count = 0;
-        var reader = new RecordReader(Records.Span);
-        while (reader.TryRead(out var record))
-        {
-            var offset = Header.BaseOffset + record.OffsetDelta;
-            count += offset >= fromOffset && offset < endOffset ? 1 : 0;
-        }
-
-        return reader.Failed ? throw Malformed() : count;
-    }
-
     public InvalidDataException Malformed() => new($"A record in the batch at offset {Header.BaseOffset} is malformed.");
 }

@@ -17,7 +17,10 @@ internal delegate ColumnVector? VectorFunction(ColumnBatch batch);
 internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
 {
     /// <summary>Each part takes a buffer, and is compiled again for each level above it. Larger expressions get no kernels.</summary>
-    private const int MaxParts = 48;
+    private const int MaxKernelParts = 48;
+
+    /// <summary>A larger expression takes the row path, so that it is compiled only once.</summary>
+    private const int MaxParts = 500;
 
     private readonly IExpressionCompiler _compiler = functions.CreateCompiler(scope);
 
@@ -32,7 +35,7 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
             return batch => batch.Columns[index] ?? batch.Constant(null, layout);
         }
 
-        if (!IsPure(expression))
+        if (expression.All.Skip(MaxParts).Any() || !IsPure(expression))
         {
             return _ => null;
         }
@@ -45,7 +48,7 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         }
 
         VectorFunction boxed = new BoxedFunction(compiled, columns, LayoutOf(compiled.Type)).Evaluate;
-        var kernel = expression.All.Skip(MaxParts).Any() ? null : FindKernel(expression, compiled.Type);
+        var kernel = expression.All.Skip(MaxKernelParts).Any() ? null : FindKernel(expression, compiled.Type);
         return kernel is null ? boxed : batch => kernel(batch) ?? boxed(batch);
     }
 
@@ -72,7 +75,15 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         }
 
         // The dialect knows which functions are volatile: only without them is the expression constant for constant columns.
-        return !expression.All.Any(part => part is Computed or Lambda) && _compiler.Compile(expression.ReplaceColumns(AsConstant)).IsConstant;
+        try
+        {
+            return !expression.All.Any(part => part is Computed or Lambda) && _compiler.Compile(expression.ReplaceColumns(AsConstant)).IsConstant;
+        }
+        catch (SqlException e) when (e.State != SqlError.OutOfMemory)
+        {
+            // The dialect has looked at a constant that stands for a column.
+            return false;
+        }
 
         Expression? AsConstant(Expression part) => part is ColumnReference column
             ? new Computed(column.Name, [], _ => new Compiled(scope.Columns[scope.Find(column)].Type, _ => null) { IsConstant = true })

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Milena.Sql.Columns;
 
 namespace Milena.Sql.PullQueries;
@@ -27,11 +26,6 @@ internal sealed partial class SourceRows
         }
 
         var plan = await logs.PlanAsync(_source, range, keepsPartitions, cancellation);
-        if (_source.Decoder is not null)
-        {
-            return [.. plan.Parts.Select(part => CountAsync(logs, part, cancellation))];
-        }
-
         var scan = new ChunkScan(_source, needed, plan, logs, _functions.Dialect, _run);
         return [.. plan.Parts.Select(part => ReadBatchesAsync(scan.ReadAsync(part, cancellation), slots, pruning, range.Summaries))];
     }
@@ -45,28 +39,6 @@ internal sealed partial class SourceRows
             .ToArray();
         slots[_rowTime] = _time is null || slots[_rowTime] < 0 ? slots[_rowTime] : ChunkDecoder.TimeSlotOf(_source);
         return slots;
-    }
-
-    /// <summary>A source with its own decoder has a row for each record. Without columns, the headers of batches are enough.</summary>
-    private async IAsyncEnumerable<Batch> CountAsync(ILogReader logs, List<OffsetSpan> spans, [EnumeratorCancellation] CancellationToken cancellation)
-    {
-        using var scratch = new Scratch(_run.Memory);
-        await using var cursor = logs.Open(_source.Topic);
-        foreach (var span in spans)
-        {
-            cursor.Seek(span.Partition, span.FromOffset);
-            for (var next = span.FromOffset; next < span.EndOffset;)
-            {
-                var stored = await cursor.NextAsync(cancellation);
-                for (var left = stored.Count(next, span.EndOffset); left > 0; left -= ColumnBatch.MaxCount)
-                {
-                    scratch.Reset();
-                    yield return new ColumnBatch(new ColumnVector?[Rows.Scope.Columns.Count], Math.Min(left, ColumnBatch.MaxCount), scratch);
-                }
-
-                next = Math.Max(next, stored.NextOffset);
-            }
-        }
     }
 
     private async IAsyncEnumerable<Batch> ReadBatchesAsync(IAsyncEnumerable<Chunk> chunks, int[] slots, ScanPruner pruning, BlockSummaries? summaries)

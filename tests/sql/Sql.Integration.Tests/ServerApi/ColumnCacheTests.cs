@@ -102,8 +102,12 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
         await broker.Client.Admin.DeleteRecordsAsync(Partition, 33);
         var source = _engine.Find("S") with { Keys = [], Decoder = _ => _ => throw new InvalidOperationException("A record was decoded.") };
         var functions = _engine.Functions.With(new PgDialect(PlainSession.Of(_engine.Catalog)));
-        var planner = new PullQueries.QueryPlanner(_ => source, _ => false, functions, PullQueries.Run.Create(_reader, functions));
-        Assert.Equal([62L], await planner.Plan(PgParser.ParseSelect("SELECT count(*) FROM s").Expression!).Rows.SingleAsync());
+        for (var run = 0; run < 2; run++)
+        {
+            var planner = new PullQueries.QueryPlanner(_ => source with { }, _ => false, functions, PullQueries.Run.Create(_reader, functions));
+            Assert.Equal([62L], await planner.Plan(PgParser.ParseSelect("SELECT count(*) FROM s").Expression!).Rows.SingleAsync());
+            Assert.NotEqual(0, _reader.Cache.Bytes);
+        }
     }
 
     [Theory]

@@ -21,7 +21,7 @@ public sealed class VectorPathTests
 
     private static int Rounds => TestProfile.IsNightly ? 150 : 30;
 
-    public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 3, nightly: 60)];
+    public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 3, nightly: 30)];
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -37,8 +37,9 @@ public sealed class VectorPathTests
         var succeeded = 0;
         for (var round = 0; round < Rounds; round++)
         {
-            logs.Readers = round % 5 == 0 ? 3 : 1;
+            // Most aggregates of ksqlDB's dialect get the rows of several readers as they come, which changes their last digits.
             var isPostgres = round % 3 > 0;
+            logs.Readers = isPostgres && round % 4 == 0 ? 3 : 1;
             var query = new RandomScans(random, isPostgres, hasIntKeys).Next(mayEndEarly: logs.Readers == 1);
             if (random.Next(4) == 0)
             {

@@ -1,0 +1,65 @@
+using Milena.Sql.PullQueries;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>Turns the record batches of one reader into chunks.</summary>
+internal interface IChunkDecoder
+{
+    /// <summary>Whether the values take so much memory that <see cref="Take"/> must be called before the next record.</summary>
+    bool IsFull { get; }
+
+    /// <summary>Begins the chunk of some offsets.</summary>
+    void Begin(OffsetSpan span);
+
+    /// <summary>Decodes the records of a batch that belong to the chunk, until <see cref="IsFull"/>.</summary>
+    /// <param name="position">In the records of the batch.</param>
+    /// <returns>Whether the chunk has all its records.</returns>
+    bool Decode(in StoredBatch batch, ref int position);
+
+    /// <summary>Returns the rows that were decoded since the last call.</summary>
+    Chunk Take();
+}
+
+/// <summary>Makes a row without columns for each record. It reads only the header of a batch that lies within a chunk.</summary>
+internal sealed class RecordCounter : IChunkDecoder
+{
+    private OffsetSpan _span;
+    private long _nextOffset;
+    private int _count;
+
+    public bool IsFull => false;
+
+    public void Begin(OffsetSpan span) => (_span, _nextOffset, _count) = (span, span.FromOffset, 0);
+
+    public bool Decode(in StoredBatch batch, ref int position)
+    {
+        var (header, records) = (batch.Header, batch.Records);
+        if (!records.IsEmpty && header.BaseOffset >= _nextOffset && header.NextOffset <= _span.EndOffset)
+        {
+            _count += header.RecordCount;
+            position = records.Length;
+        }
+
+        while (position < records.Length)
+        {
+            if (!RecordPlaces.TryRead(records.Span, position, out var record))
+            {
+                throw batch.Malformed();
+            }
+
+            var offset = header.BaseOffset + record.OffsetDelta;
+            if (offset >= _span.EndOffset)
+            {
+                return true;
+            }
+
+            _count += offset >= _nextOffset ? 1 : 0;
+            position = record.End;
+        }
+
+        _nextOffset = Math.Max(_nextOffset, batch.NextOffset);
+        return batch.NextOffset >= _span.EndOffset;
+    }
+
+    public Chunk Take() => new(_span.Partition, _span.FromOffset, _count, [], []);
+}

@@ -1,0 +1,58 @@
+using System.Runtime.CompilerServices;
+using Milena.Model;
+
+namespace Milena.Sql.Columns;
+
+/// <summary>Where the parts of a record are in its batch. Unlike <see cref="RecordReader"/>, it is read without a call, and skips headers.</summary>
+/// <remarks>The length of a null key or value is negative.</remarks>
+internal struct RecordPlaces
+{
+    public long TimestampDelta;
+    public int OffsetDelta;
+    public int KeyStart;
+    public int KeyLength;
+    public int ValueStart;
+    public int ValueLength;
+
+    /// <summary>The position of the next record.</summary>
+    public int End;
+
+    /// <returns>False if the record is malformed.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool TryRead(ReadOnlySpan<byte> records, int at, out RecordPlaces record)
+    {
+        var length = ReadVarint(records, ref at);
+        var end = at + length;
+
+        // The attributes are one unused byte.
+        at++;
+        record.TimestampDelta = ReadVarint(records, ref at);
+        record.OffsetDelta = (int)ReadVarint(records, ref at);
+        record.KeyLength = (int)ReadVarint(records, ref at);
+        record.KeyStart = at;
+        at += Math.Clamp(record.KeyLength, 0, records.Length);
+        record.ValueLength = (int)ReadVarint(records, ref at);
+        record.ValueStart = at;
+        record.End = (int)end;
+        return end <= records.Length && at + (long)Math.Max(record.ValueLength, 0) < end;
+    }
+
+    /// <param name="at">Moves beyond the records if there is no number.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static long ReadVarint(ReadOnlySpan<byte> records, ref int at)
+    {
+        var raw = 0UL;
+        for (var shift = 0; shift < 64 && (uint)at < (uint)records.Length; shift += 7)
+        {
+            var next = records[at++];
+            raw |= (ulong)(next & 0x7F) << shift;
+            if (next < 0x80)
+            {
+                return (long)(raw >> 1) ^ -(long)(raw & 1);
+            }
+        }
+
+        at = records.Length + 1;
+        return 0;
+    }
+}
