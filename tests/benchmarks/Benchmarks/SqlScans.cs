@@ -63,11 +63,11 @@ internal static class SqlScans
         ("one order", "SELECT part, quantity FROM items WHERE order_id = 12345 ORDER BY 1, 2"),
     ];
 
-    /// <param name="arguments">The number of items; ten million without it.</param>
+    /// <param name="arguments">The number of items, ten million without it; then parts of the names of queries, to run only these.</param>
     /// <returns>Whether all responses are equal.</returns>
     public static async Task<bool> RunAsync(string[] arguments)
     {
-        var count = arguments is [var given] ? int.Parse(given, CultureInfo.InvariantCulture) : 10_000_000;
+        var count = arguments is [var given, ..] ? int.Parse(given, CultureInfo.InvariantCulture) : 10_000_000;
         var port = FreePorts.One();
         using var server = new PostgreSqlServer();
         using var node = new NodeProcess();
@@ -81,7 +81,7 @@ internal static class SqlScans
         Console.WriteLine($"{"",-32}{"PostgreSQL",10}{"first",9}{"ratio",7}{"CPU",7}{"repeated",10}{"ratio",7}{"CPU",7}  responses");
         using var process = Process.GetProcessById(node.ProcessId);
         var areEqual = true;
-        foreach (var (name, sql) in Queries)
+        foreach (var (name, sql) in Queries.Where(query => arguments.Length < 2 || arguments[1..].Any(query.Name.Contains)))
         {
             foreach (var stream in Columns.Keys)
             {
