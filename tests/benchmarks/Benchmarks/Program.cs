@@ -2,6 +2,7 @@ using BenchmarkDotNet.Columns;
 using BenchmarkDotNet.Configs;
 using BenchmarkDotNet.Running;
 using Milena.Benchmarks;
+using Milena.Benchmarks.Nexmark;
 
 if (args is [SqlQueries.Name, var server])
 {
@@ -12,6 +13,12 @@ if (args is [SqlQueries.Name, var server])
 if (args is [SqlScans.Name, .. var size])
 {
     Environment.ExitCode = await SqlScans.RunAsync(size) ? 0 : 1;
+    return;
+}
+
+if (args is [NexmarkComparison.Name, .. var choices])
+{
+    Environment.ExitCode = await NexmarkComparison.RunAsync(choices);
     return;
 }
 

@@ -1,0 +1,37 @@
+using System.Globalization;
+
+namespace Milena.Benchmarks.Nexmark;
+
+/// <summary>The command line of the benchmark.</summary>
+internal sealed record NexmarkOptions
+{
+    public const string Help = "Options: --events N, --queries q0,q1,…, --only milena|flink, --flink FOLDER, --flink-set NAME=VALUE";
+
+    public int Events { get; private init; } = 500_000;
+
+    public IReadOnlyList<NexmarkQuery> Queries { get; private init; } = NexmarkQueries.All;
+
+    /// <summary><c>milena</c>, <c>flink</c>, or null for both.</summary>
+    public string? Only { get; private init; }
+
+    /// <summary>The folder with Flink's jars.</summary>
+    public string? FlinkLibraries { get; private init; } = Environment.GetEnvironmentVariable("FLINK_LIBS");
+
+    public IReadOnlyList<string> FlinkSettings { get; private init; } = [];
+
+    /// <returns>Null if an argument is wrong.</returns>
+    public static NexmarkOptions? TryParse(string[] arguments) =>
+        arguments.Chunk(2).Aggregate((NexmarkOptions?)new NexmarkOptions(), (options, option) => options?.With(option));
+
+    private NexmarkOptions? With(string[] option) => option switch
+    {
+        ["--events", var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var count) && count > 0 => this with { Events = count },
+        ["--queries", var names] when names.Split(',').All(name => NexmarkQueries.All.Any(query => query.Name == name)) =>
+            this with { Queries = [.. NexmarkQueries.All.Where(query => names.Split(',').Contains(query.Name))] },
+        ["--only", "milena" or "flink"] => this with { Only = option[1] },
+        ["--flink", var folder] => this with { FlinkLibraries = folder },
+        ["--flink-set", var setting] when setting.Contains('=', StringComparison.Ordinal) =>
+            this with { FlinkSettings = [.. FlinkSettings, setting] },
+        _ => null,
+    };
+}

@@ -1,0 +1,115 @@
+using System.Buffers.Binary;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Milena.Client;
+using Milena.Model;
+using Npgsql;
+
+namespace Milena.Benchmarks.Nexmark;
+
+/// <summary>Nexmark's streams and queries on a Milena server, over PostgreSQL's protocol.</summary>
+internal sealed class AuctionSite(NpgsqlDataSource server, MilenaClient client)
+{
+    private const string Bid = """
+        id BIGINT, auction BIGINT, bidder BIGINT, price BIGINT, channel STRING, url STRING, date_time TIMESTAMP, extra STRING
+        """;
+
+    private const string Topic = "VALUE_FORMAT='JSON', PARTITIONS=1, KAFKA_TOPIC";
+
+    private static readonly string[] Sources =
+    [
+        $"""
+        CREATE STREAM person (id BIGINT, name STRING, email STRING, credit_card STRING, city STRING, state STRING, date_time TIMESTAMP, extra STRING)
+        WITH ({Topic}='person', TIMESTAMP='date_time')
+        """,
+        $"""
+        CREATE STREAM auction (id BIGINT, item_name STRING, description STRING, initial_bid BIGINT, reserve BIGINT, date_time TIMESTAMP,
+            expires TIMESTAMP, seller BIGINT, category BIGINT, extra STRING)
+        WITH ({Topic}='auction', TIMESTAMP='date_time')
+        """,
+        $"CREATE STREAM bid ({Bid}) WITH ({Topic}='bid', TIMESTAMP='date_time')",
+        $"CREATE STREAM arriving_bid ({Bid}) WITH ({Topic}='bid')",
+        $"CREATE TABLE side (id BIGINT PRIMARY KEY, label STRING) WITH ({Topic}='side')",
+    ];
+
+    public static NpgsqlDataSource Connect(int port) => NpgsqlDataSource.Create(
+        $"Host=127.0.0.1;Port={port};Username=nexmark;Timeout=180;Command Timeout=600;Timezone=UTC;Pooling=false;GSS Encryption Mode=Disable");
+
+    public async Task LoadAsync(EventGenerator events)
+    {
+        await ExecuteAsync(Sources);
+        await using var producer = client.CreateProducer(new ProducerOptions());
+        for (var id = 0; id < EventGenerator.Labels; id++)
+        {
+            var key = new byte[sizeof(long)];
+            BinaryPrimitives.WriteInt64BigEndian(key, id);
+
+            // A bid joins only the table rows that are older than itself.
+            var value = JsonSerializer.SerializeToUtf8Bytes(new { label = EventGenerator.LabelOf(id) });
+            await producer.PostAsync("side", key, value, timestamp: events.Start.AddSeconds(-1));
+        }
+
+        foreach (var (stream, json) in events.Generate())
+        {
+            await producer.PostAsync(stream, null, json);
+        }
+
+        await producer.FlushAsync();
+    }
+
+    /// <summary>Starts the query's statement, which reads its sources from their beginning, exactly once.</summary>
+    public Task StartAsync(NexmarkQuery query, string result, int commitIntervalMs) => ExecuteAsync(
+        "SET auto.offset.reset = 'earliest'",
+        "SET processing.guarantee = 'exactly_once_v2'",
+        $"SET commit.interval.ms = '{commitIntervalMs}'",
+        query.StatementFor(result));
+
+    /// <summary>Whether the statement has processed and committed all of its input.</summary>
+    public async Task<bool> HasCommittedAsync(NexmarkQuery query, string result)
+    {
+        var groups = await client.Admin.ListGroupsAsync();
+        if (groups.SingleOrDefault(listed => Regex.IsMatch(listed.Id, $@"_{result}_\d+$", RegexOptions.IgnoreCase))?.Id is not { } group)
+        {
+            return false;
+        }
+
+        // The ends are read after the commits, so they include what the committed work has written. A repartition topic ends with a marker.
+        var committed = await client.Admin.ListGroupOffsetsAsync(group);
+        return await ReachesEndsAsync(query.Topics, markers: 0)
+            && await ReachesEndsAsync((await client.Admin.ListTopicsAsync()).Select(topic => topic.Name).Where(IsRepartitionTopic), markers: 1);
+
+        bool IsRepartitionTopic(string topic) =>
+            topic.StartsWith($"{group}-", StringComparison.Ordinal) && topic.EndsWith("-repartition", StringComparison.Ordinal);
+
+        async Task<bool> ReachesEndsAsync(IEnumerable<string> topics, int markers)
+        {
+            var partitions = topics.Distinct().ToDictionary(topic => new TopicPartition(topic, 0), _ => OffsetSpec.Latest);
+            var ends = await client.Admin.ListOffsetsAsync(partitions);
+            ends.ThrowIfFailed();
+            return ends.Values.All(end => end.Value.Offset <= (committed.TryGetValue(end.Key, out var position) ? position.Offset + markers : 0));
+        }
+    }
+
+    /// <summary>Reads what the statement has written.</summary>
+    public Task<ResultDigest> ReadAsync(NexmarkQuery query, string result) => DigestAsync($"SELECT {query.Columns} FROM {result}");
+
+    /// <summary>Runs the query once, on the sources.</summary>
+    public Task<ResultDigest> QueryOnceAsync(NexmarkQuery query) => DigestAsync(query.Sql);
+
+    private async Task ExecuteAsync(params string[] statements)
+    {
+        await using var connection = await server.OpenConnectionAsync();
+        foreach (var statement in statements)
+        {
+            await using var command = new NpgsqlCommand(statement, connection);
+            await command.ExecuteNonQueryAsync();
+        }
+    }
+
+    private async Task<ResultDigest> DigestAsync(string sql)
+    {
+        await using var command = server.CreateCommand(sql);
+        await using var rows = await command.ExecuteReaderAsync();
+        return await ResultDigest.ReadAsync(rows);
+    }
+}
