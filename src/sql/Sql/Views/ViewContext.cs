@@ -115,8 +115,12 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
     {
         ColumnReference column => node.Facts[node.Scope.Find(column)].SlackMs,
         _ when Dialect.FindShift(expression, node.Scope) is var (time, earlierMs) => SlackOf(time, node) + earlierMs,
-        Binary { Operator: "+" or "-", Right: Literal { Value: int or long } number } shift =>
-            SlackOf(shift.Left, node) + (Convert.ToInt64(number.Value, null) * (shift.Operator == "+" ? -1 : 1)),
+        Binary { Operator: "+" or "-", Right: Literal { Value: int or long } number } shift when SlackOf(shift.Left, node) is { } slackMs =>
+            slackMs + (Convert.ToInt64(number.Value, null) * UnitMsOf(shift.Left, node) * (shift.Operator == "+" ? -1 : 1)),
         _ => null,
     };
+
+    /// <summary>A number that is added to a date counts days.</summary>
+    private long UnitMsOf(Expression time, ViewNode node) =>
+        functions.CreateCompiler(node.Scope).Compile(time).Type == SqlType.Date ? Values.MsPerDay : 1;
 }

@@ -22,6 +22,21 @@ public sealed class ViewOracleTests
     [MemberData(nameof(Seeds))]
     public void A_query_in_the_dialect_of_ksqlDB_equals_itself_asked_once(int seed) => Compare(seed, isPostgres: false);
 
+    [Theory]
+    [InlineData("SELECT t::date - 1, count(*) FROM s GROUP BY 1")]
+    public void A_rare_query_equals_itself_asked_once(string sql)
+    {
+        using var view = new SimulatedView(sql, [2, 1, 2], TimeSpan.FromMilliseconds(RandomViews.MaxLateMs), new Random(1));
+        foreach (var rows in new RandomViews(new Random(3)).Inputs(50).Chunk(6))
+        {
+            Array.ForEach(rows, view.Write);
+            view.Tasks.Stir(10);
+            view.Settle();
+        }
+
+        AssertEqual(view.AskOnce(), view.Settle(), sql);
+    }
+
     [SkippableFact]
     [Trait("Set", "Full")]
     public void Views_have_the_results_of_PostgreSQL()
