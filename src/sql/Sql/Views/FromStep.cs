@@ -13,10 +13,9 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
     /// <param name="correlation">Takes the conditions that name outer columns; null outside of a subquery.</param>
     public ViewNode Plan(Query query, Correlation? correlation)
     {
-        var from = Join(query.From, query.Joins);
-        var conditions = Names.PartsOf(query.Where)
-            .Where(part => part.All.Any(inner => inner is SubQuery) || correlation?.TryTake(part, from.Scope) != true);
-        return Filter(from, Conditions(conditions, from.Scope));
+        // The ON of an inner join is as good as WHERE, unless a join adds rows in which its columns are null.
+        var from = Join(query.From, query.Joins, query.Joins.Any(join => join.Kind is "RIGHT" or "OUTER") ? null : correlation);
+        return Filter(from, Conditions(Names.PartsOf(query.Where), from.Scope, correlation));
     }
 
     /// <summary>Replaces subqueries, and the names of sources that stand for their rows.</summary>
@@ -36,15 +35,28 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
 
     private static Scope Both(IEnumerable<FromPart> parts) => new([.. parts.SelectMany(part => part.Scope.Columns)]);
 
-    private List<Expression> Conditions(IEnumerable<Expression> parts, Scope scope) =>
-        [.. parts.Where(part => part is not Literal { Value: true }).Select(part => scope.Qualified(Resolve(part, scope)))];
+    /// <param name="correlation">Takes the conditions that name outer columns; null if they are refused.</param>
+    private List<Expression> Conditions(IEnumerable<Expression> parts, Scope scope, Correlation? correlation)
+    {
+        var conditions = parts.Where(part => part is not Literal { Value: true })
+            .Where(part => part.All.Any(inner => inner is SubQuery) || correlation?.TryTake(part, scope) != true)
+            .Select(part => scope.Qualified(Resolve(part, scope)))
+            .ToList();
+        foreach (var column in conditions.SelectMany(Names.ColumnsOf))
+        {
+            // Throws for a column of an outer query. No part of FROM would apply its condition.
+            scope.Find(column);
+        }
+
+        return conditions;
+    }
 
     /// <summary>Conditions with subqueries are applied after all joins.</summary>
     private ViewNode Filter(FromPart part, List<Expression> conditions) => part
         .Plan(conditions.FindAll(condition => !JoinedSubquery.IsIn(condition, context)))
         .Where(conditions.Where(condition => JoinedSubquery.IsIn(condition, context)), context);
 
-    private FromPart Join(SourceReference first, IReadOnlyList<JoinClause> joins)
+    private FromPart Join(SourceReference first, IReadOnlyList<JoinClause> joins, Correlation? correlation)
     {
         // A comma binds less tightly than JOIN, so the items before the last comma are collected separately.
         var before = new List<FromPart>();
@@ -64,14 +76,15 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
                 (left, before) = (InnerJoins.Of([.. before, left], [], context), []);
             }
 
-            var on = Conditions([.. Names.PartsOf(join.On), .. Within(join, left, right)], Both([left, right]));
-            if (join.Kind is not ("INNER" or "CROSS") && on.Exists(condition => JoinedSubquery.IsIn(condition, context)))
+            var isInner = join.Kind is "INNER" or "CROSS";
+            var on = Conditions([.. Names.PartsOf(join.On), .. Within(join, left, right)], Both([left, right]), isInner ? correlation : null);
+            if (!isInner && on.Exists(condition => JoinedSubquery.IsIn(condition, context)))
             {
                 throw ViewContext.Unsupported("a subquery in the ON of an outer join", "Compute it in a subquery in FROM.");
             }
 
             left = join.IsNatural || join.Using.Count > 0 ? OuterJoins.Using(left, right, join, context)
-                : join.Kind is "INNER" or "CROSS" ? InnerJoins.Of([left, right], on, context)
+                : isInner ? InnerJoins.Of([left, right], on, context)
                 : OuterJoins.Of(left, right, join.Kind, on, context);
         }
 
@@ -95,7 +108,7 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         {
             var select = QueryPlanner.Everything with { From = joined.From, Joins = joined.Joins };
             var whole = new QueryExpression([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
-            return reference.Alias is null ? Join(joined.From, joined.Joins) : ItemOf(reference with { Joined = null, Query = whole }, new Scope([]));
+            return reference.Alias is null ? Join(joined.From, joined.Joins, null) : ItemOf(reference with { Joined = null, Query = whole }, new Scope([]));
         }
 
         var name = reference is { Query: null, Values: null, IsNone: false } ? reference.Known : reference.Alias;

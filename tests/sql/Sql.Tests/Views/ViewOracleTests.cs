@@ -24,6 +24,7 @@ public sealed class ViewOracleTests
 
     [Theory]
     [InlineData("SELECT t::date - 1, count(*) FROM s GROUP BY 1")]
+    [InlineData("SELECT id FROM u WHERE EXISTS (SELECT 1 FROM s JOIN r ON r.k = s.k AND r.k = u.k)")]
     public void A_rare_query_equals_itself_asked_once(string sql)
     {
         using var view = new SimulatedView(sql, [2, 1, 2], TimeSpan.FromMilliseconds(RandomViews.MaxLateMs), new Random(1));
