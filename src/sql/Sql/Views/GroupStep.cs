@@ -147,7 +147,7 @@ internal sealed class GroupStep
         var timeOf = ViewPlanner.Describe(input).TimeFor("WINDOW");
         int[] times = [.. Enumerable.Range(0, input.Width).Where(column => input.Scope.Columns[column].Name == "ROWTIME")];
         var (sizeMs, advanceMs) = ((long)window.Size.TotalMilliseconds, (long)window.Advance.TotalMilliseconds);
-        var fact = new ColumnFact(times.Min(column => input.Facts[column].SlackMs) + sizeMs);
+        var fact = new ColumnFact(_context.Shifted(times.Min(column => input.Facts[column].SlackMs), sizeMs));
         var rows = input.Expand(
             $"Assign {window.Kind} windows",
             [(_context.NewColumn(SqlType.Bigint), fact)],

@@ -10,6 +10,7 @@ internal sealed class JoinStep
 {
     private const long MinBucketMs = 1000;
     private const int MaxBuckets = 1000;
+    private const int BucketsPerShift = 8;
 
     private readonly ViewContext _context;
     private readonly Side _left;
@@ -199,7 +200,9 @@ internal sealed class JoinStep
             return null;
         }
 
-        var bucketMs = Math.Max(MinBucketMs, low.Fact.SlackMs!.Value - high.Fact.SlackMs!.Value);
+        // Slack says only how early a time can be. The end of a window has none, and can be a whole window later.
+        var rangeMs = Math.Max(low.Fact.SlackMs!.Value - high.Fact.SlackMs!.Value, high.Fact.SlackMs.Value);
+        var bucketMs = Math.Max(Math.Max(MinBucketMs, rangeMs), _context.LongestShiftMs / BucketsPerShift);
         var slackMs = Math.Max(time.Fact.SlackMs!.Value, low.Fact.SlackMs.Value) + (2 * bucketMs);
         long? BucketOf(RowValue value, object?[] row) => RowValue.Evaluate(value.Compiled, row) is { } at ? _context.MillisecondsOf(at) / bucketMs : null;
         IEnumerable<object?[]> Buckets(object?[] row) => (BucketOf(low, row), BucketOf(high, row)) is not ({ } first, { } last) ? []

@@ -115,7 +115,7 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
             row => SideBySide(lists.ConvertAll(list => (List<object?>?)RowValue.Evaluate(list, row) ?? [])));
 
         ColumnFact FactOf(Call call) => context.Dialect.FindShift(call, input.Scope) is var (time, earlierMs)
-            ? new ColumnFact(context.Compile(time, input).Fact.SlackMs + earlierMs)
+            ? new ColumnFact(context.Shifted(context.Compile(time, input).Fact.SlackMs, earlierMs))
             : default;
     }
 

@@ -60,6 +60,9 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
 
     public RankLimits Ranks => ranks;
 
+    /// <summary>The most that any expression planned so far rounds or moves a time back.</summary>
+    public long LongestShiftMs { get; private set; }
+
     public List<Source> Sources { get; } = [];
 
     /// <summary>The subqueries in expressions, by the text of their placeholders.</summary>
@@ -111,12 +114,19 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
             ? $"{step} keeps all past windows for late records, {Unbounded}. Set grace_period to close them."
             : null;
 
+    /// <summary>The slack of a time that is rounded or moved back.</summary>
+    public long? Shifted(long? slackMs, long earlierMs)
+    {
+        LongestShiftMs = Math.Max(LongestShiftMs, slackMs is null ? 0 : earlierMs);
+        return slackMs + earlierMs;
+    }
+
     private long? SlackOf(Expression expression, ViewNode node) => expression switch
     {
         ColumnReference column => node.Facts[node.Scope.Find(column)].SlackMs,
-        _ when Dialect.FindShift(expression, node.Scope) is var (time, earlierMs) => SlackOf(time, node) + earlierMs,
+        _ when Dialect.FindShift(expression, node.Scope) is var (time, earlierMs) => Shifted(SlackOf(time, node), earlierMs),
         Binary { Operator: "+" or "-", Right: Literal { Value: int or long } number } shift when SlackOf(shift.Left, node) is { } slackMs =>
-            slackMs + (Convert.ToInt64(number.Value, null) * UnitMsOf(shift.Left, node) * (shift.Operator == "+" ? -1 : 1)),
+            Shifted(slackMs, Convert.ToInt64(number.Value, null) * UnitMsOf(shift.Left, node) * (shift.Operator == "+" ? -1 : 1)),
         _ => null,
     };
 
