@@ -88,13 +88,15 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         var functions = context.Functions;
         if (!functions.Dialect.Rules.HasOwnFunctions)
         {
-            var items = values.ConvertAll(value => new ResultItem("", value));
-            if (!TableCalls.IsIn(items, functions))
+            List<ResultItem> Items() => values.ConvertAll(value => new ResultItem("", value));
+            if (!TableCalls.IsIn(Items(), functions))
             {
                 return input;
             }
 
-            var (table, uses) = (new TableCalls(items, input.Scope, functions), values.SelectMany(Names.ColumnsOf).Select(input.Scope.Find).ToList());
+            input = JoinedSubquery.Join(input, values, context);
+            var table = new TableCalls(Items(), input.Scope, functions);
+            var uses = values.SelectMany(Names.ColumnsOf).Select(input.Scope.Find).ToList();
             values.Clear();
             values.AddRange(table.Items.Select(item => item.Value));
             return input.Expand(
@@ -106,6 +108,9 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
 
         var calls = new List<Call>();
         Names.Extract(values, input.Scope, context.Dialect.IsSet, calls, "$T");
+        List<Expression> joined = [.. calls];
+        input = JoinedSubquery.Join(input, joined, context);
+        calls = [.. joined.Cast<Call>()];
         var sets = calls.ConvertAll(call => context.Dialect.CompileSet(call, input.Scope, functions));
         var lists = sets.ConvertAll(set => set with { Evaluate = row => ((IEnumerable<object?>?)set.Evaluate(row))?.ToList() });
         return calls.Count == 0 ? input : input.Expand(
