@@ -86,7 +86,9 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         }
 
         var item = RowSteps.NameOf(inner.Scope.Columns[0]);
-        (input, var found) = Exists(input, inner, [.. on, new Binary("=", arguments[^1], item)]);
+        // With each item once, its further copies touch no outer rows.
+        var items = inner.Keys.Count > 0 ? inner : new OrderSteps(context).First(inner, [.. Enumerable.Range(0, inner.Width)], "Distinct");
+        (input, var found) = Exists(input, items, [.. on, new Binary("=", arguments[^1], item)]);
         if (isCondition || !context.Functions.Dialect.Rules.HasThreeValuedLogic)
         {
             return (input, found);
