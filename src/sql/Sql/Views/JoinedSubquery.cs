@@ -13,7 +13,9 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
     {
         if (query.Kind == SubQueryKind.Array)
         {
-            throw ViewContext.Unsupported("ARRAY(SELECT …)", "Use (SELECT array_agg(…) …).");
+            // The parser makes an array of the subqueries of these comparisons too.
+            throw ViewContext.Unsupported(
+                "ARRAY(SELECT …), or a subquery behind ANY, ALL or the IN of several columns", "Use EXISTS, or select array_agg, min or max.");
         }
 
         var text = $"$S{context.Subqueries.Count}";
