@@ -55,7 +55,16 @@ internal sealed class ViewPlan
     public IReadOnlyList<Source> Sources => _context.Sources;
 
     /// <summary>One sentence for each kind of step whose state grows without a bound.</summary>
-    public IReadOnlyList<string> Warnings => PlanText.Warnings(_root);
+    public IReadOnlyList<string> Warnings
+    {
+        get
+        {
+            var warnings = PlanText.Warnings(_root);
+            return warnings.Count == 0 && IsTable && _key.Length == 0 && _root.Grows && _context.ClosingOf(_root, _values) is null
+                ? [$"The result counts the copies of each of its rows, {ViewContext.Unbounded}. Select its window or event time too."]
+                : warnings;
+        }
+    }
 
     /// <param name="functions">With the query's dialect, which must outlive the statement.</param>
     /// <param name="find">Finds a source in that dialect.</param>

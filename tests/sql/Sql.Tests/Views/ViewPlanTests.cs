@@ -57,6 +57,15 @@ public sealed class ViewPlanTests
         Assert.True(view.Tasks.StateEntries < unbounded.Tasks.StateEntries / 2, $"{view.Tasks.StateEntries} of {unbounded.Tasks.StateEntries}");
     }
 
+    [Theory]
+    [InlineData("v", 1)]
+    [InlineData("t", 0)]
+    public void A_growing_result_without_a_key_warns_unless_its_rows_close(string column, int warnings)
+    {
+        using var view = new SimulatedView($"SELECT {column}, lag(v) OVER (ORDER BY t) FROM s", [1, 1, 1], Grace, new Random(1));
+        Assert.Equal(warnings, view.Plan.Warnings.Count);
+    }
+
     [Fact]
     public void A_record_beyond_the_grace_period_is_dropped_and_counted()
     {
