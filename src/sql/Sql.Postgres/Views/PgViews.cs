@@ -52,6 +52,8 @@ internal sealed class PgViews(PgContext context) : IViewDialect
         || (call.Name != "PG_TYPEOF" && PgFunctions.All.Has(call.Name)
             && Array.Exists(VolatilePrefixes, prefix => call.Name.StartsWith(prefix, StringComparison.Ordinal)));
 
+    public bool IsRelativeTime(string text) => text.Trim().ToUpperInvariant() is "NOW" or "TODAY" or "TOMORROW" or "YESTERDAY";
+
     public (Expression Time, long EarlierMs)? FindShift(Expression expression, Scope scope)
     {
         var compiler = new PgCompiler(scope, context);

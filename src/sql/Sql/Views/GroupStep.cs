@@ -82,6 +82,11 @@ internal sealed class GroupStep
     private RunningCall Plan(Call call, ViewNode input, int index)
     {
         input.Need(Names.ColumnsOf(call).Select(input.Scope.Find));
+        foreach (var argument in call.Arguments)
+        {
+            _context.RejectRelativeTimes(argument, input.Scope);
+        }
+
         var (functions, slot) = (_context.Functions, SlotOf(index, input, _context));
         var filter = call.Filter is null ? null : _context.Compile(call.Filter, input, isCondition: true).Compiled;
         if (call.OrderBy.Count == 0)

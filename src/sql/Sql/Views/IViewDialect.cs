@@ -22,6 +22,9 @@ internal interface IViewDialect
     /// <summary>Whether a call can give another result for the same arguments.</summary>
     bool IsVolatile(Call call) => false;
 
+    /// <summary>Whether a text, if it is read as a time, depends on the clock.</summary>
+    bool IsRelativeTime(string text) => false;
+
     /// <summary>Finds the time that an expression rounds or shifts.</summary>
     /// <returns>That operand, and by how many milliseconds the result can be earlier; null for any other expression.</returns>
     (Expression Time, long EarlierMs)? FindShift(Expression expression, Scope scope) => null;

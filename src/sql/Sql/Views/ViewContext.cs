@@ -89,10 +89,28 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
     {
         var compiler = functions.CreateCompiler(node.Scope);
         var compiled = isCondition ? compiler.Condition(expression) : compiler.Compile(expression);
+        RejectRelativeTimes(expression, node.Scope);
         int[] uses = [.. Names.ColumnsOf(expression).Select(node.Scope.Find).Distinct()];
         return expression is ColumnReference
             ? new RowValue(compiled, uses, uses[0], node.Facts[uses[0]])
             : new RowValue(compiled with { Source = compiled.Source ?? expression }, uses, Fact: new ColumnFact(SlackOf(expression, node)));
+    }
+
+    /// <summary>Refuses a time such as 'today' in a valid expression. After a restart, a removal would not find the row that was added.</summary>
+    public void RejectRelativeTimes(Expression expression, Scope scope)
+    {
+        foreach (var literal in expression.All.OfType<Literal>().Where(part => part.Value is string text && Dialect.IsRelativeTime(text)))
+        {
+            try
+            {
+                // Only the compiler knows whether the text is a time. If so, it accepts no other word there.
+                functions.CreateCompiler(scope).Compile(expression.Replace(part => literal.Equals(part) ? new Literal("word") : null));
+            }
+            catch (SqlException e) when (RowValue.IsOfData(e))
+            {
+                throw Unsupported($"the time '{literal.Value}', whose value changes without a record", "Write a date.");
+            }
+        }
     }
 
     /// <summary>The time of a value in a column that follows event time.</summary>

@@ -27,6 +27,7 @@ public sealed class ViewOracleTests
     [InlineData("SELECT id FROM u WHERE EXISTS (SELECT 1 FROM s JOIN r ON r.k = s.k AND r.k = u.k)")]
     [InlineData("SELECT s.v, r.v FROM s JOIN tumble(r, t, '1 day') ON s.k = r.k AND s.t BETWEEN r.t AND window_end")]
     [InlineData("SELECT generate_series(k, (SELECT max(k) FROM s)) FROM u")]
+    [InlineData("SELECT id FROM u WHERE g <> 'today'")]
     public void A_rare_query_equals_itself_asked_once(string sql)
     {
         using var view = new SimulatedView(sql, [2, 1, 2], TimeSpan.FromMilliseconds(RandomViews.MaxLateMs), new Random(1));

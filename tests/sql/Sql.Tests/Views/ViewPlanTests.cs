@@ -102,6 +102,8 @@ public sealed class ViewPlanTests
     [InlineData("SELECT id FROM u WHERE EXISTS (SELECT 1 FROM (SELECT 1 FROM s, r WHERE r.k = u.k) x)", "names the outer row")]
     [InlineData("SELECT id FROM u WHERE k IN (SELECT s.k FROM s, r WHERE r.v = u.v UNION SELECT 1)", "names the outer row")]
     [InlineData("SELECT k FROM s WHERE (k, g) IN (SELECT k, g FROM u)", "Use EXISTS")]
+    [InlineData("SELECT k FROM u WHERE t > 'yesterday'", "the time 'yesterday'")]
+    [InlineData("SELECT max(timestamp 'now' - t) FROM u", "the time 'now'")]
     public void What_cannot_be_kept_current_is_refused_with_its_cause(string sql, string cause) =>
         Assert.Contains(cause, Assert.Throws<SqlException>(() => new SimulatedView(sql, [1, 1, 1], null, new Random(1))).Message);
 
