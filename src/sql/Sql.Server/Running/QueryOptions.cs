@@ -36,7 +36,8 @@ internal static class QueryOptions
 
     /// <param name="server">The server's settings. Its processing guarantee applies to queries whose statement sets none.</param>
     public static StreamsOptions Of(Plan plan, SqlSettings server, ILoggerFactory logs) => plan.View is not null
-        ? Of(OfViews(plan.Settings), logs)
+        // Nothing is visible before a commit, so a view emits only the last change of each group until then.
+        ? Of(OfViews(plan.Settings), logs) with { EmitsEagerly = false }
         : Of(plan.Settings[Guarantee] is null ? plan.Settings.With(Guarantee, server[Guarantee]) : plan.Settings, logs) with
         {
             // A query taken over from ksqlDB has no saved start offsets. If it has state, it rebuilds the state from the earliest records.
