@@ -14,7 +14,7 @@ public sealed class SubjectSchemaTests : IDisposable
           {"name": "orderId", "type": "long"}, {"name": "colour", "type": {"type": "enum", "name": "Colour", "symbols": ["RED", "BLUE"]}},
           {"name": "quantity", "type": "int", "default": 1}, {"name": "ratio", "type": ["null", "float"], "default": null},
           {"name": "lines", "default": [], "type": {"type": "array", "items": {"type": "record", "name": "Line", "fields": [
-            {"name": "made", "type": {"type": "long", "logicalType": "timestamp-micros"}},
+            {"name": "made", "type": {"type": "long", "logicalType": "timestamp-millis"}},
             {"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "precision": 4, "scale": 2}}]}}},
           {"name": "code", "type": ["null", "int", "string"], "default": null}]}
         """;
@@ -28,7 +28,7 @@ public sealed class SubjectSchemaTests : IDisposable
     private const string Protobuf = """
         syntax = "proto3"; package shop;
         message Order {
-          int64 order_id = 7; Colour colour = 3; map<int32, string> notes = 4; uint32 count = 5;
+          int64 order_id = 2; Colour colour = 3; map<int32, string> notes = 4; uint32 count = 5;
           oneof payer { string card = 8; int32 account = 9; }
           enum Colour { RED = 0; BLUE = 1; }
         }
@@ -54,7 +54,7 @@ public sealed class SubjectSchemaTests : IDisposable
     [InlineData(
         "AVRO",
         "VALUES (1, 'RED', 2, 0.5, ARRAY[STRUCT(made := '1970-01-01T00:00:01', price := 0.65)], STRUCT(`STRING` := 'x'))",
-        """{"orderId":1,"colour":"RED","quantity":2,"ratio":{"float":0.5},"lines":[{"made":1000000,"price":"A"}],"code":{"string":"x"}}""")]
+        """{"orderId":1,"colour":"RED","quantity":2,"ratio":{"float":0.5},"lines":[{"made":1000,"price":"A"}],"code":{"string":"x"}}""")]
     [InlineData("JSON_SR", "(orderId, colour) VALUES (1, 'RED')", """{"orderId":1,"colour":"RED"}""")]
     [InlineData(
         "JSON_SR",
