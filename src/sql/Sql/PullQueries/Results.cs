@@ -158,6 +158,7 @@ internal sealed class Results
     private Expression WithNames(Expression expression, bool isGrouped) => expression.ReplaceColumns(part => part switch
     {
         _ when _functions.Dialect.Rules.HasStandardGroups || _functions.IsAggregate(part) => part,
+        _ when isGrouped && part is not ColumnReference && _groupTexts.Contains(_scope.TextOf(part)) => part,
         ColumnReference { Source: null } column when !(isGrouped ? _groupTexts.Contains(_scope.TextOf(column)) : _scope.Has(column)) =>
             _named.GetValueOrDefault(column.Name),
         _ => null,
