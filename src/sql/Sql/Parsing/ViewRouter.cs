@@ -153,8 +153,13 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         }
 
         var hasLimit = query.Limit is not null || query.LimitValue is not null;
+        if (hasLimit && query.OrderBy.Count == 0)
+        {
+            // The first error is about that LIMIT, unless the parser has stopped at a token before it.
+            return error.Position is null ? null : throw new SqlException("A query that has no end takes no LIMIT without ORDER BY.");
+        }
+
         return emit.Groups["final"].Success ? throw new SqlException("EMIT FINAL works only with one SELECT that has WINDOW and GROUP BY.")
-            : hasLimit && query.OrderBy.Count == 0 ? throw new SqlException("A query that has no end takes no LIMIT without ORDER BY.")
             : !hasLimit && query.OrderBy.Count > 0 && query.Branches[0].First.DistinctOn.Count == 0 ? throw UnsupportedSql.OrderWithoutLimit()
             : new ViewQuery(text.Trim(), IsPostgres: pullError is not null);
     }
