@@ -53,7 +53,8 @@ internal sealed class Correlation(Scope outer, ViewContext context)
             }
         }
 
-        IsByEquality = false;
+        // A condition on the outer row alone only decides whether that row meets its value.
+        IsByEquality &= IsOf(condition, isOuter: true);
         Conditions.Add(OnHidden(condition));
         return true;
     }

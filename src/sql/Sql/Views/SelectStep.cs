@@ -60,8 +60,10 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
     private ViewNode Group(ViewNode input, Query query, Results results, List<Expression> values, Ending ending)
     {
         var carried = correlation?.Carried.ConvertAll(value => value.Value) ?? [];
-        var isGlobal = carried.Count > 0 && query.GroupBy.Count == 0;
-        if (carried.Count > 0 && (query.GroupingSets is not null || (isGlobal && (results.Having is not null || ending.Offset > 0 || ending.Limit == 0))))
+        var isCorrelated = correlation is { Arguments.Count: > 0 };
+        var isGlobal = isCorrelated && query.GroupBy.Count == 0;
+        var mayHaveNoRow = results.Having is not null || ending.Offset > 0 || ending.Limit == 0;
+        if ((isCorrelated && query.GroupingSets is not null) || (isGlobal && mayHaveNoRow))
         {
             throw ViewContext.Unsupported("grouping sets, or HAVING without GROUP BY, in a subquery that names the outer row", "Write it as a join.");
         }

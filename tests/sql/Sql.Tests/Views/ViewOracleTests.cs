@@ -28,6 +28,7 @@ public sealed class ViewOracleTests
     [InlineData("SELECT s.v, r.v FROM s JOIN tumble(r, t, '1 day') ON s.k = r.k AND s.t BETWEEN r.t AND window_end")]
     [InlineData("SELECT generate_series(k, (SELECT max(k) FROM s)) FROM u")]
     [InlineData("SELECT id FROM u WHERE g <> 'today'")]
+    [InlineData("SELECT id, (SELECT count(*) FROM s WHERE s.k = u.k AND u.v > 5), (SELECT count(*) FROM s WHERE u.v > 5) FROM u")]
     public void A_rare_query_equals_itself_asked_once(string sql)
     {
         using var view = new SimulatedView(sql, [2, 1, 2], TimeSpan.FromMilliseconds(RandomViews.MaxLateMs), new Random(1));
