@@ -58,7 +58,8 @@ internal sealed class PgViews(PgContext context) : IViewDialect
     {
         var compiler = new PgCompiler(scope, context);
         var zoneMs = context.Session.Zone.HasSameRules(TimeZoneInfo.Utc) ? 0 : ZoneMs;
-        SqlType? TypeOf(Expression value) => value.All.OfType<Call>().All(call => PgFunctions.All.Has(call.Name)) ? compiler.Compile(value).Type : null;
+        SqlType? TypeOf(Expression value) =>
+            value.All.OfType<Call>().All(call => PgFunctions.All.Has(call.Name)) ? compiler.Compile(value).Type : null;
         bool IsTime(Expression value) => TypeOf(value) is { } type && PgTypes.IsTimestamp(type);
         Interval? Constant(Expression value) => TypeOf(value) is not null && compiler.Compile(value) is var compiled
             && (compiled.IsUntyped || compiled.Type == PgTypes.Interval) && compiler.Cast(compiled, PgTypes.Interval) is { IsConstant: true } span
@@ -103,7 +104,8 @@ internal sealed class PgViews(PgContext context) : IViewDialect
         };
     }
 
-    public IEnumerable<WindowStep> PlanWindows(IReadOnlyList<Call> calls, IComparer<object?[]> order, Scope scope, FunctionCatalog functions, Run run) =>
+    public IEnumerable<WindowStep> PlanWindows(
+        IReadOnlyList<Call> calls, IComparer<object?[]> order, Scope scope, FunctionCatalog functions, Run run) =>
         new PgWindowSteps(order, scope, context, functions, run).Plan(calls);
 
     private static bool IsOrdered(SqlType? type) => type is not (null or MapType or StructType or ArrayType);

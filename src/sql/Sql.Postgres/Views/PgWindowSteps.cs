@@ -44,8 +44,13 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
     {
         var compiled = calls.ConvertAll(call => Compile(call.Call));
         var (preceding, following) = (Any(calls.Select(call => Reach(call.Call, -1))), Any(calls.Select(call => Reach(call.Call, 1))));
-        var window = new RowWindow<object?[], object?[]>(order, (rows, _) => Evaluate(compiled, rows)) { Preceding = preceding, Following = following };
-        return new WindowStep([.. calls.Zip(compiled, (call, function) => (call.Index, function.Type))], window, value => value, preceding == All || following == All);
+        var window = new RowWindow<object?[], object?[]>(order, (rows, _) => Evaluate(compiled, rows))
+        {
+            Preceding = preceding,
+            Following = following,
+        };
+        return new WindowStep(
+            [.. calls.Zip(compiled, (call, function) => (call.Index, function.Type))], window, value => value, preceding == All || following == All);
     }
 
     /// <summary>A value has the row's number, and then the totals: one for each call, and a sum and a count for an average.</summary>
@@ -54,7 +59,8 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
         List<Call> totals =
         [
             new Call("ROW_NUMBER", []) { Over = calls[0].Call.Over! with { Frame = null } },
-            .. calls.SelectMany(call => call.Call.Name == "AVG" ? [call.Call with { Name = "SUM" }, call.Call with { Name = "COUNT" }] : new[] { call.Call }),
+            .. calls.SelectMany(call =>
+                call.Call.Name == "AVG" ? [call.Call with { Name = "SUM" }, call.Call with { Name = "COUNT" }] : new[] { call.Call }),
         ];
         var compiled = totals.ConvertAll(Compile);
         var continues = totals.Zip(compiled, (call, function) => Continuation(call, function.Type)).ToList();
@@ -84,8 +90,8 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
     }
 
     /// <summary>Combines the total before some rows with their own. A rank continues from the number of rows before.</summary>
-    private Compiled Continuation(Call call, SqlType type) => new PgCompiler(new Scope([new(null, Before.Name, type), new(null, Own.Name, type)]), context)
-        .Compile(call.Name switch
+    private Compiled Continuation(Call call, SqlType type) =>
+        new PgCompiler(new Scope([new(null, Before.Name, type), new(null, Own.Name, type)]), context).Compile(call.Name switch
         {
             "MIN" => new Call("LEAST", [Before, Own]),
             "MAX" => new Call("GREATEST", [Before, Own]),
@@ -134,7 +140,8 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
 
     private List<object?[]> Evaluate(List<WindowFunction> compiled, IReadOnlyList<object?[]> rows)
     {
-        int[] starts = [.. Enumerable.Range(0, rows.Count).Where(index => index == 0 || order.Compare(rows[index - 1], rows[index]) != 0), rows.Count];
+        bool StartsPeers(int index) => index == 0 || order.Compare(rows[index - 1], rows[index]) != 0;
+        int[] starts = [.. Enumerable.Range(0, rows.Count).Where(StartsPeers), rows.Count];
         var partition = new WindowPartition([.. rows], starts);
         var values = partition.Rows.ConvertAll(_ => new object?[compiled.Count]);
         foreach (var (column, function) in compiled.Index())

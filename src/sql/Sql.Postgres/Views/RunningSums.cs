@@ -4,7 +4,8 @@ using Milena.Streams;
 
 namespace Milena.Sql.Postgres.Views;
 
-/// <summary>The sum or average of numerics. A sum has the largest scale of its current values, so there is a sum and a count for each scale.</summary>
+/// <summary>The sum or average of numerics.</summary>
+/// <remarks>A sum has the largest scale of its current values, so there is a sum and a count for each scale.</remarks>
 internal sealed class RunningNumericSum(bool isAverage) : RunningAggregate
 {
     private const int Scale = 0, Count = 1, Sum = 2;
@@ -38,12 +39,14 @@ internal sealed class RunningNumericSum(bool isAverage) : RunningAggregate
     }
 }
 
-/// <summary>The sum or average of doubles. If rows can be removed, the sum is exact: otherwise a large value would leave its rounding behind.</summary>
+/// <summary>The sum or average of doubles.</summary>
+/// <remarks>If rows can be removed, the sum is exact: otherwise a large value would leave its rounding behind.</remarks>
 internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : RunningAggregate
 {
     private const int FractionBits = 52, ExponentBias = 1075;
 
-    /// <summary>The exact state: the sum is the first times two to the power of the second. Three counts of values that are not finite follow.</summary>
+    /// <summary>The exact state: the sum is the first times two to the power of the second.</summary>
+    /// <remarks>Three counts of values that are not finite follow.</remarks>
     private const int Digits = 0, Exponent = 1, NotFinite = 2;
 
     private static readonly double[] Special = [double.NaN, double.PositiveInfinity, double.NegativeInfinity];

@@ -39,9 +39,11 @@ internal sealed class Correlation(Scope outer, ViewContext context)
 
         Expression OnHidden(Expression value) => value.ReplaceColumns(part =>
             part is not ColumnReference column ? null : IsOuter(column) ? ParameterOf(outer.TryFind(column)!) : Carry(column, inner));
-        bool IsOf(Expression value, bool isOuter) => Names.ColumnsOf(value) is { Count: > 0 } all && all.TrueForAll(column => IsOuter(column) == isOuter);
+        bool IsOf(Expression value, bool isOuter) =>
+            Names.ColumnsOf(value) is { Count: > 0 } all && all.TrueForAll(column => IsOuter(column) == isOuter);
         var compiler = context.Functions.CreateCompiler(inner);
-        foreach (var (own, other) in condition is Binary { Operator: "=" } equal ? [(equal.Left, equal.Right), (equal.Right, equal.Left)] : Array.Empty<(Expression, Expression)>())
+        (Expression, Expression)[] sides = condition is Binary { Operator: "=" } equal ? [(equal.Left, equal.Right), (equal.Right, equal.Left)] : [];
+        foreach (var (own, other) in sides)
         {
             // The inner value is grouped as the comparison sees it: a cast may make different values equal.
             if (IsOf(own, isOuter: false) && IsOf(other, isOuter: true)

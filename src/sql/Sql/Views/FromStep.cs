@@ -108,7 +108,9 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         {
             var select = QueryPlanner.Everything with { From = joined.From, Joins = joined.Joins };
             var whole = new QueryExpression([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
-            return reference.Alias is null ? Join(joined.From, joined.Joins, null) : ItemOf(reference with { Joined = null, Query = whole }, new Scope([]));
+            return reference.Alias is null
+                ? Join(joined.From, joined.Joins, null)
+                : ItemOf(reference with { Joined = null, Query = whole }, new Scope([]));
         }
 
         var name = reference is { Query: null, Values: null, IsNone: false } ? reference.Known : reference.Alias;
@@ -122,7 +124,8 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         {
             var correlation = reference.IsLateral ? new Correlation(before, context) : null;
             var rows = Named(planner.Plan(query, named, correlation), name, reference);
-            return FromPart.Of(rows, context) with { Lateral = correlation is { Arguments.Count: > 0 } ? Lateral.Of(rows, correlation, context) : null };
+            var lateral = correlation is { Arguments.Count: > 0 } ? Lateral.Of(rows, correlation, context) : null;
+            return FromPart.Of(rows, context) with { Lateral = lateral };
         }
 
         if (reference.Function is not null || reference.Values is not null)
@@ -133,7 +136,8 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         if (reference.Schema is null && named.TryGetValue(reference.Name, out var view))
         {
             view.Uses++;
-            var facts = view.Node.Facts.Select(fact => fact.Rank is { } rank ? fact with { Rank = rank with { Through = [.. rank.Through, view] } } : fact);
+            var facts = view.Node.Facts
+                .Select(fact => fact.Rank is { } rank ? fact with { Rank = rank with { Through = [.. rank.Through, view] } } : fact);
             return FromPart.Of(Named(view.Node.Renamed(view.Node.Scope.Columns, view.Node.Selectable, [.. facts]), name, reference), context);
         }
 

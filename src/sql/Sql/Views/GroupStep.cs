@@ -34,7 +34,8 @@ internal sealed class GroupStep
         var running = calls.Select((call, index) => Plan((Call)call, rows, index)).ToArray();
         _aggregator = new RowAggregator(key, running, marker, context.Codec);
         rows.Need(marker < 0 ? key : [.. key, marker]);
-        var aggregated = Aggregate(title, rows, key, running, _aggregator, context, [.. names.Rows.Scope.Columns.Skip(groups.Count).Take(calls.Count)]);
+        var columns = names.Rows.Scope.Columns;
+        var aggregated = Aggregate(title, rows, key, running, _aggregator, context, [.. columns.Skip(groups.Count).Take(calls.Count)]);
 
         var none = new RowValue(new Compiled(SqlType.Bigint, _ => null), []);
         var start = hasTag ? aggregated.ColumnOf(groups.Count) : none;
@@ -43,7 +44,7 @@ internal sealed class GroupStep
             new Compiled(SqlType.Bigint, row => (long?)start.Compiled.Evaluate(row) + sizeMs), start.Uses, Fact: new(start.Fact.SlackMs - sizeMs));
         _results = [.. Enumerable.Range(0, groups.Count).Concat(Enumerable.Range(key.Length, calls.Count)).Select(aggregated.ColumnOf), start, end];
         Node = aggregated.Select(
-            [.. names.Rows.Scope.Columns.Select((column, index) => (column with { Label = labels.ElementAtOrDefault(index) }, _results[index]))], null);
+            [.. columns.Select((column, index) => (column with { Label = labels.ElementAtOrDefault(index) }, _results[index]))], null);
     }
 
     /// <summary>A row for each group.</summary>
@@ -57,7 +58,8 @@ internal sealed class GroupStep
 
     /// <summary>Aggregates with functions that the planner has chosen. Rows have the key's columns, and then those of the results.</summary>
     public static ViewNode Aggregate(
-        string title, ViewNode input, int[] key, RunningCall[] calls, RowAggregator aggregator, ViewContext context, IReadOnlyList<ScopeColumn> results)
+        string title, ViewNode input, int[] key, RunningCall[] calls, RowAggregator aggregator, ViewContext context,
+        IReadOnlyList<ScopeColumn> results)
     {
         var closing = context.ClosingOf(input, key);
         var keepsValues = Array.Exists(calls, call => call.Function.KeepsValues);
@@ -180,7 +182,8 @@ internal sealed class GroupStep
 
         object isRow = true;
         var (marked, marker) = input.WithColumns([new RowValue(new Compiled(SqlType.Boolean, _ => isRow), [])], _context);
-        var constants = sets.ConvertAll(set => Enumerable.Range(0, marked.Width).Select(column => (object?)(column == key.LastOrDefault(-1) ? set : null)).ToArray());
+        var constants = sets.ConvertAll(set =>
+            Enumerable.Range(0, marked.Width).Select(column => (object?)(column == key.LastOrDefault(-1) ? set : null)).ToArray());
         var rows = new ViewNode(null, marked.Scope.Columns, marked)
         {
             OnNeed = marked.Need,

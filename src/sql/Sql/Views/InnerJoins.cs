@@ -18,7 +18,10 @@ internal static class InnerJoins
         List<Expression> all = [.. parts.SelectMany(part => part.Inner?.On ?? []), .. on];
         List<ScopeColumn> selectable = [.. members.SelectMany(member => member.Selectable)];
         var scope = new Scope([.. members.SelectMany(member => member.Scope.Columns)]);
-        return new FromPart(scope, selectable, conditions => Plan([.. members], [.. all, .. conditions], selectable, context)) { Inner = (members, all) };
+        return new FromPart(scope, selectable, conditions => Plan([.. members], [.. all, .. conditions], selectable, context))
+        {
+            Inner = (members, all),
+        };
     }
 
     private static ViewNode Plan(List<FromPart> waiting, List<Expression> conditions, List<ScopeColumn> selectable, ViewContext context)

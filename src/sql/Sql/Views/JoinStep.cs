@@ -129,7 +129,8 @@ internal sealed class JoinStep
     }
 
     /// <summary>Null equals nothing, so rows with a null in their key need no state.</summary>
-    private static KRelation<object?[]> WithKeyless(ViewTopology topology, KRelation<object?[]> joined, Side side, Func<object?[], object?[]>? alone) =>
+    private static KRelation<object?[]> WithKeyless(
+        ViewTopology topology, KRelation<object?[]> joined, Side side, Func<object?[], object?[]>? alone) =>
         alone is null || side.Key.Length == 0 ? joined : joined.Concat(topology.Of(side.Node).Filter(row => !HasKey(row, side.Key)).Map(alone));
 
     private static IEnumerable<UniqueKey> KeysOf(Side side, int offset) => side.Node.Keys
@@ -204,7 +205,8 @@ internal sealed class JoinStep
         var rangeMs = Math.Max(low.Fact.SlackMs!.Value - high.Fact.SlackMs!.Value, high.Fact.SlackMs.Value);
         var bucketMs = Math.Max(Math.Max(MinBucketMs, rangeMs), _context.LongestShiftMs / BucketsPerShift);
         var slackMs = Math.Max(time.Fact.SlackMs!.Value, low.Fact.SlackMs.Value) + (2 * bucketMs);
-        long? BucketOf(RowValue value, object?[] row) => RowValue.Evaluate(value.Compiled, row) is { } at ? _context.MillisecondsOf(at) / bucketMs : null;
+        long? BucketOf(RowValue value, object?[] row) =>
+            RowValue.Evaluate(value.Compiled, row) is { } at ? _context.MillisecondsOf(at) / bucketMs : null;
         IEnumerable<object?[]> Buckets(object?[] row) => (BucketOf(low, row), BucketOf(high, row)) is not ({ } first, { } last) ? []
             : last - first < MaxBuckets ? Enumerable.Range(0, (int)Math.Max(0, last - first + 1)).Select(step => (object?[])[first + step])
             : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"A row's range of time in a join is more than {MaxBuckets} times the usual one.");

@@ -107,13 +107,13 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
     private Binary OpenComparison(Expression value, ColumnReference item) =>
         new("OR", new IsNull(new Call("COALESCE", [value])), correlation.IsByEquality ? item : new IsNull(new Call("COALESCE", [item])));
 
-    /// <summary>At most two rows for each outer row, whose first column says whether an item is null. They change far less often than the items.</summary>
+    /// <summary>At most two rows for each outer row, whose first column says whether an item is null.</summary>
+    /// <remarks>They change far less often than the items.</remarks>
     private ViewNode NullOrNot(ViewNode inner)
     {
         var isNull = new RowValue(new Compiled(SqlType.Boolean, row => row[0] is null), [0]);
-        var flags = inner.Select(
-            [.. inner.Scope.Columns.Select((column, index) => index == 0 ? (column with { Type = SqlType.Boolean }, isNull) : (column, inner.ColumnOf(index)))],
-            []);
+        var carried = inner.Scope.Columns.Select((column, index) => (column, inner.ColumnOf(index))).Skip(1);
+        var flags = inner.Select([(inner.Scope.Columns[0] with { Type = SqlType.Boolean }, isNull), .. carried], []);
         return new OrderSteps(context).First(flags, [.. Enumerable.Range(0, flags.Width)], "Distinct");
     }
 

@@ -145,7 +145,9 @@ internal sealed class OrderSteps(ViewContext context)
         var (input, _) = all.WithColumns(Array.Empty<RowValue>(), context);
         input.Need(key.Concat(sorts.Select(sort => sort.Column)).Concat(uses));
         var closing = context.ClosingOf(input, key);
-        var (time, slackMs) = sorts is [{ IsDescending: false } first, ..] && !step.ReadsAll ? (first.Column, input.Facts[first.Column].SlackMs) : (-1, null);
+        var (time, slackMs) = sorts is [{ IsDescending: false } first, ..] && !step.ReadsAll
+            ? (first.Column, input.Facts[first.Column].SlackMs)
+            : (-1, null);
         var trims = slackMs is not null && context.Options.Grace is not null;
         var facts = FactsOf(input, key);
         if (slackMs is not null && step.Window.Following is null)

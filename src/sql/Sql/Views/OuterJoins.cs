@@ -16,7 +16,7 @@ internal static class OuterJoins
         {
             // WHERE cannot filter a side whose missing rows become nulls, and ON cannot filter a side whose rows are all kept.
             List<Expression> Of(FromPart side, bool isKept, bool isPadded) =>
-                [.. conditions.Where(condition => !isPadded && side.Decides(condition)), .. on.Where(condition => !isKept && side.Decides(condition))];
+                [.. isPadded ? [] : conditions.FindAll(side.Decides), .. isKept ? [] : on.FindAll(side.Decides)];
             var (ofLeft, ofRight) = (Of(left, keepsLeft, keepsRight), lateral is null ? Of(right, keepsRight, keepsLeft) : []);
             List<Expression> Rest(List<Expression> all) =>
                 all.FindAll(condition => !ofLeft.Concat(ofRight).Contains(condition, ReferenceEqualityComparer.Instance));
@@ -31,10 +31,12 @@ internal static class OuterJoins
     public static FromPart Using(FromPart left, FromPart right, JoinClause clause, ViewContext context)
     {
         static IEnumerable<string> NamesOf(FromPart side) => side.Selectable.Select(column => column.Name);
-        (SqlType Type, Compiled[] Values) Unify(Compiled first, Compiled second) => context.Functions.Dialect.Unify(first, second, "JOIN/USING")!.Value;
+        static ScopeColumn Find(FromPart side, string name) => side.Selectable.Single(column => column.Name == name);
+        (SqlType Type, Compiled[] Values) Unify(Compiled first, Compiled second) =>
+            context.Functions.Dialect.Unify(first, second, "JOIN/USING")!.Value;
         var source = context.NewColumn(SqlType.Boolean).Name;
         var pairs = (clause.IsNatural ? NamesOf(left).Intersect(NamesOf(right)) : clause.Using)
-            .Select(name => (Left: left.Selectable.Single(column => column.Name == name), Right: right.Selectable.Single(column => column.Name == name)))
+            .Select(name => (Left: Find(left, name), Right: Find(right, name)))
             .ToList();
         var merged = pairs.ConvertAll(pair =>
             new ScopeColumn(source, pair.Left.Name, Unify(new(pair.Left.Type, _ => null), new(pair.Right.Type, _ => null)).Type));
@@ -52,12 +54,14 @@ internal static class OuterJoins
                 var (type, both) = Unify(first.Compiled, second.Compiled);
                 return clause.Kind switch
                 {
-                    "OUTER" => new RowValue(new Compiled(type, row => both[0].Evaluate(row) ?? both[1].Evaluate(row)), [.. first.Uses, .. second.Uses]),
+                    "OUTER" => new RowValue(
+                        new Compiled(type, row => both[0].Evaluate(row) ?? both[1].Evaluate(row)), [.. first.Uses, .. second.Uses]),
                     "RIGHT" => second.As(both[1]),
                     _ => first.As(both[0]),
                 };
             });
-            return rows.Select([.. merged.Zip(values), .. rows.Scope.Columns.Select((column, index) => (Shown(column), rows.ColumnOf(index)))], selectable)
+            var own = rows.Scope.Columns.Select((column, index) => (Shown(column), rows.ColumnOf(index)));
+            return rows.Select([.. merged.Zip(values), .. own], selectable)
                 .Where(conditions.Where(condition => !join.Decides(condition)), context);
         });
     }

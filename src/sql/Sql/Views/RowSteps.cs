@@ -12,9 +12,11 @@ internal static class RowSteps
         new(new Compiled(node.Scope.Columns[index].Type, row => row[index]), [index], index, node.Facts[index]);
 
     /// <param name="selectable">Null for all columns.</param>
-    public static ViewNode Select(this ViewNode input, IReadOnlyList<(ScopeColumn Column, RowValue Value)> items, IReadOnlyList<ScopeColumn>? selectable)
+    public static ViewNode Select(
+        this ViewNode input, IReadOnlyList<(ScopeColumn Column, RowValue Value)> items, IReadOnlyList<ScopeColumn>? selectable)
     {
         var (columns, values) = (items.Select(item => item.Column).ToList(), items.Select(item => item.Value).ToArray());
+        int PlaceOf(int column) => Array.FindIndex(values, value => value.Column == column);
         return new ViewNode(null, columns, input)
         {
             Selectable = selectable ?? columns,
@@ -22,7 +24,7 @@ internal static class RowSteps
             Keys =
             [
                 .. input.Keys
-                    .Select(key => key with { Columns = Array.ConvertAll(key.Columns, column => Array.FindIndex(values, value => value.Column == column)) })
+                    .Select(key => key with { Columns = Array.ConvertAll(key.Columns, PlaceOf) })
                     .Where(key => !key.Columns.Contains(-1)),
             ],
             Untyped = values.Index().Where(value => value.Item.Compiled.IsUntyped).ToDictionary(value => value.Index, value => value.Item.Compiled),

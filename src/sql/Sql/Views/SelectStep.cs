@@ -31,7 +31,8 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         if (correlation is { IsByEquality: false } && (results.IsGrouped || ending.PicksRows || distinctOn.Count > 0 || query.IsDistinct
             || results.All.SelectMany(expression => expression.All).Any(part => part is Call { Over: not null })))
         {
-            throw ViewContext.Unsupported("a subquery that compares with the outer row by other than =, and groups, ranks or limits its rows", "Write it as a join.");
+            throw ViewContext.Unsupported(
+                "a subquery that compares with the outer row by other than =, and groups, ranks or limits its rows", "Write it as a join.");
         }
 
         List<Expression> values = [.. results.Items.Select(item => item.Value), .. results.Extra, .. carried.Select(value => value.Value)];
@@ -78,7 +79,8 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         if (isGlobal)
         {
             var none = step.RowOfNone;
-            correlation!.Default = [.. values.Take(results.Items.Count).Select(value => RowValue.Evaluate(context.Compile(value, step.Node).Compiled, none))];
+            var items = values.Take(results.Items.Count).Select(value => context.Compile(value, step.Node).Compiled);
+            correlation!.Default = [.. items.Select(item => RowValue.Evaluate(item, none))];
         }
 
         return step.Node.Where(results.Having is { } having ? Names.PartsOf(step.Rewrite(having)) : [], context);

@@ -71,7 +71,8 @@ internal sealed class ValueCodec(IViewDialect dialect)
                 break;
             case double number:
                 Write(Tag.Double, to);
-                BinaryPrimitives.WriteDoubleLittleEndian(to.GetSpan(sizeof(double)), double.IsNaN(number) ? double.NaN : isKey ? number + 0.0 : number);
+                var canonical = double.IsNaN(number) ? double.NaN : isKey ? number + 0.0 : number;
+                BinaryPrimitives.WriteDoubleLittleEndian(to.GetSpan(sizeof(double)), canonical);
                 to.Advance(sizeof(double));
                 break;
             case decimal number:

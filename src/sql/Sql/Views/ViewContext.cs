@@ -13,7 +13,8 @@ internal sealed record RowValue(Compiled Compiled, int[] Uses, int Column = -1, 
 {
     public SqlType Type => Compiled.Type ?? SqlType.String;
 
-    /// <summary>Null for a value that cannot be computed, which is reported. A view must outlive one bad row, and meets it again as a removal.</summary>
+    /// <summary>Null for a value that cannot be computed, which is reported.</summary>
+    /// <remarks>A view must outlive one bad row, and meets it again as a removal.</remarks>
     public static object? Evaluate(Compiled value, object?[] row)
     {
         try

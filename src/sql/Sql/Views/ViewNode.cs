@@ -15,7 +15,9 @@ internal readonly record struct ColumnFact(long? SlackMs = null, RankColumn? Ran
 internal sealed record UniqueKey(int[] Columns, bool IsEnforced);
 
 /// <summary>A step of a view's plan.</summary>
-/// <remarks>Rows have the columns of <see cref="Scope"/>. A column that no later step needs may be null, so it is neither computed nor stored.</remarks>
+/// <remarks>
+/// Rows have the columns of <see cref="Scope"/>. A column that no later step needs may be null, so it is neither computed nor stored.
+/// </remarks>
 internal sealed class ViewNode
 {
     private readonly bool[] _needed;

@@ -72,7 +72,9 @@ internal sealed class ViewPlanner(ViewContext context)
 
         var both = Cast(first, 0).Concat(Cast(next, 1));
         int[] key = [.. Enumerable.Range(0, columns.Count)];
-        return operation == SetOperator.UnionAll ? both : isUnion ? new OrderSteps(context).First(both, key, "Distinct") : Choose(both, key, operation);
+        return operation == SetOperator.UnionAll ? both
+            : isUnion ? new OrderSteps(context).First(both, key, "Distinct")
+            : Choose(both, key, operation);
     }
 
     /// <summary>Counts each row on both sides, and repeats it as often as INTERSECT or EXCEPT says.</summary>

@@ -25,7 +25,9 @@ internal sealed class AggregateRows<T, TState, TResult>(
         }
 
         Store.CachedBytes += 4L * stored.Length;
-        var group = new Group(prefix, values) { StoredLength = stored.Length, Rows = StateBytes.ReadNumber(ref stored), State = _states.Read(stored) };
+        var length = stored.Length;
+        var rows = StateBytes.ReadNumber(ref stored);
+        var group = new Group(prefix, values) { StoredLength = length, Rows = rows, State = _states.Read(stored) };
         group.Emitted = new Maybe<TResult>(aggregator.Result(group.State, values));
         return group;
     }

@@ -70,7 +70,8 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
         group.Right.Save();
     }
 
-    private static Func<TRight, TLeft, T>? Swap<T>(Func<TLeft, TRight, T>? function) => function is null ? null : (row, other) => function(other, row);
+    private static Func<TRight, TLeft, T>? Swap<T>(Func<TLeft, TRight, T>? function) =>
+        function is null ? null : (row, other) => function(other, row);
 
     private void Apply<T, TOther>(
         T row, long count, (RowTree<T> Tree, JoinSide<T, TResult> Side) own, (RowTree<TOther> Tree, JoinSide<TOther, TResult> Side) other,

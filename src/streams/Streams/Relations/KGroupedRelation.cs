@@ -2,7 +2,8 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>The rows of a <see cref="KRelation{T}"/>, grouped by a key. A parameter <c>rows</c> is the format of the results; null for the builder's.</summary>
+/// <summary>The rows of a <see cref="KRelation{T}"/>, grouped by a key.</summary>
+/// <remarks>A parameter <c>rows</c> is the format of the results; null for the builder's.</remarks>
 public sealed class KGroupedRelation<TKey, T>
 {
     private static readonly Comparer<T> Unordered = Comparer<T>.Create(static (_, _) => 0);
@@ -22,7 +23,9 @@ public sealed class KGroupedRelation<TKey, T>
     {
         var (results, isAppendOnly) = (rows ?? Formats.For<TResult>(), _relation.IsAppendOnly);
         return Step(
-            "AGGREGATE", results, (output, store, key) => new AggregateRows<T, TState, TResult>(output, store, key, aggregator, results, isAppendOnly));
+            "AGGREGATE",
+            results,
+            (output, store, key) => new AggregateRows<T, TState, TResult>(output, store, key, aggregator, results, isAppendOnly));
     }
 
     /// <summary>One result for each group that has rows, from a state that a removal can be taken out of.</summary>
@@ -70,8 +73,11 @@ public sealed class KGroupedRelation<TKey, T>
     /// <summary>Each row with whether any row of the other side matches it, as for EXISTS.</summary>
     /// <param name="condition">What rows with equal keys need to match; null for nothing.</param>
     public KRelation<TResult> Match<TOther, TResult>(
-        KGroupedRelation<TKey, TOther> other, Func<T, bool, TResult> select, Func<T, TOther, bool>? condition = null, ISerde<TResult>? rows = null) =>
-        Join(other, SideOf(row => select(row, false)) with { Matched = row => select(row, true) }, other.SideOf<TResult>(null), null, condition, rows);
+        KGroupedRelation<TKey, TOther> other, Func<T, bool, TResult> select, Func<T, TOther, bool>? condition = null, ISerde<TResult>? rows = null)
+    {
+        var own = SideOf(row => select(row, false)) with { Matched = row => select(row, true) };
+        return Join(other, own, other.SideOf<TResult>(null), null, condition, rows);
+    }
 
     internal KRelation<TResult> Number<TResult>(Func<T, long, TResult> select, ISerde<TResult>? rows, bool onlyFirst) =>
         Step("NUMBER", rows, (output, store, key) => new NumberRows<T, TResult>(output, store, key, select, onlyFirst), _relation.IsAppendOnly);
@@ -101,7 +107,8 @@ public sealed class KGroupedRelation<TKey, T>
     private KRelation<TResult> Step<TResult>(
         string kind, ISerde<TResult>? rows, Func<RowOutput<TResult>, string, GroupKey<T>, Node> create, bool isAppendOnly = false)
     {
-        var node = _relation.Node.Exchange(CreateKey, _relation.Rows).ThenStored<TResult>(kind, (output, store) => create(output, store, CreateKey()));
+        var node = _relation.Node.Exchange(CreateKey, _relation.Rows)
+            .ThenStored<TResult>(kind, (output, store) => create(output, store, CreateKey()));
         return new KRelation<TResult>(node, rows, isAppendOnly);
     }
 

@@ -80,7 +80,8 @@ public sealed class KRelation<T>
         GroupBy(row => row, Rows, closesAtMs).Number(select, rows, onlyFirst: false);
 
     /// <summary>A record without a key for each change.</summary>
-    public KStream<TKey, RowChange<T>> ToChanges<TKey>() => Node.ToStream<TKey, RowChange<T>>("CHANGES", () => new ChangeRecords<T, TKey>(), null, null);
+    public KStream<TKey, RowChange<T>> ToChanges<TKey>() =>
+        Node.ToStream<TKey, RowChange<T>>("CHANGES", () => new ChangeRecords<T, TKey>(), null, null);
 
     /// <summary>At each commit, a record for each key that has changed: its row, or no value if it has none. It keeps no state.</summary>
     /// <param name="key">
@@ -132,7 +133,8 @@ internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Defin
         var writer = Add("SEND", () => new ExchangeWriter<T>(topic, Partitions, key(), rows));
         var (targets, entries) = (Serdes.For<int>(), Serdes.For<byte[]>());
         // A test driver has one partition, whatever the count.
-        Builder.Topology.Add(new SinkDefinition<int, byte[]>(topic + "-sink", topic, null, targets, entries, (_, to, _, count) => to % count), writer);
+        var sink = new SinkDefinition<int, byte[]>(topic + "-sink", topic, null, targets, entries, (_, to, _, count) => to % count);
+        Builder.Topology.Add(sink, writer);
         var source = Builder.Topology.Add(new SourceDefinition<int, byte[]>(topic + "-source", [topic], null, targets, entries, null));
         return new RelationNode(Builder, source, [source.Name], Partitions)
             .Then<T>("RECEIVE", output => new ExchangeReader<T>(output, topic, Partitions, rows));
@@ -148,7 +150,9 @@ internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Defin
 public sealed partial class KStream<TKey, TValue>
 {
     /// <summary>The values of all records so far, as a relation that never loses rows.</summary>
-    /// <param name="partitions">The partition count of the topic. Operators with state run in as many tasks, and one task needs no repartitioning.</param>
+    /// <param name="partitions">
+    /// The partition count of the topic. Operators with state run in as many tasks, and one task needs no repartitioning.
+    /// </param>
     /// <param name="rows">Null for the format of the values.</param>
     public KRelation<TValue> ToRelation(int partitions, ISerde<TValue>? rows = null)
     {
@@ -161,7 +165,9 @@ public sealed partial class KStream<TKey, TValue>
 public sealed partial class KTable<TKey, TValue>
 {
     /// <summary>The current entries, as a relation.</summary>
-    /// <param name="partitions">The partition count of the topic. Operators with state run in as many tasks, and one task needs no repartitioning.</param>
+    /// <param name="partitions">
+    /// The partition count of the topic. Operators with state run in as many tasks, and one task needs no repartitioning.
+    /// </param>
     /// <param name="select">Makes the row of an entry.</param>
     /// <param name="rows">The format of the rows; null for the builder's.</param>
     public KRelation<T> ToRelation<T>(int partitions, Func<TKey, TValue, T> select, ISerde<T>? rows = null)

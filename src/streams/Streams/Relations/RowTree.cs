@@ -2,8 +2,9 @@ using System.Buffers;
 
 namespace Milena.Streams;
 
-/// <summary>A sorted multiset of rows: a B+ tree whose pages are entries of a store. It caches pages until <see cref="Save()"/> ends its life.</summary>
+/// <summary>A sorted multiset of rows: a B+ tree whose pages are entries of a store.</summary>
 /// <remarks>
+/// It caches pages until <see cref="Save()"/> ends its life.
 /// A change reads and writes only the pages on its path, however large the group is, and the store needs no order. Empty pages are removed;
 /// others are not merged. Rows that the order does not tell apart are sorted by their bytes, so results do not depend on arrival.
 /// </remarks>

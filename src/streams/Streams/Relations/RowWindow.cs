@@ -26,8 +26,8 @@ public sealed record RowWindow<T, TValue>(IComparer<T> Order, WindowValues<T, TV
     public bool IsCumulative { get; init; }
 
     /// <summary>
-    /// The event time of a row in milliseconds since 1970, if that is the first thing that <see cref="Order"/> sorts by, ascending. Rows that no change
-    /// can reach any more then leave the state.
+    /// The event time of a row in milliseconds since 1970, if that is the first thing that <see cref="Order"/> sorts by, ascending. Rows that
+    /// no change can reach any more then leave the state.
     /// </summary>
     public Func<T, long>? TimeMs { get; init; }
 

@@ -32,7 +32,8 @@ internal sealed class WindowRows<T, TValue, TResult>(
             next = Recompute(group.Tree, group.Changed, next);
         }
 
-        if (window.TimeMs is { } timeMs && group.Tree.From().TakeWhile(row => timeMs(group.Tree.RowOf(row)) < WatermarkMs).LastOrDefault() is { } last)
+        if (window.TimeMs is { } timeMs
+            && group.Tree.From().TakeWhile(row => timeMs(group.Tree.RowOf(row)) < WatermarkMs).LastOrDefault() is { } last)
         {
             // Later changes sort behind that row, so they reach no further back than it does.
             var (needed, _, previous) = ReachBack(group.Tree, last);
@@ -69,10 +70,12 @@ internal sealed class WindowRows<T, TValue, TResult>(
         }
 
         next = hasMore ? next : changed.Count;
-        for (distance = 1; hasMore && end > first && Reaches(window.Following, tree, slice[end - 1], later.Current, distance); hasMore = later.MoveNext())
+        distance = 1;
+        while (hasMore && end > first && Reaches(window.Following, tree, slice[end - 1], later.Current, distance))
         {
             distance += later.Current.Count;
             slice.Add(later.Current);
+            hasMore = later.MoveNext();
         }
 
         if (end > first)

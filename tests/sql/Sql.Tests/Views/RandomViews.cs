@@ -39,7 +39,8 @@ internal sealed class RandomViews(Random random)
         return random.Next(3) > 0 ? rows : Pick(
             $"SELECT k, avg(v), sum(v * 1.25), avg(v / 4.0), sum(v::float8 / 4), avg(v::float8), bool_and(v > 0) FROM ({rows}) x GROUP BY k",
             $"SELECT g, string_agg(v::text, ',' ORDER BY v), array_agg(DISTINCT k), var_pop(v), max(t) - min(t) FROM ({rows}) x GROUP BY g",
-            $"SELECT count(*), count(DISTINCT g) FILTER (WHERE v > 3), sum(DISTINCT k), percentile_disc(0.5) WITHIN GROUP (ORDER BY v) FROM ({rows}) x",
+            $"SELECT count(*), count(DISTINCT g) FILTER (WHERE v > 3), sum(DISTINCT k), "
+                + $"percentile_disc(0.5) WITHIN GROUP (ORDER BY v) FROM ({rows}) x",
             $"SELECT k, g, grouping(k, g), count(*), min(v) FROM ({rows}) x GROUP BY {Pick("ROLLUP", "CUBE")} (k, g)",
             $"SELECT k, v, avg(v) OVER w, rank() OVER w, first_value(v) OVER w FROM ({rows}) x WINDOW w AS (PARTITION BY k ORDER BY v {Direction()})",
             $"SELECT k, percent_rank() OVER (ORDER BY v), t + interval '1 microsecond', t - timestamp '2023-01-01' FROM ({rows}) x",
@@ -102,20 +103,22 @@ internal sealed class RandomViews(Random random)
     private Func<string>[] PostgresOnly(Func<string, string> from) =>
     [
         () => $"SELECT k, min(g) AS g, {Aggregate(true)} AS v, {Window} AS t FROM {from("x")} GROUP BY k, 4",
-        () => $"SELECT max(k) AS k, g, count(*) AS v, e AS t FROM (SELECT *, generate_series({Window}, t + interval '5 seconds', interval '5 seconds') AS e "
-            + $"FROM {from("x")}) z GROUP BY g, e",
+        () => $"SELECT max(k) AS k, g, count(*) AS v, e AS t "
+            + $"FROM (SELECT *, generate_series({Window}, t + interval '5 seconds', interval '5 seconds') AS e FROM {from("x")}) z GROUP BY g, e",
         () => $"SELECT k, g, {Pick("v", "n AS v")}, t FROM (SELECT {Columns}, {Pick("row_number", "row_number", "rank", "dense_rank")}() OVER "
-            + $"({Partition()} ORDER BY v {Direction()}, t, k, g) AS n FROM {from("x")}) z WHERE {Pick("n = 1", "n <= 3", "n < 3", "n = 2", "n > 2")}",
+            + $"({Partition()} ORDER BY v {Direction()}, t, k, g) AS n FROM {from("x")}) z "
+            + $"WHERE {Pick("n = 1", "n <= 3", "n < 3", "n = 2", "n > 2")}",
         () => $"SELECT k, g, n AS v, t FROM (SELECT {Columns}, {Pick("rank", "dense_rank")}() OVER ({Partition()} ORDER BY k DESC) AS n "
             + $"FROM {from("x")}) z WHERE n BETWEEN 1 AND 2",
         () => $"SELECT DISTINCT ON (k) {Columns} FROM {from("x")} ORDER BY k, t DESC, v, g",
         () => $"SELECT k, g, ({Neighbour()} OVER ({Partition()} ORDER BY t, v, k, g))::bigint AS v, t FROM {from("x")}",
         () => $"SELECT k, g, ({Pick("sum(v)", "count(v)", "min(v)", "last_value(v)")} OVER ({Partition()} ORDER BY t, v, k, g ROWS BETWEEN "
-            + $"{Pick("2 PRECEDING AND CURRENT ROW", "3 PRECEDING AND 1 PRECEDING", "1 PRECEDING AND 2 FOLLOWING", "UNBOUNDED PRECEDING AND CURRENT ROW")}"
+            + Pick("2 PRECEDING AND CURRENT ROW", "3 PRECEDING AND 1 PRECEDING", "1 PRECEDING AND 2 FOLLOWING", "UNBOUNDED PRECEDING AND CURRENT ROW")
             + $"))::bigint AS v, t FROM {from("x")}",
         () => $"SELECT k, g, ({Pick("sum(v)", "count(*) FILTER (WHERE k > 1)", "max(v + 1)")} OVER ({Partition()} {RangeFrame()}))::bigint AS v, t "
             + $"FROM {from("x")}",
-        () => $"SELECT k, g, v * n AS v, t FROM {from("x")} {Pick("JOIN", "LEFT JOIN", "FULL JOIN")} (VALUES (1, 2), (1, 3), (7, 1)) c (m, n) ON m = k",
+        () => $"SELECT k, g, v * n AS v, t FROM {from("x")} "
+            + $"{Pick("JOIN", "LEFT JOIN", "FULL JOIN")} (VALUES (1, 2), (1, 3), (7, 1)) c (m, n) ON m = k",
         () => $"SELECT k, g, n AS v, t FROM {from("x")}, unnest(ARRAY[v, k]) n",
     ];
 
@@ -124,8 +127,8 @@ internal sealed class RandomViews(Random random)
         () => $"SELECT k, x.g, y.v, x.t FROM {from("x")} {JoinKind()} JOIN {from("y")} USING (k)",
         () => $"SELECT x.k, y.g, y.v, {Pick("x", "y")}.t FROM {from("x")} {JoinKind()} JOIN {from("y")} ON x.k = y.k "
             + $"AND x.t BETWEEN y.t - interval '{random.Next(1, 5)} seconds' AND y.t {Pick("", "+ interval '1 second'")}",
-        () => $"SELECT x.k, y.g, x.v + y.v AS v, x.t FROM (SELECT k, count(*) AS v, {Window} AS t FROM {from("a")} GROUP BY 1, 3) x {JoinKind()} JOIN "
-            + $"(SELECT max(g) AS g, max(v) AS v, {Window} AS t FROM {from("b")} GROUP BY 3) y ON x.t = y.t",
+        () => $"SELECT x.k, y.g, x.v + y.v AS v, x.t FROM (SELECT k, count(*) AS v, {Window} AS t FROM {from("a")} GROUP BY 1, 3) x "
+            + $"{JoinKind()} JOIN (SELECT max(g) AS g, max(v) AS v, {Window} AS t FROM {from("b")} GROUP BY 3) y ON x.t = y.t",
         () => $"SELECT x.k, z.g, z.v, x.t FROM {from("x")} {Pick("", "LEFT")} JOIN LATERAL "
             + $"(SELECT y.g, y.v FROM {from("y")} WHERE y.k = x.k ORDER BY y.v DESC, y.g LIMIT 2) z ON true",
         () => $"SELECT k, max(g) AS g, count(*) AS v, max(t) AS t FROM {from("x")} GROUP BY k HAVING max(v) >= (SELECT avg(y.v) FROM {from("y")})",
@@ -137,7 +140,8 @@ internal sealed class RandomViews(Random random)
 
     private string Having() => Pick("", "", "HAVING COUNT(*) > 2");
 
-    private string Condition(string name) => Pick($"{name}.v > 8", $"{name}.k <> 2", $"{name}.g IS NOT NULL", $"{name}.v % 2 = 0 OR {name}.k = 1", "k > 99");
+    private string Condition(string name) =>
+        Pick($"{name}.v > 8", $"{name}.k <> 2", $"{name}.g IS NOT NULL", $"{name}.v % 2 = 0 OR {name}.k = 1", "k > 99");
 
     private string SetOperator(bool isPostgres) =>
         isPostgres && random.Next(3) == 0 ? Pick("INTERSECT ALL", "EXCEPT ALL") : Pick("UNION ALL", "UNION ALL", "UNION", "INTERSECT", "EXCEPT");
@@ -152,6 +156,7 @@ internal sealed class RandomViews(Random random)
 
     private string RangeFrame() => Pick(
         "", "ORDER BY t", "ORDER BY k DESC", "ORDER BY t RANGE BETWEEN interval '4 seconds' PRECEDING AND CURRENT ROW",
-        "ORDER BY t RANGE BETWEEN interval '1 second' PRECEDING AND interval '2 seconds' FOLLOWING", "ORDER BY v DESC RANGE BETWEEN 3 PRECEDING AND 1 PRECEDING",
+        "ORDER BY t RANGE BETWEEN interval '1 second' PRECEDING AND interval '2 seconds' FOLLOWING",
+        "ORDER BY v DESC RANGE BETWEEN 3 PRECEDING AND 1 PRECEDING",
         "ORDER BY k GROUPS BETWEEN 1 PRECEDING AND CURRENT ROW", "ORDER BY t RANGE BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING");
 }

@@ -95,7 +95,8 @@ internal sealed class SimulatedTasks
         {
             _uncommitted.Written.Clear();
             _positions = _committed.ToDictionary();
-            var context = new TaskContext(Application, new(_part.Id, _number), this, TimeProvider.System, new Dictionary<string, IStateStore>(), _dropped)
+            var context = new TaskContext(
+                Application, new(_part.Id, _number), this, TimeProvider.System, new Dictionary<string, IStateStore>(), _dropped)
             {
                 HoldsUpdates = true,
                 MaxWaitingBytes = 1 << 20,
@@ -103,7 +104,8 @@ internal sealed class SimulatedTasks
             _task = new StreamTask(_cluster._topology, _part.Nodes, context, ErrorHandling.Fails);
             foreach (var (name, store) in _task.Stores)
             {
-                _cluster.LogOf($"{Application}-{name}-changelog", _number).ForEach(record => store.Restore(record.Key, record.Value, record.TimestampMs));
+                _cluster.LogOf($"{Application}-{name}-changelog", _number)
+                    .ForEach(record => store.Restore(record.Key, record.Value, record.TimestampMs));
             }
 
             _positions.Keys.ToList().ForEach(_task.Read);

@@ -89,7 +89,8 @@ internal sealed class SimulatedView : IDisposable
         Tasks.Settle();
         var records = Tasks.LogOf(Output).AsEnumerable();
         records = Plan.IsTable ? records.GroupBy(record => Convert.ToHexString(record.Key!)).Select(same => same.Last()) : records;
-        return [.. records.Where(record => record.Value is not null).Select(record => Encoding.UTF8.GetString(record.Value!)).Order(StringComparer.Ordinal)];
+        var rows = records.Where(record => record.Value is not null).Select(record => Encoding.UTF8.GetString(record.Value!));
+        return [.. rows.Order(StringComparer.Ordinal)];
     }
 
     public List<string> AskOnce()

@@ -48,10 +48,11 @@ public sealed class ViewPlanTests
     [InlineData("max(v) OVER (ORDER BY t RANGE interval '3 seconds' PRECEDING)")]
     public void A_window_function_by_event_time_keeps_only_recent_rows(string function)
     {
-        using var view = new SimulatedView($"SELECT max(x), count(*) FROM (SELECT {function} + length(g) AS x FROM s) y", [1, 1, 1], Grace, new Random(1));
+        var sql = $"SELECT max(x), count(*) FROM (SELECT {function} + length(g) AS x FROM s) y";
+        using var view = new SimulatedView(sql, [1, 1, 1], Grace, new Random(1));
         WriteSeconds(view, 0, 100, new string('x', 1000));
         Assert.Equal(view.AskOnce(), view.Settle());
-        using var unbounded = new SimulatedView($"SELECT max(x), count(*) FROM (SELECT {function} + length(g) AS x FROM s) y", [1, 1, 1], null, new Random(1));
+        using var unbounded = new SimulatedView(sql, [1, 1, 1], null, new Random(1));
         WriteSeconds(unbounded, 0, 100, new string('x', 1000));
         unbounded.Settle();
         Assert.True(view.Tasks.StateEntries < unbounded.Tasks.StateEntries / 2, $"{view.Tasks.StateEntries} of {unbounded.Tasks.StateEntries}");

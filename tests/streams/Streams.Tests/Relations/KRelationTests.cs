@@ -23,7 +23,8 @@ public sealed class KRelationTests
     [MemberData(nameof(Seeds))]
     public void An_aggregate_of_an_aggregate_takes_old_results_back(int seed) => Compare(
         seed,
-        sales => sales.GroupBy(sale => sale.Amount).Count((_, count) => count).GroupBy(count => count).Count((count, amounts) => $"{count} {amounts}"),
+        sales => sales.GroupBy(sale => sale.Amount).Count((_, count) => count)
+            .GroupBy(count => count).Count((count, amounts) => $"{count} {amounts}"),
         sales => sales.CountBy(sale => sale.Amount).CountBy(amount => amount.Value).Select(count => $"{count.Key} {count.Value}"));
 
     [Theory]
@@ -109,19 +110,23 @@ public sealed class KRelationTests
         const int Ids = 300;
         var (random, builder) = (new Random(seed), new StreamsBuilder());
         var (table, counts) = (new Dictionary<int, Sale?>(), new Dictionary<string, long>());
-        relation(SalesOf(builder)).ToChanges<string>().ForEach((_, change) => counts[change.Row] = counts.GetValueOrDefault(change.Row) + change.Count);
+        relation(SalesOf(builder)).ToChanges<string>()
+            .ForEach((_, change) => counts[change.Row] = counts.GetValueOrDefault(change.Row) + change.Count);
         using var driver = new TopologyTestDriver(builder.Build());
         foreach (var deletions in new[] { 0, 0.3, 1 })
         {
             foreach (var id in Enumerable.Range(0, Ids).OrderBy(_ => random.Next()))
             {
-                var sale = random.NextDouble() < deletions ? null : new Sale(id, $"shop {random.Next(2)}", random.Next(100), new('x', random.Next(900)));
+                var sale = random.NextDouble() < deletions
+                    ? null
+                    : new Sale(id, $"shop {random.Next(2)}", random.Next(100), new('x', random.Next(900)));
                 table[id] = sale;
                 driver.Send("sales", id, sale);
             }
 
             Assert.DoesNotContain(counts.Values, count => count < 0);
-            Assert.Equal(model([.. table.Values.OfType<Sale>()]).Order(), counts.SelectMany(row => Enumerable.Repeat(row.Key, (int)row.Value)).Order());
+            Assert.Equal(
+                model([.. table.Values.OfType<Sale>()]).Order(), counts.SelectMany(row => Enumerable.Repeat(row.Key, (int)row.Value)).Order());
         }
     }
 
