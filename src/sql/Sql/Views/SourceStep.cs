@@ -19,7 +19,7 @@ internal static class SourceStep
         }
 
         var rows = new SourceRows(source, name, isFilledHere: true, context.Functions, context.Run).Rows;
-        var (rowTime, keys) = (rows.Selectable.Count, source.Keys.Count + (source.Window is null ? 0 : 2));
+        var (rowTime, keys) = (rows.Selectable.Count, FirstValueOf(source));
         var timeColumn = source.TimeColumn is null ? null : context.Functions.Dialect.NameOf(source.TimeColumn);
         bool FollowsTime(ScopeColumn column, int index) =>
             !source.IsTable && (index == rowTime || (column.Name == timeColumn && column.Type != SqlType.String));
@@ -36,7 +36,8 @@ internal static class SourceStep
             Build = (topology, node) =>
             {
                 var (format, partitions) = (topology.FormatOf(node), context.Options.Partitions(source.Topic));
-                var decoded = topology.Records(source).ProcessValues(() => new Decoder(source, node, context));
+                var (records, index) = topology.Read(source);
+                var decoded = records.ProcessValues(() => new RowReader(source, index, node, context.FailsOnUnreadable));
                 if (source.IsTable)
                 {
                     var store = new Materialized<byte[], object?[]> { Name = topology.NewTableName(), Keys = Serdes.For<byte[]>(), Values = format };
@@ -48,63 +49,63 @@ internal static class SourceStep
             },
         };
         node.Need(grace is null ? [] : [rowTime]);
+        context.SourceSteps.Add((source.Name, node));
         return node;
     }
 
+    /// <summary>A row has the key's columns and its window's bounds before those of the value.</summary>
+    public static int FirstValueOf(Source source) => source.Keys.Count + (source.Window is null ? 0 : 2);
+
     /// <summary>Makes a row of each record. A record that cannot be read is reported, and deletes its key from a table.</summary>
-    private sealed class Decoder : Processor<byte[], byte[], byte[], object?[]>
+    /// <param name="index">Which of a record's decoded values is the source's.</param>
+    private sealed class RowReader(Source source, int index, ViewNode node, bool failsOnUnreadable)
+        : Processor<byte[], DecodedValue[], byte[], object?[]>
     {
-        private readonly Source _source;
-        private readonly ViewNode _node;
-        private readonly RowFormat _keys;
-        private readonly RowFormat _values;
-        private readonly RowTime? _time;
-        private readonly int _firstValue;
-        private readonly int _rowTime;
-        private readonly bool _failsOnUnreadable;
+        private readonly RowFormat _keys = source.CreateKeyFormat();
+        private readonly RowTime? _time = RowTime.Of(source);
+        private readonly int _firstValue = FirstValueOf(source);
+        private readonly int _rowTime = node.Selectable.Count;
 
-        public Decoder(Source source, ViewNode node, ViewContext context)
+        public override void Process(Record<byte[], DecodedValue[]> record) =>
+            Context.Forward(record.WithValue(record.HasValue ? TryRead(record) : null));
+
+        private object?[]? TryRead(in Record<byte[], DecodedValue[]> record)
         {
-            (_source, _node, _keys, _time, _rowTime) = (source, node, source.CreateKeyFormat(), RowTime.Of(source), node.Selectable.Count);
-            _firstValue = source.Keys.Count + (source.Window is null ? 0 : 2);
-            var needed = source.Values.Where((column, index) => node.IsNeeded(_firstValue + index) || column.Name == source.TimeColumn);
-            _values = source.CreateValueFormat().Only(needed.Select(column => column.Name).ToHashSet().Contains);
-            _failsOnUnreadable = "true".Equals(
-                context.Functions.Settings.GetValueOrDefault("ksql.fail.on.deserialization.error"), StringComparison.OrdinalIgnoreCase);
-        }
-
-        public override void Process(Record<byte[], byte[]> record) => Context.Forward(record.WithValue(record.HasValue ? TryRead(record) : null));
-
-        private object?[]? TryRead(in Record<byte[], byte[]> record)
-        {
-            var row = new object?[_node.Width];
-            object?[]? key = null;
+            var row = new object?[node.Width];
+            object?[] key;
             try
             {
                 key = ReadKey(record, row);
-                var value = _values.Read(record.Value);
-                value.AsSpan(0, _source.Values.Count).CopyTo(row.AsSpan(_firstValue));
-                var time = _time?.Read(new Record<SqlKey, object?[]>(new SqlKey(key), value, record.Timestamp), default) ?? record.Timestamp;
-                if (time >= DateTimeOffset.UnixEpoch)
-                {
-                    AddRecordColumns(record, time, row);
-                    return row;
-                }
-
-                RowProblems.Report(new RowProblem(DropCauses.NoTime(_source), null, row));
             }
-            catch (Exception e) when (!_failsOnUnreadable && !FailureClassifier.SparesRecord(e))
+            catch (Exception e) when (!failsOnUnreadable && !FailureClassifier.SparesRecord(e))
             {
-                RowProblems.Report(new RowProblem(DropCauses.Unreadable(_source, isKey: key is null, e), e, row));
+                RowProblems.Report(new RowProblem(DropCauses.Unreadable(source, isKey: true, e), e, row));
+                return null;
             }
 
-            return null;
+            var (value, error) = record.Value[index];
+            if (value is null)
+            {
+                RowProblems.Report(new RowProblem(DropCauses.Unreadable(source, isKey: false, error!), error, row));
+                return null;
+            }
+
+            value.AsSpan(0, source.Values.Count).CopyTo(row.AsSpan(_firstValue));
+            var time = _time?.Read(new Record<SqlKey, object?[]>(new SqlKey(key), value, record.Timestamp), default) ?? record.Timestamp;
+            if (time < DateTimeOffset.UnixEpoch)
+            {
+                RowProblems.Report(new RowProblem(DropCauses.NoTime(source), null, row));
+                return null;
+            }
+
+            AddRecordColumns(record, time, row);
+            return row;
         }
 
-        private object?[] ReadKey(in Record<byte[], byte[]> record, object?[] row)
+        private object?[] ReadKey(in Record<byte[], DecodedValue[]> record, object?[] row)
         {
-            var (bytes, count) = (record.Key ?? [], _source.Keys.Count);
-            if (_source.Window is { } window)
+            var (bytes, count) = (record.Key ?? [], source.Keys.Count);
+            if (source.Window is { } window)
             {
                 var windowed = WindowedKey.Read(bytes, window);
                 (bytes, row[count], row[count + 1]) = (windowed.Key, windowed.Start, windowed.End);
@@ -115,18 +116,18 @@ internal static class SourceStep
             return values;
         }
 
-        private void AddRecordColumns(in Record<byte[], byte[]> record, DateTimeOffset time, object?[] row)
+        private void AddRecordColumns(in Record<byte[], DecodedValue[]> record, DateTimeOffset time, object?[] row)
         {
-            for (var i = 0; i < _source.Headers.Count; i++)
+            for (var i = 0; i < source.Headers.Count; i++)
             {
-                var name = _source.Headers[i].Header;
-                row[_firstValue + _source.Values.Count + i] = name is null
+                var name = source.Headers[i].Header;
+                row[_firstValue + source.Values.Count + i] = name is null
                     ? record.Headers.Select(header => (object?)new object?[] { header.Key, header.Value }).ToList()
                     : record.Headers.LastOrDefault(header => header.Key == name).Value;
             }
 
-            row[_rowTime] = _node.IsNeeded(_rowTime) ? time.ToUnixTimeMilliseconds() : null;
-            if (row.Length > _rowTime + 1 && (_node.IsNeeded(_rowTime + 1) || _node.IsNeeded(_rowTime + 2)))
+            row[_rowTime] = node.IsNeeded(_rowTime) ? time.ToUnixTimeMilliseconds() : null;
+            if (row.Length > _rowTime + 1 && (node.IsNeeded(_rowTime + 1) || node.IsNeeded(_rowTime + 2)))
             {
                 (row[_rowTime + 1], row[_rowTime + 2]) = (Context.Partition?.Partition, Context.Offset);
             }

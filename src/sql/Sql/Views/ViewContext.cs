@@ -66,6 +66,15 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
 
     public List<Source> Sources { get; } = [];
 
+    /// <summary>The steps that read them, by their names. A source may be read several times.</summary>
+    public List<(string Source, ViewNode Node)> SourceSteps { get; } = [];
+
+    public bool FailsOnUnreadable =>
+        "true".Equals(functions.Settings.GetValueOrDefault("ksql.fail.on.deserialization.error"), StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>How many subqueries that can name an outer row are being planned.</summary>
+    public int SubqueryDepth { get; set; }
+
     /// <summary>The subqueries in expressions, by the text of their placeholders.</summary>
     public Dictionary<string, JoinedSubquery> Subqueries { get; } = [];
 
@@ -127,11 +136,20 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
 
     public Closing? ClosingOf(ViewNode node, int[] key) => ClosingOf(key.Select(column => node.Facts[column].SlackMs));
 
-    /// <summary>The warning for groups that never close although their keys follow event time.</summary>
-    public string? WindowWarning(string step, ViewNode node, int[] key) =>
-        options.Grace is null && Array.Exists(key, column => node.Facts[column].SlackMs is not null)
-            ? $"{step} keeps all past windows for late records, {Unbounded}. Set grace_period to close them."
+    /// <summary>The warning for groups by a time that never close.</summary>
+    public string? WindowWarning(string step, ViewNode node, int[] key)
+    {
+        if (Array.Exists(key, column => node.Facts[column].SlackMs is not null))
+        {
+            return options.Grace is null ? $"{step} keeps all past windows for late records, {Unbounded}. Set grace_period to close them." : null;
+        }
+
+        bool IsTime(SqlType type) => type == SqlType.Timestamp || type == SqlType.Date || (type == functions.Dialect.TimeType && !type.IsNumber);
+        return node.Grows && Array.Exists(key, column => IsTime(node.Scope.Columns[column].Type))
+            ? $"{step} goes by a time that is not a stream's event time, {Unbounded}. "
+                + "Name the column in the stream's TIMESTAMP property, and set grace_period."
             : null;
+    }
 
     /// <summary>The slack of a time that is rounded or moved back.</summary>
     public long? Shifted(long? slackMs, long earlierMs)

@@ -8,7 +8,7 @@ namespace Milena.Sql.Views;
 internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
 {
     private readonly Dictionary<ViewNode, KRelation<object?[]>> _built = [];
-    private readonly Dictionary<string, KStream<byte[], byte[]>> _topics = [];
+    private readonly Dictionary<string, (KStream<byte[], DecodedValue[]> Records, TopicDecoder Decoder)> _topics = [];
     private int _tables;
 
     public KeyCodec Keys { get; } = new(context.Codec);
@@ -33,27 +33,24 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
     public KGroupedRelation<RowKey, object?[]> Group(ViewNode node, int[] key, Closing? closing) =>
         Of(node).Map(row => row, FormatOf(node)).GroupBy(row => new RowKey(row, key), Keys, closing is null ? null : closing.At);
 
-    /// <summary>The records of a source as bytes, because several sources may read one topic in different ways.</summary>
-    public KStream<byte[], byte[]> Records(Source source)
+    /// <summary>The records of a source's topic, which a topology reads only once.</summary>
+    /// <returns>The records, and which of their decoded values is the source's.</returns>
+    public (KStream<byte[], DecodedValue[]> Records, int Index) Read(Source source)
     {
-        if (!_topics.TryGetValue(source.Topic, out var records))
+        if (!_topics.TryGetValue(source.Topic, out var topic))
         {
-            // A query that is asked once also reads records without a timestamp.
-            _topics[source.Topic] = records = builder.Stream(
-                source.Topic,
-                Serdes.For<byte[]>(),
-                Serdes.For<byte[]>(),
-                (record, _) => record.Timestamp < DateTimeOffset.UnixEpoch ? DateTimeOffset.UnixEpoch : record.Timestamp,
-                context.Sources.Any(other => other.Topic == source.Topic && other.IsTable) ? OffsetReset.Earliest : null);
+            var decoder = new TopicDecoder(source.Topic, context);
+            var start = decoder.HasTable ? OffsetReset.Earliest : (OffsetReset?)null;
+            _topics[source.Topic] = topic = (builder.Stream(source.Topic, Serdes.For<byte[]>(), decoder, decoder.TimeOf, start), decoder);
         }
 
-        return records;
+        return (topic.Records, topic.Decoder.IndexOf(source));
     }
 
     /// <summary>Constant rows. They need a task to start in, and take one of the first source.</summary>
     public KRelation<object?[]> Constants(IReadOnlyList<object?[]> rows)
     {
         var carrier = context.Sources[0];
-        return Records(carrier).ToRelation(context.Options.Partitions(carrier.Topic)).FlatMap<object?[]>(_ => []).Concat(rows);
+        return Read(carrier).Records.ToRelation(context.Options.Partitions(carrier.Topic)).FlatMap<object?[]>(_ => []).Concat(rows);
     }
 }

@@ -58,7 +58,8 @@ public sealed class KRelation<T>
         var graceMs = IsAppendOnly
             ? (long)grace.TotalMilliseconds
             : throw new InvalidOperationException("Only a relation that never loses rows can have a watermark: a removal must not be dropped.");
-        return new(Node.ThenStored<T>("WATERMARK", (output, store) => new WatermarkRows<T>(output, store, timeMs, graceMs)), _rows, true);
+        var node = Node.ThenStored<T>("WATERMARK", (output, store) => new WatermarkRows<T>(output, store, timeMs, graceMs), hasWatermark: true);
+        return new(node, _rows, isAppendOnly: true);
     }
 
     /// <summary>Groups the rows for an aggregation, a ranking, a window function or a join.</summary>
@@ -104,12 +105,12 @@ internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Defin
         this with { Definition = Add(kind, () => create(new RowOutput<TResult>(Partitions))) };
 
     /// <param name="create">Gets the name of the step's store too.</param>
-    public RelationNode ThenStored<TResult>(string kind, Func<RowOutput<TResult>, string, Node> create)
+    public RelationNode ThenStored<TResult>(string kind, Func<RowOutput<TResult>, string, Node> create, bool hasWatermark = false)
     {
         // Only stores are counted, so that a new step without state renames none of them.
         var store = $"KRELATION-{kind}-STORE-{Builder.Topology.Stores.Count}";
         var next = Then<TResult>(kind, output => create(output, store));
-        Builder.Topology.AddStore(RelationStore.Define(store), next.Definition);
+        Builder.Topology.AddStore(RelationStore.Define(store, hasWatermark), next.Definition);
         return next;
     }
 

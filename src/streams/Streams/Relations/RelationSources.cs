@@ -35,11 +35,12 @@ internal sealed class TableRows<TKey, TValue, T>(RowOutput<T> output, Func<TKey,
 }
 
 /// <summary>Drops the rows that are further behind the latest one of their task than the grace period, and announces that limit.</summary>
-/// <remarks>The latest time is stored, so the watermark never goes back.</remarks>
+/// <remarks>It waits for the slowest task that writes to its input, as windows do. The watermark is stored, so it never goes back.</remarks>
 internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T, long> timeMs, long graceMs) : RelationStep<T, T>(output)
 {
     private TaskContext _context = null!;
     private RelationStore _store = null!;
+    private long _latestMs = long.MinValue + graceMs;
     private long _watermarkMs = long.MinValue;
     private long _announcedMs = long.MinValue;
 
@@ -65,7 +66,8 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
             return;
         }
 
-        _watermarkMs = Math.Max(_watermarkMs, rowMs - graceMs);
+        _latestMs = Math.Max(_latestMs, rowMs);
+        Follow();
         Output.Change(row, count);
     }
 
@@ -76,6 +78,7 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
 
     public override bool Flush()
     {
+        Follow();
         if (_watermarkMs == _announcedMs)
         {
             return false;
@@ -88,6 +91,8 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
         Output.Advance(_watermarkMs);
         return true;
     }
+
+    private void Follow() => _watermarkMs = Math.Max(_watermarkMs, Math.Min(_latestMs, _context.Watermarks.LimitMs) - graceMs);
 }
 
 /// <summary>Passes its rows on, and adds constant ones once, in the first task.</summary>

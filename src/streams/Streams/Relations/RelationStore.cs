@@ -35,8 +35,11 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     /// <inheritdoc cref="KeyBuffer"/>
     public ArrayBufferWriter<byte> ValueBuffer { get; } = new();
 
-    public static StoreDefinition Define(string name) => new StoreDefinition<RelationStore>(
-        name, (store, context, changelog) => new RelationStore(store, context.Memory.CreateMap($"{store}-{context.Id}"), context, changelog));
+    public static StoreDefinition Define(string name, bool hasWatermark) => new StoreDefinition<RelationStore>(
+        name, (store, context, changelog) => new RelationStore(store, context.Memory.CreateMap($"{store}-{context.Id}"), context, changelog))
+    {
+        HasWatermark = hasWatermark,
+    };
 
     /// <inheritdoc cref="RequireExactlyOnce"/>
     public static RelationStore Open(TaskContext context, string name) => RequireExactlyOnce(context).Store<RelationStore>(name);

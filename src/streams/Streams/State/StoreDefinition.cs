@@ -23,8 +23,11 @@ internal abstract class StoreDefinition(string name)
     /// <summary>For the buffer of a table: whether its changes wait until their windows close.</summary>
     public bool AwaitsWindows { get; init; }
 
+    /// <summary>Whether its step gives a relation its watermark.</summary>
+    public bool HasWatermark { get; init; }
+
     /// <summary>Whether its step closes windows or expires entries as stream time advances.</summary>
-    public bool FollowsTime => Retention is not null || ClosesAfter is not null || AwaitsWindows;
+    public bool FollowsTime => Retention is not null || ClosesAfter is not null || AwaitsWindows || HasWatermark;
 
     /// <summary>Settings of the changelog topic, besides those that follow from the kind of store.</summary>
     public IReadOnlyDictionary<string, string> TopicSettings { get; init; } = new Dictionary<string, string>();

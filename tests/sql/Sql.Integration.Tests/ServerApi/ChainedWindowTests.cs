@@ -69,6 +69,24 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     }
 
     [Fact]
+    public async Task No_record_of_a_history_is_late_for_a_view_behind_other_queries()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "viewed_", Options);
+        var parts = await CreateAsync(sql, "viewed", new Random(1), 6000, 300, 20);
+        static string Counts(string source) => "WITH (grace_period = '0 seconds') AS "
+            + $"SELECT colour, window_start, count(*) AS n FROM tumble({source}, rowtime, '1 minute') GROUP BY 1, 2";
+        await sql.RunAsync($"""
+            CREATE STREAM viewed_moved AS SELECT colour, id FROM viewed PARTITION BY colour;
+            CREATE MATERIALIZED VIEW behind_stream {Counts("viewed_moved")};
+            CREATE MATERIALIZED VIEW viewed_copy AS SELECT colour FROM viewed;
+            CREATE MATERIALIZED VIEW behind_view {Counts("viewed_copy")};
+            """);
+        var expected = $"[{parts.Count},{RowsOf(parts).Length}]";
+        await sql.WhenRowsAsync("SELECT SUM(n), COUNT(*) FROM behind_stream;", expected);
+        await sql.WhenRowsAsync("SELECT SUM(n), COUNT(*) FROM behind_view;", expected);
+    }
+
+    [Fact]
     public async Task Windows_close_behind_writers_that_are_idle_paused_or_terminated()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "released_", Options);

@@ -1,0 +1,74 @@
+using System.Buffers;
+using Milena.Client;
+using Milena.Sql.Execution;
+using Milena.Sql.Formats;
+using Milena.Streams;
+
+namespace Milena.Sql.Views;
+
+/// <summary>The value of a record as one source reads it.</summary>
+/// <param name="Error">Why it cannot be read. That is reported with the row, because a table then loses the record's key.</param>
+internal readonly record struct DecodedValue(object?[]? Columns, Exception? Error);
+
+/// <summary>Decodes a topic's values once for each source that reads it, with the columns that any of its steps needs.</summary>
+internal sealed class TopicDecoder : ISerde<DecodedValue[]>
+{
+    private readonly List<Source> _sources;
+    private readonly RowFormat[] _formats;
+    private readonly RowTime? _time;
+    private readonly bool _failsOnUnreadable;
+
+    public TopicDecoder(string topic, ViewContext context)
+    {
+        _sources = context.Sources.FindAll(source => source.Topic == topic);
+        _formats = [.. _sources.Select(source => FormatOf(source, context))];
+        // A source without a time column needs the record's own timestamp.
+        _time = _sources.TrueForAll(source => source.Values.Any(column => column.Name == source.TimeColumn)) ? RowTime.Of(_sources[0]) : null;
+        _failsOnUnreadable = context.FailsOnUnreadable;
+    }
+
+    public bool HasTable => _sources.Exists(source => source.IsTable);
+
+    public int IndexOf(Source source) => _sources.FindIndex(known => known.Name == source.Name);
+
+    /// <summary>The event time that results keep. No record is dropped for its time here: a query that is asked once reads those too.</summary>
+    public DateTimeOffset TimeOf(Record<byte[], DecodedValue[]> record, DateTimeOffset partitionTime)
+    {
+        var own = record.HasValue && record.Value[0].Columns is { } columns
+            ? _time?.Read(new Record<SqlKey, object?[]>(null, columns, record.Timestamp), partitionTime)
+            : null;
+        return own >= DateTimeOffset.UnixEpoch ? own.Value
+            : _time is null && record.Timestamp >= DateTimeOffset.UnixEpoch ? record.Timestamp
+            : partitionTime > DateTimeOffset.UnixEpoch ? partitionTime
+            : DateTimeOffset.UnixEpoch;
+    }
+
+    public DecodedValue[] Read(ReadOnlySpan<byte> bytes)
+    {
+        var values = new DecodedValue[_formats.Length];
+        for (var i = 0; i < values.Length; i++)
+        {
+            try
+            {
+                values[i] = new DecodedValue(_formats[i].Read(bytes), null);
+            }
+            catch (Exception e) when (!_failsOnUnreadable && !FailureClassifier.SparesRecord(e))
+            {
+                values[i] = new DecodedValue(null, e);
+            }
+        }
+
+        return values;
+    }
+
+    public void Write(DecodedValue[] value, IBufferWriter<byte> destination) => throw new NotSupportedException("A view only reads its sources.");
+
+    private static RowFormat FormatOf(Source source, ViewContext context)
+    {
+        var steps = context.SourceSteps.FindAll(step => step.Source == source.Name);
+        var first = SourceStep.FirstValueOf(source);
+        var needed = source.Values
+            .Where((column, index) => column.Name == source.TimeColumn || steps.Exists(step => step.Node.IsNeeded(first + index)));
+        return source.CreateValueFormat().Only(needed.Select(column => column.Name).ToHashSet().Contains);
+    }
+}
