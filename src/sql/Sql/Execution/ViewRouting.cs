@@ -29,7 +29,8 @@ internal static class ViewRouting
 
         var isTotal = query is { GroupBy: [], Window: null }
             && query.Items.SelectMany(item => item.Value?.All ?? []).Any(functions.IsAggregate);
-        if (query.PartitionBy.Count > 0 || query.Emits == "FINAL" || !(isTotal || HasOtherJoin(query, sources)))
+        var hasAlias = query.Having?.All.OfType<ColumnReference>().Any(column => query.Items.Any(item => item.Alias == column.Name)) == true;
+        if (query.PartitionBy.Count > 0 || query.Emits == "FINAL" || !(isTotal || hasAlias || HasOtherJoin(query, sources)))
         {
             return null;
         }

@@ -26,7 +26,7 @@ internal sealed class Results
 
         Groups = [.. query.GroupBy.Select(GroupOf)];
         _groupTexts = [.. Groups.Select(KeptTextOf)];
-        Having = query.Having is null ? null : resolve(WithNames(query.Having, isGrouped: true));
+        Having = query.Having is null ? null : WithUnknownAsAliases(resolve(WithNames(query.Having, isGrouped: true)));
         if (functions.Dialect.Rules.HasStandardGroups)
         {
             RejectGroupCalls(Groups, "GROUP BY", functions);
@@ -150,6 +150,14 @@ internal sealed class Results
         ColumnReference { Source: null } column when !_scope.Has(column) && _named.TryGetValue(column.Name, out var value) => value,
         _ => _resolve(group),
     };
+
+    /// <summary>Unlike PostgreSQL, its dialect takes an alias in HAVING, if no column of any query has that name.</summary>
+    private Expression WithUnknownAsAliases(Expression resolved) => resolved.ReplaceColumns(part => part switch
+    {
+        _ when !_functions.Dialect.Rules.HasStandardGroups || _functions.IsAggregate(part) => part,
+        ColumnReference { Source: null } column when !_scope.Has(column) => _named.GetValueOrDefault(column.Name),
+        _ => null,
+    });
 
     /// <summary>
     /// Replaces aliases with the expressions that they stand for. Input columns, or grouping columns in a grouped query, take

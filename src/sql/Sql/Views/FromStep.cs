@@ -24,16 +24,32 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         if (part is SubQuery query && QueryParts.ReadsSources(query))
         {
             var correlation = new Correlation(scope, context);
-            var rows = planner.Plan(query.Query, named, correlation);
+            var rows = PlanWithin(query.Query, correlation);
             return JoinedSubquery.Placeholder(query, query.Value is null ? null : Resolve(query.Value, scope), rows, correlation, context);
         }
 
-        return part is SubQuery || (part is ColumnReference column && !scope.Has(column))
+        var resolved = part is SubQuery || (part is ColumnReference column && !scope.Has(column))
             ? new FromPlanner(context.PullQueries, NoNames, context.Functions, context.Run).Resolve(part, scope, "SELECT")
             : null;
+        if (resolved is ColumnReference unknown && context is { SubqueryDepth: > 0, Functions.Dialect.Rules.HasStandardGroups: true })
+        {
+            // Throws, because the name may be an outer column's, which HAVING must not take for an alias.
+            scope.Find(unknown);
+        }
+
+        return resolved;
     });
 
     private static Scope Both(IEnumerable<FromPart> parts) => new([.. parts.SelectMany(part => part.Scope.Columns)]);
+
+    private ViewNode PlanWithin(QueryExpression query, Correlation? correlation)
+    {
+        var levels = correlation is null ? 0 : 1;
+        context.SubqueryDepth += levels;
+        var rows = planner.Plan(query, named, correlation);
+        context.SubqueryDepth -= levels;
+        return rows;
+    }
 
     /// <param name="correlation">Takes the conditions that name outer columns; null if they are refused.</param>
     private List<Expression> Conditions(IEnumerable<Expression> parts, Scope scope, Correlation? correlation)
@@ -123,7 +139,7 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         if (reference.Query is { } query)
         {
             var correlation = reference.IsLateral ? new Correlation(before, context) : null;
-            var rows = Named(planner.Plan(query, named, correlation), name, reference);
+            var rows = Named(PlanWithin(query, correlation), name, reference);
             var lateral = correlation is { Arguments.Count: > 0 } ? Lateral.Of(rows, correlation, context) : null;
             return FromPart.Of(rows, context) with { Lateral = lateral };
         }

@@ -26,6 +26,7 @@ public sealed class ViewStatementTests : IDisposable
     [InlineData("TABLE x AS SELECT k, COUNT(*) AS c FROM s GROUP BY k", "classic", "`K` STRING KEY, `C` BIGINT")]
     [InlineData("STREAM x AS SELECT s.n, name FROM s JOIN t ON s.n = t.id", "classic", "`N` INTEGER KEY, `NAME` STRING")]
     [InlineData("TABLE x AS SELECT * FROM keyed", "classic", "`K` STRING KEY, `N` BIGINT")]
+    [InlineData("TABLE x AS SELECT AVG(n) AS mean FROM s GROUP BY k HAVING mean > 20", "ksql", "`MEAN` DOUBLE")]
     [InlineData("TABLE x AS SELECT * FROM bag", "ksql", "`N` BIGINT")]
     [InlineData("TABLE x AS SELECT SUM(n) AS total FROM s EMIT CHANGES", "ksql", "`TOTAL` INTEGER")]
     [InlineData("TABLE x AS SELECT s.n, t.id FROM s JOIN t ON s.k = t.name", "ksql", "`N` INTEGER, `ID` INTEGER")]
