@@ -65,6 +65,14 @@ internal sealed class PgViews(PgContext context) : IViewDialect
             && (compiled.IsUntyped || compiled.Type == PgTypes.Interval) && compiler.Cast(compiled, PgTypes.Interval) is { IsConstant: true } span
                 ? span.Evaluate([]) as Interval
                 : null;
+        if (expression is Call { Name: "DATE_BIN" or "DATE_TRUNC", Arguments: [_, var rounded, ..] } call && IsTime(rounded))
+        {
+            // A stride or unit that fails for every row fails now.
+            var sample = new Cast(new Literal("2000-01-01"), TypeOf(rounded)!);
+            var tried = call with { Arguments = [call.Arguments[0], sample, .. call.Arguments.Skip(2)] };
+            _ = TypeOf(tried) is not null && compiler.Compile(tried) is { IsConstant: true } constant ? constant.Evaluate([]) : null;
+        }
+
         return expression switch
         {
             Call { Name: "DATE_BIN", Arguments: [var stride, var time, _] } when IsTime(time) && Constant(stride) is { } size =>
@@ -72,7 +80,7 @@ internal sealed class PgViews(PgContext context) : IViewDialect
             Call { Name: "DATE_TRUNC", Arguments: [Literal { Value: string unit }, var time] } when IsTime(time) && LongestMs(unit) is { } unitMs =>
                 (time, unitMs + zoneMs),
             Call { Name: "GENERATE_SERIES", Arguments: [var first, _, var step] } when IsTime(first) && Constant(step) is { Span: var span }
-                && span > 0 => (first, 0),
+                && span >= 0 => (first, 0),
             Cast cast when IsTime(cast.Value) && (cast.Type == SqlType.Date || PgTypes.IsTimestamp(cast.Type)) =>
                 (cast.Value, (cast.Type == SqlType.Date ? Values.MsPerDay : cast.Modifier is null ? 0 : 1000) + zoneMs),
             Binary { Operator: "+" or "-" } shift when IsTime(shift.Left) && shift.Right is not Literal && Constant(shift.Right) is { } by =>

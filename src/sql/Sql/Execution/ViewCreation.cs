@@ -9,6 +9,8 @@ namespace Milena.Sql.Execution;
 /// <summary>Prepares the statements whose query goes to the view planner: infers the sink, and creates its topic.</summary>
 internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStreamHost host)
 {
+    private const string JoinsRevise = " There, a join with a table is no lookup: it revises its results when the table changes.";
+
     /// <param name="limit">Why ksqlDB's planner has not taken the query; null if its syntax has decided.</param>
     /// <exception cref="SqlException">The statement makes no sense.</exception>
     public AddQuery Prepare(CreateView create, SqlException? limit = null)
@@ -20,7 +22,8 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         var planned = Plan(create, options);
         if (create.IsTable is { } isTable && isTable != planned.Plan.IsTable)
         {
-            throw limit ?? QueryCreation.WrongKind(planned.Plan.IsTable);
+            var wrong = QueryCreation.WrongKind(planned.Plan.IsTable);
+            throw limit ?? (create.Query.IsPostgres ? new SqlException(wrong.Message + IPostgresViews.Hint + JoinsRevise) : wrong);
         }
 
         var sink = properties.ApplyTo(planned.ToSource(create.Name, properties.TopicOf(settings), create.Columns)) with

@@ -95,6 +95,10 @@ public sealed class ViewPlanTests
     [InlineData("SELECT k, random() FROM s", "random()")]
     [InlineData("SELECT k FROM s WHERE g = current_user", "current_user()")]
     [InlineData("SELECT k FROM s WHERE k = $1", "parameter")]
+    [InlineData("SELECT window_start, count(*) FROM tumble(s, t, '1 month') GROUP BY 1", "fixed length")]
+    [InlineData("SELECT count(*) FROM hop(s, t, '0 seconds', '1 second')", "positive stride")]
+    [InlineData("SELECT date_trunc('fortnight', t) FROM s", "fortnight")]
+    [InlineData("SELECT k FROM u WHERE EXISTS (SELECT count(*) AS id FROM s GROUP BY g HAVING id > 1)", "names the outer row")]
     [InlineData("SELECT 1", "reads no stream or table")]
     [InlineData("WITH RECURSIVE c AS (SELECT k FROM u UNION SELECT k + 1 FROM c WHERE k < 5) SELECT * FROM c", "WITH RECURSIVE")]
     [InlineData("SELECT (SELECT count(*) FROM r WHERE r.v > s.v) FROM s", "by other than =")]
@@ -107,6 +111,33 @@ public sealed class ViewPlanTests
     [InlineData("SELECT max(timestamp 'now' - t) FROM u", "the time 'now'")]
     public void What_cannot_be_kept_current_is_refused_with_its_cause(string sql, string cause) =>
         Assert.Contains(cause, Assert.Throws<SqlException>(() => new SimulatedView(sql, [1, 1, 1], null, new Random(1))).Message);
+
+    [Fact]
+    public void A_group_by_another_time_than_event_time_gets_a_warning()
+    {
+        using var view = Create("SELECT date_trunc('hour', to_timestamp(v)), count(*) FROM s GROUP BY 1", Grace);
+        Assert.Contains("TIMESTAMP property", Assert.Single(view.Plan.Warnings));
+    }
+
+    [Fact]
+    public void Having_takes_an_alias_that_is_no_column()
+    {
+        using var view = Create("SELECT g, sum(v) AS total, max(v) AS v FROM s GROUP BY g HAVING total > 5 AND min(v) = 2");
+        view.Write(new InputRow("s", 1, 1, "a", 2, StartMs));
+        view.Write(new InputRow("s", 1, 1, "a", 4, StartMs));
+        view.Write(new InputRow("s", 1, 1, "b", 2, StartMs));
+        Assert.Equal(["a|6|4"], view.Settle());
+        Assert.Equal(["a|6|4"], view.AskOnce());
+    }
+
+    [Fact]
+    public void A_row_keeps_the_event_time_of_its_record()
+    {
+        using var view = Create("SELECT k FROM s");
+        view.Write("s", 1, new InputRow("s", 1, 1, "a", 2, StartMs).Json, timeMs: 5);
+        view.Settle();
+        Assert.Equal(StartMs, Assert.Single(view.Tasks.LogOf("view")).TimestampMs);
+    }
 
     [Fact]
     public void A_value_that_cannot_be_computed_is_null_and_its_row_can_be_removed()
@@ -190,6 +221,8 @@ public sealed class ViewPlanTests
         Assert.Equal(Enumerable.Range(0, 4).Select(number => $"KRELATION-{number}-repartition"), view.Topology.InternalTopics.Keys);
         Assert.Equal("4E5028EFAAC420D4", Convert.ToHexString(SHA256.HashData([.. stored]))[..16]);
     }
+
+    private static SimulatedView Create(string sql, TimeSpan? grace = null) => new(sql, [1, 1, 1], grace, new Random(1));
 
     private static void WriteSeconds(SimulatedView view, int first, int end, string text = "a")
     {

@@ -56,8 +56,11 @@ public sealed class MaterializedViewTests(PostgresInTest server)
         const string Create = "CREATE MATERIALIZED VIEW again_total WITH (kafka_topic = 'again-out') AS SELECT sum(n) FROM again;";
         await server.Sql.RunAsync($"{Create} REFRESH MATERIALIZED VIEW again_total;");
         Assert.Equal(["[11]"], await server.Sql.QueryAsync("SELECT * FROM again_total;"));
-        await server.Sql.RunAsync("DROP TABLE again_total;");
-        Assert.Contains("already has records", await RejectAsync(Create), StringComparison.Ordinal);
+        Assert.Contains("Use DROP MATERIALIZED VIEW", await RejectAsync("DROP TABLE again_total"), StringComparison.Ordinal);
+        await server.Sql.RunAsync("DROP MATERIALIZED VIEW again_total; DROP STREAM again;");
+        await server.CreateAsync("again_other", "n INT");
+        var onRecords = "CREATE MATERIALIZED VIEW again_total WITH (kafka_topic = 'again') AS SELECT sum(n) FROM again_other";
+        Assert.Contains("already has records", await RejectAsync(onRecords), StringComparison.Ordinal);
     }
 
     [Fact]
