@@ -181,7 +181,7 @@ internal sealed class LaterVersionException(string kind)
 /// <param name="Header">The record header that the column is read from.</param>
 internal sealed record SavedColumn(string Name, string Type, string? Header = null);
 
-internal sealed record SavedSchema(int? Id, string? Name, string? Nulls);
+internal sealed record SavedSchema(int? Id, string? Name, string? Nulls, int? Version = null);
 
 /// <param name="AdvanceMs">The advance of hopping windows; for other windows, their size.</param>
 internal sealed record SavedWindow(string Kind, long SizeMs, long AdvanceMs, long? RetentionMs, long? GraceMs);
@@ -261,9 +261,9 @@ internal sealed record SavedSource(
 
     private static SavedColumn Of(Column column) => new(column.Name, column.Type.ToString());
 
-    private static SavedSchema Of(SchemaSettings schema) => new(schema.Id, schema.Name, schema.Nulls);
+    private static SavedSchema Of(SchemaSettings schema) => new(schema.Id, schema.Name, schema.Nulls, schema.Version);
 
-    private static SchemaSettings SettingsOf(SavedSchema? schema) => new(schema?.Id, schema?.Name, schema?.Nulls);
+    private static SchemaSettings SettingsOf(SavedSchema? schema) => new(schema?.Id, schema?.Name, schema?.Nulls) { Version = schema?.Version };
 
     private static Column ColumnOf(SavedColumn column) => new(column.Name, TypeOf(column.Type));
 

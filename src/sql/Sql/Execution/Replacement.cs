@@ -12,7 +12,9 @@ internal static class Replacement
     public static AddSource Check(Catalog catalog, AddSource change)
     {
         Check(catalog, change.Source);
-        return change;
+        return catalog.Sources.GetValueOrDefault(change.Source.Name)?.KeySchema.Version is { } version
+            ? change with { Source = change.Source with { KeySchema = change.Source.KeySchema with { Version = version } } }
+            : change;
     }
 
     /// <exception cref="SqlException">The query or its sink cannot replace the existing one.</exception>

@@ -84,6 +84,10 @@ internal static class SourceCreation
         if (!isOld)
         {
             source.RegisterSchemas(onlyFirst: true);
+            if (source.Keys.Count > 0 && source.CreateKeyFormat() is SchemaBasedFormat keys)
+            {
+                source = source with { KeySchema = source.KeySchema with { Version = keys.FindForeignVersion() } };
+            }
         }
 
         return new AddSource(source, create.OrReplace);

@@ -125,6 +125,20 @@ public sealed class SubjectSchemaTests : IDisposable
     }
 
     [Fact]
+    public void Keys_stay_with_the_version_that_their_table_was_created_with()
+    {
+        const string create = "CREATE OR REPLACE TABLE people (age INT) WITH (KAFKA_TOPIC='people', FORMAT='AVRO', PARTITIONS=1);";
+        const string insert = "INSERT INTO people VALUES (STRUCT(id := 7), 30);";
+        _host.Schemas.Add("people-key", SchemaFormat.Avro, """{"type": "record", "name": "Id", "fields": [{"name": "id", "type": "int"}]}""");
+        Run(create + insert);
+        _host.Schemas.Add(
+            "people-key", SchemaFormat.Avro, """{"type": "record", "name": "Id", "fields": [{"name": "id", "type": "int", "default": 0}]}""");
+        Run(insert + create + insert);
+
+        Assert.Equal([_host.Records[0].Key, _host.Records[0].Key], _host.Records.Skip(1).Select(record => record.Key));
+    }
+
+    [Fact]
     public void A_stream_keeps_its_version_when_the_subject_gets_other_fields()
     {
         var first = CreatePeople();

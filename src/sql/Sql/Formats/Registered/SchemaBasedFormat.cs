@@ -87,6 +87,21 @@ internal sealed class SchemaBasedFormat : RowFormat
         }
     }
 
+    /// <returns>The newest version of the subject; null if it is the derived schema, or if the statement names a schema id.</returns>
+    /// <exception cref="SqlException">The registry does not tell it.</exception>
+    public int? FindForeignVersion()
+    {
+        try
+        {
+            var newest = IsRegistered && _place.Settings.Id is null ? _place.FindVersion() : null;
+            return newest?.Schema.CanonicalText == _own.CanonicalText ? null : newest?.Version;
+        }
+        catch (RegistryException e)
+        {
+            throw new SqlException($"The {_place.Part} schema of the topic {_place.Topic} cannot be fetched from the registry: {e.Message}", e);
+        }
+    }
+
     public override void Write(object?[] value, IBufferWriter<byte> destination)
     {
         var data = IsBare ? value[0] : value;

@@ -8,6 +8,9 @@ namespace Milena.Sql.Formats;
 /// <param name="Nulls">How Protobuf distinguishes null from 0 and the empty string: OPTIONAL, WRAPPER, or null for not at all.</param>
 internal sealed record SchemaSettings(int? Id = null, string? Name = null, string? Nulls = null)
 {
+    /// <summary>For keys: the newest version of the subject when the source was created; null if SQL had derived it, or if it is not known.</summary>
+    public int? Version { get; init; }
+
     /// <summary>The settings that a query's results inherit from its source: only the message name, and only for Protobuf.</summary>
     public SchemaSettings InheritedBy(string format, string sourceFormat) =>
         new(Name: format == "PROTOBUF" && sourceFormat == "PROTOBUF" ? Name : null);

@@ -5,7 +5,7 @@ namespace Milena.Sql.Formats;
 
 /// <summary>Chooses the version of a subject that columns are written with, if their statement names no schema id.</summary>
 /// <remarks>
-/// The choice depends only on the columns and the subject, and not on how the statement was written. So it also holds for saved plans, and for
+/// The choice depends on the columns and the subject, and not on how the statement was written. So it also holds for saved plans, and for
 /// ksqlDB's statements, which list inferred columns.
 /// </remarks>
 /// <param name="own">The schema that SQL derives from the columns.</param>
@@ -35,14 +35,15 @@ internal sealed class SubjectVersions(SchemaLocation place, ParsedSchema own, Sq
             throw Bypasses(newest);
         }
 
-        // The schema id is part of a key's bytes, which decide its partition and its row. So keys stay with a schema that SQL has written.
+        // The schema id is part of a key's bytes, which decide its partition and its row. So keys stay with their first schema.
         var isNewest = Yields(newest);
         if (newest.Schema.CanonicalText == own.CanonicalText || ((place.IsKey || !isNewest) && place.Has(own)))
         {
             return null;
         }
 
-        var found = isNewest ? newest : OlderThan(newest).FirstOrDefault(Yields);
+        var first = place.Settings.Version is { } version && version != newest.Version ? place.FindVersion(version) : null;
+        var found = first is not null && Yields(first) ? first : isNewest ? newest : OlderThan(newest).FirstOrDefault(Yields);
         return found is not null && hasRules ? throw Bypasses(newest) : found;
     }
 
