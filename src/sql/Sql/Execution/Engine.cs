@@ -123,7 +123,7 @@ internal sealed class Engine(
     public Change? Prepare(Statement statement, SqlSettings settings, bool isOld = false, IStreamHost? maker = null) => statement switch
     {
         CreateSource create => Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists, create.IsReadOnly)
-            ? Replacement.Check(Catalog, SourceCreation.Prepare(create, settings, maker ?? host, isOld))
+            ? Replacement.Check(Catalog, SourceCreation.Prepare(ViewCreation.Check(create, Catalog), settings, maker ?? host, isOld))
             : null,
         CreateAs create => Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists)
             ? Replacement.Check(Catalog, new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(create), isOld)

@@ -76,6 +76,17 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         }
     }
 
+    /// <exception cref="SqlException">The stream or table would take rows for the topic of a view.</exception>
+    public static CreateSource Check(CreateSource create, Catalog catalog)
+    {
+        var topic = new SourceProperties(create.Properties).Topic;
+        return create.IsReadOnly || !catalog.Sources.Values.Any(other => other.IsMaintained && other.Topic == topic && other.Name != create.Name)
+            ? create
+            : throw new SqlException(
+                $"The topic {topic} holds the rows of a view, which only its query may write. To read it, write CREATE SOURCE "
+                    + $"{(create.IsTable ? "TABLE" : "STREAM")}.");
+    }
+
     public static SqlException TopicHasRecords(Source sink) => new(
         $"The topic {sink.Topic} already has records, which would count as rows of {sink.Name}. Delete the topic, or name another KAFKA_TOPIC.");
 

@@ -71,6 +71,7 @@ public sealed class ViewStatementTests : IDisposable
     [InlineData("CREATE STREAM x AS SELECT * FROM (SELECT n FROM s WINDOW TUMBLING (SIZE 1))", "unit of time")]
     [InlineData("CREATE STREAM x AS SELECT n FROM s EMIT", "CHANGES or FINAL")]
     [InlineData("CREATE STREAM x AS SELECT `N`, rank() OVER (ORDER BY n) FROM s", "PostgreSQL's dialect")]
+    [InlineData("CREATE TABLE x (k STRING PRIMARY KEY, n BIGINT) WITH (KAFKA_TOPIC='KEYED', FORMAT='JSON')", "CREATE SOURCE TABLE")]
     [InlineData("INSERT INTO keyed VALUES ('a', 1)", "takes no INSERT")]
     [InlineData("ALTER TABLE keyed ADD COLUMN more INT", "takes no ALTER")]
     [InlineData("DROP MATERIALIZED VIEW t", "Use DROP TABLE")]
