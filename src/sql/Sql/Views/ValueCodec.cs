@@ -214,7 +214,7 @@ internal sealed class ValueCodec(IViewDialect dialect)
                 WriteItems(Tag.Map, entries.SelectMany(entry => new[] { entry.Key, entry.Value }).ToList(), to, isKey);
                 break;
             case IList items:
-                WriteItems(items is object?[] ? Tag.Struct : Tag.Array, items, to, isKey);
+                WriteItems(items is Array ? Tag.Struct : Tag.Array, items, to, isKey);
                 break;
             default:
                 Write(Tag.OfDialect, to);
