@@ -239,8 +239,10 @@ internal sealed class Engine(
     {
         { View: null } other when drop.IsView => throw SqlError.Of(
             SqlError.WrongObjectType, $"{drop.Name} is no materialized view. Use DROP {other.Kind.ToUpperInvariant()}."),
-        { View: not null } when drop is { IsView: false, DeletesTopic: false } => throw SqlError.Of(
-            SqlError.WrongObjectType, $"{drop.Name} is a materialized view. Use DROP MATERIALIZED VIEW, which deletes its topic too."),
+        // A terminated view may leave its topic behind, as /ksql/terminate does with all topics that it is not asked to delete.
+        { View: not null } when drop is { IsView: false, DeletesTopic: false } && Queries.Any(query => query.Sink.Name == drop.Name) =>
+            throw SqlError.Of(
+                SqlError.WrongObjectType, $"{drop.Name} is a materialized view. Use DROP MATERIALIZED VIEW, which deletes its topic too."),
         var source => new RemoveSource(drop.Name, drop.IsView ? source.IsTable : drop.IsTable, drop.DeletesTopic),
     };
 

@@ -85,6 +85,15 @@ public sealed class ViewStatementTests : IDisposable
     }
 
     [Fact]
+    public void A_terminated_view_can_be_dropped_without_its_topic()
+    {
+        Assert.Contains("Use DROP MATERIALIZED VIEW", Assert.Throws<SqlException>(() => Run("DROP TABLE keyed;")).Message, StringComparison.Ordinal);
+        Run("TERMINATE ALL; DROP TABLE IF EXISTS `KEYED`;");
+        Assert.DoesNotContain(_engine.Sources, source => source.Name == "KEYED");
+        Assert.NotNull(_host.PartitionsOf("KEYED"));
+    }
+
+    [Fact]
     public void Records_are_JSON_and_a_null_key_is_a_key()
     {
         Run("""
