@@ -13,6 +13,8 @@ internal sealed class Correlation(Scope outer, ViewContext context)
 {
     private readonly List<(ScopeColumn Outer, ScopeColumn Name)> _parameters = [];
 
+    public Scope Outer => outer;
+
     /// <summary>The outer columns that the subquery uses.</summary>
     public IReadOnlyList<Expression> Arguments => _parameters.ConvertAll(parameter => RowSteps.NameOf(parameter.Outer));
 

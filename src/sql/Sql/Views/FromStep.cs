@@ -31,9 +31,10 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         var resolved = part is SubQuery || (part is ColumnReference column && !scope.Has(column))
             ? new FromPlanner(context.PullQueries, NoNames, context.Functions, context.Run).Resolve(part, scope, "SELECT")
             : null;
-        if (resolved is ColumnReference unknown && context is { SubqueryDepth: > 0, Functions.Dialect.Rules.HasStandardGroups: true })
+        if (resolved is ColumnReference unknown && context.Functions.Dialect.Rules.HasStandardGroups
+            && context.OuterScopes.Any(outer => outer.Has(unknown)))
         {
-            // Throws, because the name may be an outer column's, which HAVING must not take for an alias.
+            // Throws, because the name is an outer column's, which HAVING must not take for an alias.
             scope.Find(unknown);
         }
 
@@ -44,10 +45,14 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
 
     private ViewNode PlanWithin(QueryExpression query, Correlation? correlation)
     {
-        var levels = correlation is null ? 0 : 1;
-        context.SubqueryDepth += levels;
+        if (correlation is null)
+        {
+            return planner.Plan(query, named, null);
+        }
+
+        context.OuterScopes.Push(correlation.Outer);
         var rows = planner.Plan(query, named, correlation);
-        context.SubqueryDepth -= levels;
+        context.OuterScopes.Pop();
         return rows;
     }
 

@@ -72,8 +72,8 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
     public bool FailsOnUnreadable =>
         "true".Equals(functions.Settings.GetValueOrDefault("ksql.fail.on.deserialization.error"), StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>How many subqueries that can name an outer row are being planned.</summary>
-    public int SubqueryDepth { get; set; }
+    /// <summary>The columns of the queries around the subquery that is being planned.</summary>
+    public Stack<Scope> OuterScopes { get; } = new();
 
     /// <summary>The subqueries in expressions, by the text of their placeholders.</summary>
     public Dictionary<string, JoinedSubquery> Subqueries { get; } = [];

@@ -34,6 +34,7 @@ public sealed class ViewStatementTests : IDisposable
     [InlineData("TABLE x AS SELECT n FROM s ORDER BY n LIMIT 3 /* top */ EMIT CHANGES", "ksql", "`N` INTEGER")]
     [InlineData("STREAM `x` WITH (VALUE_FORMAT='AVRO') AS SELECT n FROM s UNION ALL SELECT n FROM s", "ksql", "`N` INTEGER")]
     [InlineData("TABLE x AS SELECT k, sum(n) FILTER (WHERE n > 1) FROM s GROUP BY k", "postgres", "`K` STRING KEY, `SUM` BIGINT")]
+    [InlineData("TABLE x AS SELECT n::text FROM s WHERE n IN (SELECT count(*) AS c FROM s GROUP BY k HAVING c > 1)", "postgres", "`N` STRING")]
     [InlineData("STREAM x AS SELECT n AS topic, n::text FROM s", "postgres", "`TOPIC` INTEGER, `N` STRING")]
     [InlineData("STREAM `x` AS SELECT n::numeric AS \"Exact\", $$-$$ AS sign FROM s", "postgres", "`Exact` DOUBLE, `SIGN` STRING")]
     public void A_query_gets_the_first_planner_and_dialect_that_takes_its_syntax(string statement, string planner, string schema)
@@ -56,6 +57,7 @@ public sealed class ViewStatementTests : IDisposable
     [InlineData("CREATE MATERIALIZED VIEW x AS SELECT n, current_user FROM s", "current")]
     [InlineData("CREATE MATERIALIZED VIEW x AS SELECT * FROM topics.s", "CREATE STREAM")]
     [InlineData("CREATE MATERIALIZED VIEW x AS SELECT * FROM pg_class", "system table")]
+    [InlineData("CREATE MATERIALIZED VIEW x AS SELECT id FROM t WHERE id IN (SELECT count(*) AS id FROM s HAVING id > 1)", "the outer row")]
     [InlineData("CREATE MATERIALIZED VIEW other.x AS SELECT n FROM s", "schema public")]
     [InlineData("CREATE MATERIALIZED VIEW x WITH (fillfactor = 70) AS SELECT n FROM s", "not FILLFACTOR")]
     [InlineData("CREATE MATERIALIZED VIEW x WITH (grace_period = '1 month') AS SELECT n FROM s", "no months")]
