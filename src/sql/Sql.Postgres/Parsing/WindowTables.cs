@@ -13,6 +13,11 @@ internal static class WindowTables
     /// <exception cref="SqlException">The arguments do not fit.</exception>
     public static SourceReference? Find(Call call, List<SourceReference> relations)
     {
+        if (call is { Name: "SESSION", Arguments: [ColumnReference, ColumnReference, _] })
+        {
+            throw SqlError.Of(SqlError.FeatureNotSupported, "session windows are not supported in FROM; use WINDOW SESSION in CREATE TABLE … AS");
+        }
+
         if (call.Name is not ("TUMBLE" or "HOP"))
         {
             return null;

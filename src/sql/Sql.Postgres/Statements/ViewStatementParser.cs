@@ -20,10 +20,17 @@ internal sealed class ViewStatementParser : PgParser
     {
         var parser = new ViewStatementParser(text);
         var start = parser.Current.Start;
-        var statement = parser.ReadStatement();
-        statement.Text = parser.TextFrom(start);
-        parser.ExpectEnd();
-        return statement;
+        try
+        {
+            var statement = parser.ReadStatement();
+            statement.Text = parser.TextFrom(start);
+            parser.ExpectEnd();
+            return statement;
+        }
+        catch (SqlException e) when (e.State != SqlError.OutOfMemory && StreamingSyntax.FindAdvice(text) is { } advice)
+        {
+            throw new SqlException($"{e.Message.TrimEnd('.')}. {advice}", e) { State = e.State, Position = e.Position };
+        }
     }
 
     private Statement ReadStatement()
