@@ -136,7 +136,15 @@ internal sealed class StreamAggregate(Aggregate aggregate) : Accumulator
 
     public override void Add(object?[] arguments, Run.Holding held)
     {
-        _state = aggregate.Add(_state, [.. arguments]);
+        try
+        {
+            _state = aggregate.Add(_state, [.. arguments]);
+        }
+        catch (ArithmeticException e)
+        {
+            // The values are at fault, as when a sum of decimals exceeds its type, so the client must get the message.
+            throw new SqlException(e.Message, e);
+        }
 
         // Measuring takes as long as the state is large, so half of its size is reserved ahead, and it is measured when that may be used up.
         _addedBytes += Sizes.Of(arguments);

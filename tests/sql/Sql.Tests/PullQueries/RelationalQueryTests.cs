@@ -139,6 +139,16 @@ public sealed partial class RelationalQueryTests
         Assert.Equal([amount is null ? "0" : "1"], await QueryAsync(engine, "SELECT count(*) FROM orders", topics));
     }
 
+    [Theory]
+    [InlineData("SELECT SUM(amount) FROM orders;")]
+    [InlineData("SELECT city, SUM(amount) FROM orders GROUP BY city;")]
+    public async Task In_the_dialect_of_ksqlDB_a_sum_that_exceeds_its_decimal_type_is_an_error_of_the_statement(string query)
+    {
+        var topics = new Topics(1) { Orders = ["""{"city":"Oslo","amount":9999.99}""", """{"city":"Oslo","amount":0.01}"""] };
+        var error = await Assert.ThrowsAsync<SqlException>(async () => await CreateEngine().Ask(query, topics).Rows.CountAsync());
+        Assert.Contains("CAST them to", error.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_join_keeps_its_smaller_side_in_memory_wherever_it_stands()
     {
