@@ -79,7 +79,7 @@ internal static class CatalogFunctions
         Define("pg_get_function_arguments|pg_get_function_identity_arguments(oid) text", (_, a) => Routines.Find((long)a[0]!)?.Arguments);
         Define("pg_get_function_result(oid) text", (_, a) => Routines.Find((long)a[0]!)?.Returns);
         Define("pg_relation_is_updatable(regclass, bool) int4", (catalog, a) =>
-            catalog.Find((long)a[0]!)?.Source is { IsReadOnly: false } ? Insertable : 0);
+            catalog.Find((long)a[0]!) is { TakesInserts: true } ? Insertable : 0);
 
         Define("pg_stat_get_backend_idset() setof int4", (_, _) => new object?[] { Backend });
         foreach (var (function, column) in new[]

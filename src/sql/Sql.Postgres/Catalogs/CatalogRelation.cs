@@ -32,6 +32,9 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
     /// <summary>Null unless it is a stream or table.</summary>
     public Source? Source { get; init; }
 
+    /// <summary>Whether INSERT works for a user who may write the topic.</summary>
+    public bool TakesInserts => Source is { IsReadOnly: false, IsMaintained: false, Window: null };
+
     public string? Comment { get; init; }
 
     public long IndexOid => Oid + 1;

@@ -77,7 +77,7 @@ internal static class InformationRows
     private static IEnumerable<CatalogRelation> Standard(IEnumerable<CatalogRelation> relations) =>
         relations.Where(relation => !relation.IsMaterialized);
 
-    private static string TakesRows(CatalogRelation relation) => relation.Source is { IsReadOnly: false } ? "YES" : "NO";
+    private static string TakesRows(CatalogRelation relation) => relation.TakesInserts ? "YES" : "NO";
 
     private static Cells NameOf(PgCatalog catalog, CatalogRelation relation) =>
         [("table_catalog", catalog.Session.Database), ("table_schema", relation.Schema), ("table_name", relation.Name)];

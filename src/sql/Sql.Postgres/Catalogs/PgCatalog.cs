@@ -139,7 +139,7 @@ internal sealed class PgCatalog : IPgCatalog
 
     public bool MayRead(CatalogRelation relation) => relation.Topic is null || Host.MayRead(relation.Topic);
 
-    public bool MayInsert(CatalogRelation relation) => relation.Source is { IsReadOnly: false } source && Host.MayWrite(source.Topic);
+    public bool MayInsert(CatalogRelation relation) => relation is { TakesInserts: true, Source: { } source } && Host.MayWrite(source.Topic);
 
     /// <summary>All relations. Those of topics have no columns yet.</summary>
     public async Task<IReadOnlyList<CatalogRelation>> ListAsync() => [.. SystemByOid.Values, .. Sources, .. (await _topics.Value).Values];

@@ -45,6 +45,9 @@ public sealed class MaterializedViewTests(PostgresInTest server)
         await RunAsync("CREATE MATERIALIZED VIEW again_copy AS SELECT * FROM again_total");
 
         Assert.Contains("takes no INSERT", await RejectAsync("INSERT INTO again_total VALUES (1)"), StringComparison.Ordinal);
+        Assert.Equal(
+            ["n integer", "0"],
+            await RunAsync("SELECT has_table_privilege('again_total', 'INSERT')::int + pg_relation_is_updatable('again_total', false) AS n"));
         Assert.Contains("[AGAIN_COPY]", await RejectAsync("DROP MATERIALIZED VIEW again_total"), StringComparison.Ordinal);
         await RunAsync("DROP MATERIALIZED VIEW again_copy");
         await RunAsync("DROP MATERIALIZED VIEW again_total");
