@@ -39,8 +39,16 @@ internal interface IPgSession
 
     IReadOnlyList<CursorInfo> Cursors => [];
 
+    /// <summary>Null without a connection.</summary>
+    EndpointInfo? ClientEndpoint => null;
+
+    /// <inheritdoc cref="ClientEndpoint"/>
+    EndpointInfo? ServerEndpoint => null;
+
     SettingInfo? Describe(string name) => null;
 }
+
+internal sealed record EndpointInfo(string Address, int Port);
 
 /// <param name="Default">Null for a setting that PostgreSQL lacks.</param>
 /// <param name="Initial">The value to which RESET returns.</param>

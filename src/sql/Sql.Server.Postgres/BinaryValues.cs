@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Collections;
 using System.Globalization;
+using System.Net;
 using System.Text;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Catalogs;
@@ -37,6 +38,7 @@ internal static class BinaryValues
         "bytea" => value => output.Bytes((byte[])value),
         "char" => value => output.Byte((string)value is [var letter, ..] ? (byte)letter : (byte)0),
         "uuid" => value => output.Bytes(Guid.Parse((string)value).ToByteArray(bigEndian: true)),
+        "inet" => value => WriteInet(output, IPAddress.Parse((string)value).GetAddressBytes()),
         "date" => value => output.Int32(Shifted((int)value, -EpochDays)),
         "time" => value => output.Int64(PgTimes.MicrosOf(value)),
         "timestamp" or "timestamptz" => value => output.Int64(Shifted(PgTimes.MicrosOf(value), -EpochDays * MicrosPerDay)),
@@ -122,6 +124,10 @@ internal static class BinaryValues
 
         return count >= 0 && oid == PgOids.Of(type.Item).Oid && bytes.Rest().IsEmpty ? items : throw Invalid(type);
     }
+
+    /// <remarks>The family (2 for IPv4, 3 for IPv6), the bits of the mask, whether it is a <c>cidr</c>, the length, and the address.</remarks>
+    private static void WriteInet(Output output, byte[] address) =>
+        output.Byte((byte)(address.Length == 4 ? 2 : 3)).Byte((byte)(8 * address.Length)).Byte(0).Byte((byte)address.Length).Bytes(address);
 
     /// <remarks>The number of digits, the power of the first, the sign, the decimal digits behind the point, and the digits.</remarks>
     private static void WriteNumeric(Output output, string text)

@@ -56,6 +56,10 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
 
     public string Database { get; }
 
+    public EndpointInfo? ClientEndpoint { get; init; }
+
+    public EndpointInfo? ServerEndpoint { get; init; }
+
     public TimeZoneInfo Zone { get; private set; }
 
     public PgStyles Styles { get; private set; }

@@ -6,6 +6,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Milena.Http;
+using Milena.Sql.Postgres;
 using Milena.Sql.Server.Api;
 using Milena.Sql.Server.Running;
 
@@ -74,6 +75,10 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         }
     }
 
+    /// <summary>An <c>inet</c> has no zone, which follows the percent sign of an IPv6 address.</summary>
+    private static EndpointInfo? InfoOf(EndPoint? endpoint) =>
+        endpoint is IPEndPoint known ? new EndpointInfo(HttpAccess.HostOf(known.Address).Split('%')[0], known.Port) : null;
+
     private async Task ServeAsync(CancellationTokenSource closing)
     {
         var (host, token) = (HttpAccess.HostOf((socket.RemoteEndPoint as IPEndPoint)?.Address), closing.Token);
@@ -92,7 +97,11 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         var node = await listener.NodeAsync(token);
         var rights = new UserPermissions(
             login is null ? null : login.Caller with { Audit = listener.Security.Audit, Request = ("SQL.postgres", null) });
-        await using var session = new ClientSession(node, rights, id, login?.Caller.Principal.Name ?? user, startup, node.Options.Memory);
+        await using var session = new ClientSession(node, rights, id, login?.Caller.Principal.Name ?? user, startup, node.Options.Memory)
+        {
+            ClientEndpoint = InfoOf(socket.RemoteEndPoint),
+            ServerEndpoint = InfoOf(socket.LocalEndPoint),
+        };
         _output!.Begin('R').Int32(0).End();
         _output.Begin('K').Int32(id).Int32(_secret).End();
 

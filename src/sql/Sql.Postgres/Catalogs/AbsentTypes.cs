@@ -1,6 +1,7 @@
 namespace Milena.Sql.Postgres.Catalogs;
 
 /// <summary>PostgreSQL's types of which Milena has no values. Tools look them up, and system tables and functions give nulls of them.</summary>
+/// <remarks>Only the addresses of the connection are values of <c>inet</c>. They are kept as their text.</remarks>
 internal static class AbsentTypes
 {
     public static IReadOnlyList<PgTypeEntry> All { get; } =

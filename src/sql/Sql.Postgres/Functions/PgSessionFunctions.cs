@@ -7,6 +7,10 @@ internal static class PgSessionFunctions
     {
         all.Define("current_user|current_role|session_user|user|getpgusername() name", (call, _) => call.Context.Session.User);
         all.Define("pg_backend_pid() int4", (call, _) => call.Context.Session.ProcessId);
+        all.Define("inet_client_addr() inet", (call, _) => call.Context.Session.ClientEndpoint?.Address);
+        all.Define("inet_client_port() int4", (call, _) => call.Context.Session.ClientEndpoint?.Port);
+        all.Define("inet_server_addr() inet", (call, _) => call.Context.Session.ServerEndpoint?.Address);
+        all.Define("inet_server_port() int4", (call, _) => call.Context.Session.ServerEndpoint?.Port);
         all.Define("current_setting(text) text", (call, values) => Setting(call, (string)values[0]!, mayLack: false));
         all.Define("current_setting(text, bool) text", (call, values) => Setting(call, (string)values[0]!, (bool)values[1]!));
         all.Define("set_config(text, text, bool) text", Set, isVolatile: true);

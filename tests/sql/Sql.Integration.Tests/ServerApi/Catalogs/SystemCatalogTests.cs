@@ -1,3 +1,4 @@
+using System.Net;
 using Milena.Sql.Integration.Tests.ServerApi.Postgres;
 using Milena.Support;
 using Npgsql;
@@ -133,6 +134,17 @@ public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
     [InlineData("SET standard_conforming_strings = off")]
     public async Task What_must_not_seem_to_work_is_not_supported(string statement) =>
         Assert.Equal("0A000", (await Assert.ThrowsAsync<PostgresException>(() => catalog.QueryAsync(statement))).SqlState);
+
+    [Fact]
+    public async Task A_session_knows_the_addresses_of_its_connection()
+    {
+        Assert.Equal(
+            [$"127.0.0.1|127.0.0.1|{catalog.Port}|t"],
+            await catalog.QueryAsync("SELECT inet_client_addr(), inet_server_addr(), inet_server_port(), inet_client_port() <> inet_server_port()"));
+
+        await using var binary = catalog.Server.Source.CreateCommand("SELECT inet_client_addr()");
+        Assert.Equal(IPAddress.Loopback, Assert.IsAssignableFrom<IPAddress>(await binary.ExecuteScalarAsync()));
+    }
 
     [Fact]
     public async Task A_text_is_checked_against_a_type() => Assert.Equal(
