@@ -39,7 +39,7 @@ internal static partial class AclItems
         var name = privilege.Trim().ToUpperInvariant();
         return name == "TEMP" ? "TEMPORARY"
             : Privileges.Contains(name) ? name
-            : throw SqlError.Of(SqlError.InvalidParameterValue, $"unrecognized privilege type: \"{name}\"");
+            : throw SqlError.Of(SqlError.InvalidParameterValue, $"no privilege has the name \"{name}\"");
     }
 
     /// <summary>What a null list of rights stands for, for each kind of object.</summary>
