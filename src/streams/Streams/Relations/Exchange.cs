@@ -5,8 +5,8 @@ namespace Milena.Streams;
 
 /// <summary>Sends each change to the task of its key, and each watermark to all tasks, through a repartition topic.</summary>
 /// <remarks>
-/// A record has many entries, because a change is much smaller than the cost of a record. An entry is a count, a length and the row; or a zero,
-/// the writer's number and its watermark. Numbers are <see cref="StateBytes"/>. A row is removed by the task that added it, so in that order.
+/// A record has many entries, because a change is much smaller than the cost of a record. An entry is a count, the event time and the row; or
+/// a zero, the writer's number and its watermark, all as <see cref="StateBytes"/>. The task that adds a row also removes it, so in that order.
 /// </remarks>
 internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T> key, ISerde<T> rows) : Node, IRowInput<T>, IRowReceiver<T>
 {
@@ -34,6 +34,7 @@ internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T
         using var bytes = _rows.Write(row);
         var entries = Reserve(Partitioners.Murmur2(topic, _key.WrittenSpan, true, partitions) ?? 0, bytes.Span.Length);
         StateBytes.WriteNumber(entries, count);
+        StateBytes.WriteNumber(entries, _context.RecordTimeMs);
         StateBytes.WriteBytes(entries, bytes.Span);
     }
 
@@ -93,6 +94,9 @@ internal sealed class ExchangeReader<T>(RowOutput<T> output, string topic, int w
     private readonly SerdeBytes<T> _rows = new(rows, topic, isKey: false);
     private readonly long[] _watermarksMs = [.. Enumerable.Repeat(long.MinValue, writers)];
     private long _watermarkMs = long.MinValue;
+    private TaskContext _context = null!;
+
+    public override void Open(TaskContext context) => _context = context;
 
     protected override void Take(in Record<int, byte[]> record)
     {
@@ -100,6 +104,7 @@ internal sealed class ExchangeReader<T>(RowOutput<T> output, string topic, int w
         {
             if (StateBytes.ReadNumber(ref entries) is not 0 and var count)
             {
+                _context.RecordTimeMs = StateBytes.ReadNumber(ref entries);
                 Output.Change(_rows.Read(StateBytes.ReadBytes(ref entries)), count);
                 continue;
             }

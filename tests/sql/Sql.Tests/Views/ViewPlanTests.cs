@@ -130,13 +130,16 @@ public sealed class ViewPlanTests
         Assert.Equal(["a|6|4"], view.AskOnce());
     }
 
-    [Fact]
-    public void A_row_keeps_the_event_time_of_its_record()
+    [Theory]
+    [InlineData("SELECT k FROM s")]
+    [InlineData("SELECT DISTINCT k FROM s")]
+    public void A_row_keeps_the_event_time_of_its_record(string sql)
     {
-        using var view = Create("SELECT k FROM s");
-        view.Write("s", 1, new InputRow("s", 1, 1, "a", 2, StartMs).Json, timeMs: 5);
+        using var view = new SimulatedView(sql, [2, 1, 1], null, new Random(1));
+        var rows = Enumerable.Range(0, 10).Select(k => new InputRow("s", k, k, "a", 2, StartMs + k)).ToList();
+        rows.ForEach(row => view.Write("s", row.Id, row.Json, timeMs: 5));
         view.Settle();
-        Assert.Equal(StartMs, Assert.Single(view.Tasks.LogOf("view")).TimestampMs);
+        Assert.Equal(rows.Select(row => row.TimeMs), view.Tasks.LogOf("view").Select(record => record.TimestampMs).Order());
     }
 
     [Fact]
