@@ -29,7 +29,9 @@ internal static class ViewRouting
 
         var isTotal = query is { GroupBy: [], Window: null }
             && query.Items.SelectMany(item => item.Value?.All ?? []).Any(functions.IsAggregate);
-        var hasAlias = query.Having?.All.OfType<ColumnReference>().Any(column => query.Items.Any(item => item.Alias == column.Name)) == true;
+        // Not with a join, which would turn from a lookup into one that revises its results.
+        var hasAlias = query.Joins.Count == 0
+            && query.Having?.All.OfType<ColumnReference>().Any(column => query.Items.Any(item => item.Alias == column.Name)) == true;
         if (query.PartitionBy.Count > 0 || query.Emits == "FINAL" || !(isTotal || hasAlias || HasOtherJoin(query, sources)))
         {
             return null;
