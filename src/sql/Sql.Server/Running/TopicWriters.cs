@@ -49,7 +49,8 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         var topics = new Dictionary<string, bool>();
         foreach (var topic in TimedTopic.Of(plan.Topology, streams.Select(source => source.Topic)).Where(topic => topic.Sink is null))
         {
-            if (await IsMixedAsync(topic.Name, [], cancellation))
+            // The queries of a loop would wait for each other for ever.
+            if (!IsFedBy(topic.Name, plan.Sink.Topic, []) && await IsMixedAsync(topic.Name, [], cancellation))
             {
                 // A query gives its results the time of their TIMESTAMP column as timestamp.
                 var column = streams.First(source => source.Topic == topic.Name).TimeColumn;
@@ -80,6 +81,9 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
 
     private List<UpstreamWriter>? RunningOf(string topic) =>
         Of(topic) is [_, ..] all ? [.. all.Select(writer => writer.Running).OfType<UpstreamWriter>()] : null;
+
+    private bool IsFedBy(string topic, string earlier, HashSet<string> seen) => topic == earlier
+        || (seen.Add(topic) && Of(topic).SelectMany(writer => writer.Sources).Any(source => IsFedBy(source, earlier, seen)));
 
     /// <param name="seen">The topics that were looked at, since INSERT INTO may close a loop.</param>
     private async Task<bool> IsMixedAsync(string topic, HashSet<string> seen, CancellationToken cancellation)

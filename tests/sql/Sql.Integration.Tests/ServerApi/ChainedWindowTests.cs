@@ -1,5 +1,6 @@
 using System.Text;
 using Milena.Sql.Server;
+using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
@@ -108,6 +109,33 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
 
         var lastMs = parts.Max(part => part.TimeMs) / MinuteMs * MinuteMs;
         await WhenCountedAsync(sql, "closed", parts.Where(part => part.TimeMs < lastMs));
+    }
+
+    [Fact]
+    public async Task Queries_in_a_loop_do_not_wait_for_each_other()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "looped_", Options);
+        foreach (var name in new[] { "ping", "pong", "side" })
+        {
+            await sql.RunAsync($"CREATE STREAM {name} (id INT KEY, n INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=2);");
+        }
+
+        const string Join = "a JOIN side b WITHIN 1 SECOND GRACE PERIOD 0 SECONDS ON a.id = b.id";
+        await sql.RunAsync($"""
+            INSERT INTO pong SELECT a.id AS id, a.n AS n FROM ping {Join};
+            INSERT INTO ping SELECT a.id AS id, a.n AS n FROM pong {Join};
+            CREATE STREAM behind AS SELECT a.id AS id, a.n AS n FROM pong {Join};
+            """);
+        var writers = new TopicWriters(sql.Client, Options);
+        var plans = (await sql.NodeAsync()).Engine.Queries.ToList();
+        plans.ForEach(writers.Add);
+        var waited = new List<int>();
+        foreach (var plan in plans)
+        {
+            waited.Add((await writers.UpstreamOfAsync(plan, CancellationToken.None)).Topics.Count);
+        }
+
+        Assert.Equal([0, 0, 1], waited);
     }
 
     /// <summary>The reader is so far behind that it looks ahead at the timestamps.</summary>
