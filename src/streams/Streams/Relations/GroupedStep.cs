@@ -21,7 +21,9 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
     private const int GroupBytes = 256;
     private const int MsPerSecond = 1000;
 
-    private readonly Dictionary<byte[], TGroup> _groups = new(ByteKeys.Instance);
+    private readonly Dictionary<byte[], TGroup>.AlternateLookup<ReadOnlySpan<byte>> _groups =
+        new Dictionary<byte[], TGroup>(ByteKeys.Instance).GetAlternateLookup<ReadOnlySpan<byte>>();
+
     private readonly ArrayBufferWriter<byte> _key = new();
     private readonly ArrayBufferWriter<byte> _prefix = new();
 
@@ -48,7 +50,7 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
     {
         var closing = key.ClosesAtMs?.Invoke(row) / MsPerSecond;
         var prefix = PrefixOf(row, closing);
-        if (!_groups.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(prefix, out var group))
+        if (!_groups.TryGetValue(prefix, out var group))
         {
             group = Begin(prefix.ToArray(), row, closing);
         }
@@ -83,17 +85,17 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
 
     public sealed override bool Flush()
     {
-        if (_groups.Count == 0)
+        if (_groups.Dictionary.Count == 0)
         {
             return false;
         }
 
-        foreach (var group in _groups.Values)
+        foreach (var group in _groups.Dictionary.Values)
         {
             Save(group);
         }
 
-        _groups.Clear();
+        _groups.Dictionary.Clear();
         Store.CachedBytes = 0;
         return true;
     }
@@ -119,7 +121,7 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
         }
 
         Store.CachedBytes += GroupBytes;
-        return _groups[prefix] = Load(prefix, first);
+        return _groups.Dictionary[prefix] = Load(prefix, first);
     }
 
     private ReadOnlySpan<byte> PrefixOf(T row, long? closing)

@@ -32,7 +32,11 @@ internal sealed class RowPage<T>(long id)
 
     public long LastId { get; set; }
 
-    public List<StoredRow<T>> Rows { get; set; } = [];
+    /// <summary>Changed only by the methods here, which keep <see cref="RowBytes"/>.</summary>
+    public List<StoredRow<T>> Rows { get; } = [];
+
+    /// <summary>The bytes of all its rows.</summary>
+    public long RowBytes { get; private set; }
 
     public bool IsChanged { get; set; }
 
@@ -46,16 +50,36 @@ internal sealed class RowPage<T>(long id)
         page.LastId = StateBytes.ReadNumber(ref bytes);
         while (!bytes.IsEmpty)
         {
-            page.Rows.Add(new StoredRow<T>(StateBytes.ReadBytes(ref bytes).ToArray())
+            page.Insert(page.Rows.Count, new StoredRow<T>(StateBytes.ReadBytes(ref bytes).ToArray())
             {
                 Count = StateBytes.ReadNumber(ref bytes),
                 Matches = StateBytes.ReadNumber(ref bytes),
                 Emitted = StateBytes.ReadBytes(ref bytes).ToArray(),
-                Page = page,
             });
         }
 
         return page;
+    }
+
+    public void Insert(int index, StoredRow<T> row)
+    {
+        Rows.Insert(index, row);
+        row.Page = this;
+        RowBytes += row.Bytes.Length;
+    }
+
+    public void RemoveAt(int index)
+    {
+        RowBytes -= Rows[index].Bytes.Length;
+        Rows.RemoveAt(index);
+    }
+
+    /// <summary>Moves its rows from one on to an empty page.</summary>
+    public void MoveTo(RowPage<T> empty, int first)
+    {
+        Rows[first..].ForEach(row => empty.Insert(empty.Rows.Count, row));
+        Rows.RemoveRange(first, Rows.Count - first);
+        RowBytes -= empty.RowBytes;
     }
 
     public void Write(ArrayBufferWriter<byte> to)

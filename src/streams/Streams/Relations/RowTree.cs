@@ -80,12 +80,7 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
 
     private static bool IsFull(RowPage<T> page)
     {
-        var bytes = 0L;
-        foreach (var row in page.Rows)
-        {
-            bytes += row.Bytes.Length + StoredRowBytes;
-        }
-
+        var bytes = page.RowBytes + (StoredRowBytes * page.Rows.Count);
         return page.IsInner ? bytes > MaxInnerBytes && page.Rows.Count >= 4 : bytes > MaxLeafBytes && page.Rows.Count >= 2;
     }
 
@@ -103,8 +98,9 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         if (page.Id == 0 && count > 0 && IsFull(page))
         {
             // The root keeps its id, so its rows move to a new child.
-            var child = NewPage(page.IsInner, page.Rows);
-            (page.IsInner, page.Rows) = (true, [new StoredRow<T>([]) { Count = child.Id }]);
+            var child = NewPage(page, 0);
+            page.IsInner = true;
+            page.Insert(0, new StoredRow<T>([]) { Count = child.Id });
             Split(page, 0, child, changed, appends);
         }
 
@@ -116,15 +112,14 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         if (index < 0)
         {
             index = ~index;
-            row.Page = page;
-            page.Rows.Insert(index, row);
+            page.Insert(index, row);
         }
 
         var stored = page.Rows[index];
         stored.Count += count;
         if (stored.Count <= 0)
         {
-            page.Rows.RemoveAt(index);
+            page.RemoveAt(index);
         }
 
         Touch(page);
@@ -137,7 +132,7 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         var changed = Change(child, row, count, appends);
         if (child.Rows.Count == 0)
         {
-            page.Rows.RemoveAt(index);
+            page.RemoveAt(index);
             page.IsInner = page.Rows.Count > 0;
             Touch(page);
         }
@@ -153,18 +148,18 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     private void Split(RowPage<T> parent, int index, RowPage<T> child, StoredRow<T> added, bool appends)
     {
         var first = ReferenceEquals(child.Rows[^1], added) ? child.Rows.Count - 1 : child.Rows.Count / 2;
-        var sibling = NewPage(child.IsInner, child.Rows[first..]);
-        child.Rows.RemoveRange(first, child.Rows.Count - first);
+        var sibling = NewPage(child, first);
         var lowest = sibling.Rows[0];
-        parent.Rows.Insert(index + 1, new StoredRow<T>(appends ? [] : lowest.Bytes) { Row = lowest.Row, Count = sibling.Id });
+        parent.Insert(index + 1, new StoredRow<T>(appends ? [] : lowest.Bytes) { Row = lowest.Row, Count = sibling.Id });
         Touch(child);
         Touch(parent);
     }
 
-    private RowPage<T> NewPage(bool isInner, List<StoredRow<T>> moved)
+    /// <summary>A page with the rows of another from one on.</summary>
+    private RowPage<T> NewPage(RowPage<T> from, int first)
     {
-        var page = new RowPage<T>(++Root.LastId) { IsInner = isInner, Rows = moved };
-        moved.ForEach(row => row.Page = page);
+        var page = new RowPage<T>(++Root.LastId) { IsInner = from.IsInner };
+        from.MoveTo(page, first);
         Touch(Root);
         Touch(page);
         return page;
