@@ -151,14 +151,7 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
             var valueAt = function.Begin(partition, ofState, ofArguments);
             for (var index = 0; index < rows.Count; index++)
             {
-                try
-                {
-                    values[index][column] = valueAt(index);
-                }
-                catch (SqlException e) when (RowValue.IsOfData(e))
-                {
-                    RowProblems.Failed(e, rows[index], null);
-                }
+                values[index][column] = valueAt(index);
             }
         }
 

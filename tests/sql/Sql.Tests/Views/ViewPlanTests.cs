@@ -153,15 +153,6 @@ public sealed class ViewPlanTests
     }
 
     [Fact]
-    public void A_window_function_that_fails_for_one_row_is_null_there()
-    {
-        using var view = Create("SELECT k, nth_value(v, k) OVER (ORDER BY k) FROM u");
-        view.Write(new InputRow("u", 1, 0, "a", 7, StartMs));
-        view.Write(new InputRow("u", 2, 1, "a", 8, StartMs));
-        Assert.Equal(["0|null", "1|7"], view.Settle());
-    }
-
-    [Fact]
     public void An_unreadable_record_takes_its_key_out_of_a_table()
     {
         using var view = new SimulatedView("SELECT count(*) FROM u", [1, 1, 2], null, new Random(1));
