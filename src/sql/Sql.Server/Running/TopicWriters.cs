@@ -12,14 +12,14 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
 {
     /// <summary>By query id and topic.</summary>
     private readonly ConcurrentDictionary<(string Query, string Topic), Writer> _writers = [];
-    private readonly ChangeSignal _added = new();
+    private readonly ChangeSignal _changed = new();
 
     /// <summary>Call it before the query starts.</summary>
     public void Add(Plan plan)
     {
         var running = new UpstreamWriter(options.GroupOf(plan), plan.Topology, KeepsTimes: plan.Sink.TimeColumn is null);
         _writers[(plan.Id, plan.Sink.Topic)] = new Writer([.. plan.Sources.Select(source => source.Topic)], plan.Sink.TimeColumn, running);
-        _added.Notify();
+        _changed.Notify();
     }
 
     /// <summary>Call it for a query that was paused or terminated. No window waits for its unread input.</summary>
@@ -29,6 +29,9 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         {
             _writers[key] = writer with { Running = null };
         }
+
+        // That may have opened a loop, whose other queries now wait for their writers.
+        _changed.Notify();
     }
 
     /// <summary>Call it for a topic that is deleted.</summary>
@@ -61,19 +64,19 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         return new Upstream(topics, RunningOf);
     }
 
-    /// <summary>Completes when a new writer has changed the topics that a query waits for.</summary>
+    /// <summary>Completes when a new or ended writer has changed the topics that a query waits for.</summary>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task WhenOutdatedAsync(Plan plan, Upstream upstream, CancellationToken cancellation)
     {
         while (true)
         {
-            var added = _added.Next();
+            var changed = _changed.Next();
             if (!(await UpstreamOfAsync(plan, cancellation)).Topics.ToHashSet().SetEquals(upstream.Topics))
             {
                 return;
             }
 
-            await added.WaitAsync(cancellation);
+            await changed.WaitAsync(cancellation);
         }
     }
 
@@ -83,7 +86,8 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         Of(topic) is [_, ..] all ? [.. all.Select(writer => writer.Running).OfType<UpstreamWriter>()] : null;
 
     private bool IsFedBy(string topic, string earlier, HashSet<string> seen) => topic == earlier
-        || (seen.Add(topic) && Of(topic).SelectMany(writer => writer.Sources).Any(source => IsFedBy(source, earlier, seen)));
+        || (seen.Add(topic) && Of(topic).Where(writer => writer.Running is not null).SelectMany(writer => writer.Sources)
+            .Any(source => IsFedBy(source, earlier, seen)));
 
     /// <param name="seen">The topics that were looked at, since INSERT INTO may close a loop.</param>
     private async Task<bool> IsMixedAsync(string topic, HashSet<string> seen, CancellationToken cancellation)

@@ -136,6 +136,8 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
         }
 
         Assert.Equal([0, 0, 1], waited);
+        writers.Release(plans[1].Id);
+        Assert.Single((await writers.UpstreamOfAsync(plans[0], CancellationToken.None)).Topics);
     }
 
     /// <summary>The reader is so far behind that it looks ahead at the timestamps.</summary>
