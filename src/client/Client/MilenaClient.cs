@@ -21,6 +21,7 @@ public sealed class MilenaClient : IAsyncDisposable
     {
         _cluster = cluster;
         Admin = new AdminClient(cluster);
+        Keys = new KeyClient(cluster);
         _producer = new Lazy<Producer>(() => new Producer(cluster, cluster.Options.Producer));
     }
 
@@ -29,6 +30,9 @@ public sealed class MilenaClient : IAsyncDisposable
 
     /// <summary>Administers the cluster: topics, settings, groups, brokers.</summary>
     public AdminClient Admin { get; }
+
+    /// <summary>Reads the records of one key, and appends to a key if its version is the expected one. For topics with a key index.</summary>
+    public KeyClient Keys { get; }
 
     /// <summary>Makes a client. Nothing is connected before the first call.</summary>
     /// <param name="addresses">

@@ -22,6 +22,8 @@ internal enum ConnectionUse
     /// <summary>Joining a group: the response waits for all other members.</summary>
     Joining,
     Administration,
+    KeyAppends,
+    KeyReads,
 }
 
 /// <summary>A client's connections to the brokers, and its cached metadata. Shared by all producers and consumers of the client.</summary>
@@ -90,6 +92,29 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         View.Topics.TryGetValue(topic, out var known)
             ? new ValueTask<TopicView?>(known)
             : new ValueTask<TopicView?>(FindTopicAsync(topic, isNewUse: false, calledAt: null, cancellation));
+
+    /// <summary>A topic with its partitions. Never creates it.</summary>
+    /// <exception cref="ClientException">There is no such topic, or no broker within <see cref="ClientOptions.CallTimeout"/>.</exception>
+    public async ValueTask<TopicView> ExistingTopicAsync(string topic, CancellationToken cancellation)
+    {
+        if (View.Topics.TryGetValue(topic, out var known))
+        {
+            return known;
+        }
+
+        var isAdded = _topics.TryAdd(topic, false);
+        if (await FindTopicAsync(topic, isNewUse: false, calledAt: null, cancellation, mayCreate: false).ConfigureAwait(false) is { } found)
+        {
+            return found;
+        }
+
+        if (isAdded)
+        {
+            _topics.TryRemove(new KeyValuePair<string, bool>(topic, false));
+        }
+
+        throw new ClientException(ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' does not exist.");
+    }
 
     /// <summary>Includes topics in <see cref="View"/> from the next refresh on, also topics that are created later.</summary>
     public void Use(IEnumerable<string> topics)
@@ -261,7 +286,9 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     }
 
     /// <param name="isNewUse">Whether a topic that was deleted may be created again. Null is returned only where it may not.</param>
-    private async Task<TopicView?> FindTopicAsync(string topic, bool isNewUse, long? calledAt, CancellationToken cancellation)
+    /// <param name="mayCreate">Whether a topic that never was in use may be created.</param>
+    private async Task<TopicView?> FindTopicAsync(
+        string topic, bool isNewUse, long? calledAt, CancellationToken cancellation, bool mayCreate = true)
     {
         var start = calledAt ?? Options.Time.GetTimestamp();
         if (calledAt is not null && Options.Time.GetElapsedTime(start) >= Options.CallTimeout)
@@ -278,7 +305,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
             {
                 if (isNewUse || !_topics.ContainsKey(topic))
                 {
-                    _topics[topic] = true;
+                    _topics[topic] = mayCreate;
                 }
 
                 await RefreshAsync(isWhole: false, cancellation).ConfigureAwait(false);
@@ -288,7 +315,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
                 }
 
                 var code = View.Problems.GetValueOrDefault(topic, ErrorCode.UnknownTopicOrPartition);
-                if (!isNewUse && code == ErrorCode.UnknownTopicOrPartition && _topics.TryGetValue(topic, out var mayCreate) && !mayCreate
+                if (!isNewUse && code == ErrorCode.UnknownTopicOrPartition && _topics.TryGetValue(topic, out var isCreated) && !isCreated
                     && Options.Time.GetElapsedTime(start) >= DeletedAfter)
                 {
                     return null;

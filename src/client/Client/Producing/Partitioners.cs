@@ -1,5 +1,5 @@
-using System.Buffers.Binary;
 using System.IO.Hashing;
+using Milena.Model;
 
 namespace Milena.Client;
 
@@ -18,17 +18,14 @@ public delegate int? Partitioner(string topic, ReadOnlySpan<byte> key, bool hasK
 /// </remarks>
 public static class Partitioners
 {
-    private const uint Murmur2Seed = 0x9747b28c;
-    private const uint Murmur2Multiplier = 0x5bd1e995;
-    private const int Murmur2Shift = 24;
     private const uint Fnv1aStart = 0x811C9DC5;
     private const uint Fnv1aPrime = 0x01000193;
 
     /// <summary>The Java client's, and the default here.</summary>
-    public static Partitioner Murmur2Random { get; } = static (_, key, hasKey, partitions) => hasKey ? OfMurmur2(key, partitions) : null;
+    public static Partitioner Murmur2Random { get; } = static (_, key, hasKey, partitions) => hasKey ? Murmur2Hash.PartitionOf(key, partitions) : null;
 
     /// <summary>As <see cref="Murmur2Random"/>, but all records without a key go to one partition.</summary>
-    public static Partitioner Murmur2 { get; } = static (_, key, _, partitions) => OfMurmur2(key, partitions);
+    public static Partitioner Murmur2 { get; } = static (_, key, _, partitions) => Murmur2Hash.PartitionOf(key, partitions);
 
     /// <summary>The default of librdkafka, and so of Confluent's clients for .NET, Go and Python. Empty keys go to any partition, too.</summary>
     public static Partitioner ConsistentRandom { get; } = static (_, key, _, partitions) => key.Length > 0 ? OfCrc32(key, partitions) : null;
@@ -45,8 +42,6 @@ public static class Partitioners
     /// <summary>Ignores keys (<c>partitioner.ignore.keys</c>).</summary>
     public static Partitioner Random { get; } = static (_, _, _, _) => null;
 
-    private static int OfMurmur2(ReadOnlySpan<byte> key, int partitions) => (int)(HashMurmur2(key) & int.MaxValue) % partitions;
-
     private static int OfCrc32(ReadOnlySpan<byte> key, int partitions) => (int)(Crc32.HashToUInt32(key) % (uint)partitions);
 
     private static int OfFnv1a(ReadOnlySpan<byte> key, int partitions)
@@ -59,29 +54,5 @@ public static class Partitioners
 
         // The absolute value of the signed hash. int.MinValue has none, and is used unchanged as an unsigned number.
         return (int)((uint)((int)hash < 0 ? -(int)hash : (int)hash) % (uint)partitions);
-    }
-
-    private static uint HashMurmur2(ReadOnlySpan<byte> data)
-    {
-        var hash = Murmur2Seed ^ (uint)data.Length;
-        for (; data.Length >= sizeof(uint); data = data[sizeof(uint)..])
-        {
-            var word = BinaryPrimitives.ReadUInt32LittleEndian(data) * Murmur2Multiplier;
-            word = (word ^ (word >> Murmur2Shift)) * Murmur2Multiplier;
-            hash = (hash * Murmur2Multiplier) ^ word;
-        }
-
-        if (data.Length > 0)
-        {
-            for (var i = data.Length - 1; i >= 0; i--)
-            {
-                hash ^= (uint)data[i] << (8 * i);
-            }
-
-            hash *= Murmur2Multiplier;
-        }
-
-        hash = (hash ^ (hash >> 13)) * Murmur2Multiplier;
-        return hash ^ (hash >> 15);
     }
 }

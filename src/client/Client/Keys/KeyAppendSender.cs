@@ -1,0 +1,125 @@
+using Milena.Protocol;
+using Result = Milena.Protocol.AppendToKeysResponse.KeyAppendResult;
+
+namespace Milena.Client;
+
+/// <summary>Sends conditional appends to one broker. Those that arrive while requests are in flight share the next request.</summary>
+internal sealed class KeyAppendSender(ClusterLink cluster, int broker)
+{
+    /// <summary>One request can be on its way while the broker commits the other. More would only make the requests smaller.</summary>
+    private const int MaxInFlight = 2;
+
+    private const int MaxAppends = 1000;
+    private const int MaxBytes = 1 << 20;
+
+    private readonly Lock _lock = new();
+    private readonly Queue<Queued> _queue = new();
+    private int _inFlight;
+
+    /// <summary>Throws what <see cref="ClusterLink.RequestAsync"/> throws. An append that is cancelled while it is queued is not sent.</summary>
+    public Task<Result> SendAsync(AppendToKeysRequest.KeyAppend append, CancellationToken cancellation)
+    {
+        var queued = new Queued(append, cancellation);
+        bool startsSending;
+        lock (_lock)
+        {
+            _queue.Enqueue(queued);
+            startsSending = _inFlight < MaxInFlight;
+            _inFlight += startsSending ? 1 : 0;
+        }
+
+        if (startsSending)
+        {
+            _ = SendQueuedAsync();
+        }
+
+        return queued.Task.WaitAsync(cancellation);
+    }
+
+    private async Task SendQueuedAsync()
+    {
+        while (true)
+        {
+            // The writers that the last response has woken are ahead in the thread pool's queue, so their next appends join this request.
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            if (Take() is not { } taken)
+            {
+                return;
+            }
+
+            try
+            {
+                await RequestAsync(taken).ConfigureAwait(false);
+            }
+            catch (Exception e)
+            {
+                // The queued appends fail too. Otherwise each request of them would wait for its own timeout at a broker that is gone.
+                lock (_lock)
+                {
+                    taken.AddRange(_queue);
+                    _queue.Clear();
+                }
+
+                taken.ForEach(queued => queued.TrySetException(e));
+            }
+        }
+    }
+
+    /// <returns>Null if nothing is queued. The caller then no longer counts as in flight.</returns>
+    private List<Queued>? Take()
+    {
+        lock (_lock)
+        {
+            List<Queued> taken = new(Math.Min(_queue.Count, MaxAppends));
+            for (var bytes = 0L; taken.Count < MaxAppends && _queue.TryPeek(out var next); _queue.Dequeue())
+            {
+                if (next.Cancellation.IsCancellationRequested)
+                {
+                    continue;
+                }
+
+                bytes += next.Append.Records.Length;
+                if (bytes > MaxBytes && taken.Count > 0)
+                {
+                    break;
+                }
+
+                taken.Add(next);
+            }
+
+            _inFlight -= taken.Count == 0 ? 1 : 0;
+            return taken.Count == 0 ? null : taken;
+        }
+    }
+
+    private async Task RequestAsync(List<Queued> taken)
+    {
+        // The broker gives up first, so that its error arrives.
+        var request = new AppendToKeysRequest
+        {
+            TimeoutMs = (int)Math.Min(int.MaxValue, cluster.Options.RequestTimeout.TotalMilliseconds * 0.8),
+            Appends = taken.ConvertAll(queued => queued.Append),
+        };
+        using var response = await cluster
+            .RequestAsync<AppendToKeysResponse>(broker, ConnectionUse.KeyAppends, ApiKey.AppendToKeys, request, cluster.Closing)
+            .ConfigureAwait(false);
+        var results = response.Message.Results;
+        if (results.Count != taken.Count)
+        {
+            throw new InvalidDataException($"Broker {broker} sent {results.Count} results for {taken.Count} appends.");
+        }
+
+        for (var i = 0; i < taken.Count; i++)
+        {
+            taken[i].SetResult(results[i]);
+        }
+    }
+
+    private sealed class Queued(AppendToKeysRequest.KeyAppend append, CancellationToken cancellation)
+        : TaskCompletionSource<Result>(TaskCreationOptions.RunContinuationsAsynchronously)
+    {
+        public AppendToKeysRequest.KeyAppend Append => append;
+
+        public CancellationToken Cancellation => cancellation;
+    }
+}

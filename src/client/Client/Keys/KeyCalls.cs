@@ -1,0 +1,119 @@
+using System.Collections.Concurrent;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Wire;
+
+namespace Milena.Client;
+
+/// <summary>Sends the requests of <see cref="KeyClient"/> to the leader of a key's partition, and retries them.</summary>
+internal sealed class KeyCalls(ClusterLink cluster)
+{
+    private readonly ConcurrentDictionary<int, KeyAppendSender> _senders = new();
+
+    /// <param name="batch">Carries an append id, so that it may be sent again.</param>
+    public Task<long> AppendAsync(string topic, byte[] key, long expectedVersion, byte[] batch, CancellationToken cancellation) => RetryAsync(
+        topic,
+        key,
+        async (topicId, partition, token) =>
+        {
+            var sender = _senders.GetOrAdd(partition.Leader, static (broker, link) => new KeyAppendSender(link, broker), cluster);
+            var append = new AppendToKeysRequest.KeyAppend
+            {
+                TopicId = topicId,
+                PartitionIndex = partition.Index,
+                ExpectedVersion = expectedVersion,
+                Records = new Records(batch),
+            };
+            var result = await sender.SendAsync(append, token).ConfigureAwait(false);
+            return result.ErrorCode == KeyIndexes.Conflict
+                ? throw new VersionConflictException(topic, expectedVersion, result.Version)
+                : (result.ErrorCode, result.ErrorMessage, result.Version);
+        },
+        cancellation);
+
+    /// <param name="request">Gets its topic id and partition here.</param>
+    public Task<Answer<ReadKeyResponse>> ReadAsync(string topic, ReadKeyRequest request, CancellationToken cancellation) => RetryAsync(
+        topic,
+        request.Key,
+        async (topicId, partition, token) =>
+        {
+            (request.TopicId, request.PartitionIndex) = (topicId, partition.Index);
+            var response = await cluster.RequestAsync<ReadKeyResponse>(partition.Leader, ConnectionUse.KeyReads, ApiKey.ReadKey, request, token)
+                .ConfigureAwait(false);
+            var (error, message) = (response.Message.ErrorCode, response.Message.ErrorMessage);
+            if (error != ErrorCode.None)
+            {
+                response.Dispose();
+            }
+
+            return (error, message, response);
+        },
+        cancellation);
+
+    private async Task<T> RetryAsync<T>(
+        string topic, ReadOnlyMemory<byte> key, Func<Guid, PartitionView, CancellationToken, Task<(ErrorCode, string?, T)>> send,
+        CancellationToken cancellation)
+    {
+        var options = cluster.Options;
+        var start = options.Time.GetTimestamp();
+        ClientException? uncertain = null;
+        for (var attempt = 1; ; attempt++)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var view = await cluster.ExistingTopicAsync(topic, cancellation).ConfigureAwait(false);
+            var partition = view.Partitions[Murmur2Hash.PartitionOf(key.Span, view.Partitions.Length)];
+            ClientException problem;
+            try
+            {
+                var (error, message, result) = partition.Leader < 0
+                    ? (ErrorCode.LeaderNotAvailable, null, default!)
+                    : await send(view.Id, partition, cancellation).ConfigureAwait(false);
+                if (error == ErrorCode.None)
+                {
+                    return result;
+                }
+
+                problem = new ClientException(error, message ?? $"The request for a key of the topic '{topic}' failed: {error}.");
+            }
+            catch (Exception e) when (Errors.IsLostConnection(e))
+            {
+                problem = new ClientException(ErrorCode.NetworkException, $"The leader of {topic}-{partition.Index} did not respond: {e.Message}", e);
+            }
+            catch (NotSupportedException e)
+            {
+                problem = new ClientException(ErrorCode.UnsupportedVersion, "This broker has no key index. It needs Milena 0.4 or later.", e);
+            }
+
+            if (!problem.IsRetriable)
+            {
+                // An error that is not retriable promises that nothing was appended, which an earlier attempt may have made untrue.
+                throw uncertain is null ? problem : new ClientException(uncertain.Code, $"{uncertain.Message} Then: {problem.Message}", problem);
+            }
+
+            if (options.Time.GetElapsedTime(start) >= options.CallTimeout)
+            {
+                throw problem;
+            }
+
+            if (problem.Code is ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicasAfterAppend)
+            {
+                uncertain = problem;
+            }
+
+            await cluster.Backoff.WaitAsync(attempt, cancellation).ConfigureAwait(false);
+            await RefreshAsync(cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task RefreshAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (ClientException e) when (e.IsRetriable)
+        {
+            // The next attempt goes to the known leader, and reports its own error.
+        }
+    }
+}

@@ -1,0 +1,218 @@
+using System.Buffers.Text;
+using System.Runtime.CompilerServices;
+using System.Text;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Client;
+
+/// <summary>Reads and appends the records of single keys, in topics with <c>milena.key.index=true</c>. Thread-safe.</summary>
+/// <remarks>
+/// Calls retry until <see cref="ClientOptions.CallTimeout"/>, and never create a topic. Concurrent appends share requests, and take effect in any
+/// order. A serde that is null stands for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.
+/// </remarks>
+public sealed class KeyClient
+{
+    private const long Latest = -1;
+    private const int DefaultPageRecords = 1000;
+    private const int PageBytes = 1 << 20;
+
+    private readonly ClusterLink _cluster;
+    private readonly KeyCalls _calls;
+
+    internal KeyClient(ClusterLink cluster)
+    {
+        _cluster = cluster;
+        _calls = new KeyCalls(cluster);
+    }
+
+    /// <summary>Appends one record if the key has the expected version.</summary>
+    /// <inheritdoc cref="AppendRecordsAsync"/>
+    public Task<long> AppendAsync<TKey, TValue>(
+        string topic, TKey key, long expectedVersion, TValue? value, CancellationToken cancellation = default) =>
+        AppendRecordsAsync(topic, key, expectedVersion, [new KeyRecord<TValue>(value)], cancellation: cancellation);
+
+    /// <summary>Appends records to a key, all or none, if the key has the expected version.</summary>
+    /// <param name="expectedVersion">What a read or append has returned, <see cref="KeyVersion.None"/>, or <see cref="KeyVersion.Any"/>.</param>
+    /// <param name="appendId">
+    /// If the key has an append with this id already, nothing is appended and that append's version is returned. Null for a random id, which
+    /// covers the retries of this call.
+    /// </param>
+    /// <returns>The key's new version, once the records are committed. The records have consecutive versions that end there.</returns>
+    /// <exception cref="VersionConflictException">The key has another version.</exception>
+    /// <exception cref="ClientException">
+    /// The append is refused or past a limit of <see cref="KeyIndexes"/>. If the error <see cref="ClientException.IsRetriable"/>, or the call is
+    /// cancelled, the records may still be appended.
+    /// </exception>
+    public async Task<long> AppendRecordsAsync<TKey, TValue>(
+        string topic, TKey key, long expectedVersion, IReadOnlyList<KeyRecord<TValue>> records, ISerde<TValue>? values = null,
+        ISerde<TKey>? keys = null, string? appendId = null, CancellationToken cancellation = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(expectedVersion, KeyVersion.Any);
+        ArgumentOutOfRangeException.ThrowIfZero(records.Count);
+        if (appendId is "")
+        {
+            throw new ArgumentException("The append id is empty. Give null for a random one.", nameof(appendId));
+        }
+
+        (keys, values) = (keys ?? SerdeOf<TKey>(), values ?? SerdeOf<TValue>());
+        var keyBytes = await SerializeAsync(topic, key, keys, cancellation).ConfigureAwait(false);
+        var id = appendId is null ? RandomId() : Encoding.UTF8.GetBytes(appendId);
+        ThrowIfPastLimit(KeyIndexes.CheckLimits(keyBytes.Length, records.Count, id.Length));
+        foreach (var record in records)
+        {
+            if (Preparation.OfWriting(record.Value, values, new RecordPart(topic, isKey: false, record.Headers), cancellation) is { } preparing)
+            {
+                await preparing.ConfigureAwait(false);
+            }
+        }
+
+        var batch = BuildBatch(topic, key, records, keys, values, id);
+        return await _calls.AppendAsync(topic, keyBytes, expectedVersion, batch, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Reads the committed records of a key in their order, up to the version that the key had when the reading began.</summary>
+    /// <param name="fromVersion">The lowest version to return.</param>
+    /// <exception cref="UnreadableRecordException">A key or value is not what its serde expects.</exception>
+    public async IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ReadAsync<TKey, TValue>(
+        string topic, TKey key, long fromVersion = 0, ISerde<TValue>? values = null, ISerde<TKey>? keys = null,
+        [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        var last = long.MaxValue;
+        for (long? next = fromVersion; next <= last;)
+        {
+            var page = await ReadPageAsync(topic, key, next.Value, DefaultPageRecords, values, keys, cancellation).ConfigureAwait(false);
+            last = Math.Min(last, page.Version);
+            next = page.NextVersion;
+            foreach (var record in page.Records)
+            {
+                if (record.Offset > last)
+                {
+                    yield break;
+                }
+
+                yield return record;
+            }
+        }
+    }
+
+    /// <summary>Reads a key's version and some of its committed records. A page ends early after 1 MiB.</summary>
+    /// <param name="fromVersion">The lowest version to return.</param>
+    /// <param name="maxRecords">0 reads only the version.</param>
+    /// <exception cref="UnreadableRecordException">A key or value is not what its serde expects.</exception>
+    public Task<KeyPage<TKey, TValue>> ReadPageAsync<TKey, TValue>(
+        string topic, TKey key, long fromVersion = 0, int maxRecords = DefaultPageRecords, ISerde<TValue>? values = null,
+        ISerde<TKey>? keys = null, CancellationToken cancellation = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(fromVersion);
+        ArgumentOutOfRangeException.ThrowIfNegative(maxRecords);
+        return ReadOnceAsync(topic, key, fromVersion, maxRecords, values, keys, cancellation);
+    }
+
+    /// <summary>Reads a key's version and its last committed record, which may be a tombstone. The page is empty if the key has none.</summary>
+    /// <exception cref="UnreadableRecordException">The key or value is not what its serde expects.</exception>
+    public Task<KeyPage<TKey, TValue>> ReadLatestAsync<TKey, TValue>(
+        string topic, TKey key, ISerde<TValue>? values = null, ISerde<TKey>? keys = null, CancellationToken cancellation = default) =>
+        ReadOnceAsync(topic, key, Latest, maxRecords: 1, values, keys, cancellation);
+
+    private ISerde<T> SerdeOf<T>() => Serdes.For<T>(_cluster.Options.DefaultSerdes);
+
+    private async Task<KeyPage<TKey, TValue>> ReadOnceAsync<TKey, TValue>(
+        string topic, TKey key, long fromVersion, int maxRecords, ISerde<TValue>? values, ISerde<TKey>? keys, CancellationToken cancellation)
+    {
+        keys ??= SerdeOf<TKey>();
+        var reader = new FetchedRecordReader<TKey, TValue>(keys, values ?? SerdeOf<TValue>());
+        var keyBytes = await SerializeAsync(topic, key, keys, cancellation).ConfigureAwait(false);
+        ThrowIfPastLimit(KeyIndexes.CheckLimits(keyBytes.Length));
+        var request = new ReadKeyRequest { Key = keyBytes, FromVersion = fromVersion, MaxRecords = maxRecords, MaxBytes = PageBytes };
+        using var response = await _calls.ReadAsync(topic, request, cancellation).ConfigureAwait(false);
+        var (found, partition) = (response.Message, new TopicPartition(topic, request.PartitionIndex));
+        var records = new List<ConsumedRecord<TKey, TValue>>(found.Records.Count);
+        while (records.Count < found.Records.Count)
+        {
+            var record = Deserialize(reader, partition, keyBytes, found.Records[records.Count], out var preparing);
+            if (preparing is null)
+            {
+                records.Add(record);
+            }
+            else
+            {
+                await preparing.WaitAsync(cancellation).ConfigureAwait(false);
+            }
+        }
+
+        return new KeyPage<TKey, TValue>(records, found.Version, found.NextVersion < 0 ? null : found.NextVersion);
+    }
+
+    private static ConsumedRecord<TKey, TValue> Deserialize<TKey, TValue>(
+        FetchedRecordReader<TKey, TValue> reader, TopicPartition partition, byte[] key, ReadKeyResponse.KeyRecord found, out Task? preparing)
+    {
+        var header = default(RecordBatchHeader) with { BaseTimestamp = found.TimestampMs, LeaderEpoch = found.LeaderEpoch };
+        var record = new RecordView
+        {
+            HasKey = true,
+            Key = key,
+            HasValue = found.HasValue,
+            Value = found.Value.Span,
+            HeaderCount = Math.Clamp(found.HeaderCount, 0, found.Headers.Length),
+            RawHeaders = found.Headers.Span,
+        };
+        return reader.Read(partition, header, record, found.Offset, out preparing);
+    }
+
+    private static async ValueTask<byte[]> SerializeAsync<TKey>(string topic, TKey key, ISerde<TKey> keys, CancellationToken cancellation)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        if (Preparation.OfWriting(key, keys, new RecordPart(topic, isKey: true), cancellation) is { } preparing)
+        {
+            await preparing.ConfigureAwait(false);
+        }
+
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null;
+        using var serialized = SerializedRecord.Of(topic, key, null, keys, Serdes.For<byte[]>(), ref headers);
+        return serialized.Use(headers, partition: null, timestampMs: 0, isPosted: false).Key.ToArray();
+    }
+
+    private byte[] BuildBatch<TKey, TValue>(
+        string topic, TKey key, IReadOnlyList<KeyRecord<TValue>> records, ISerde<TKey> keys, ISerde<TValue> values, byte[] id)
+    {
+        var now = _cluster.Options.Time.GetUtcNow();
+        using var builder = new RecordBatchBuilder();
+        for (var i = 0; i < records.Count; i++)
+        {
+            var (value, headers, timestamp) = records[i];
+            using var serialized = SerializedRecord.Of(topic, key, value, keys, values, ref headers);
+            // A record that was read, and is appended again, must not pass for a retry of its first append.
+            var part = new RecordPart(topic, isKey: false, headers);
+            part.RemoveHeader(KeyIndexes.AppendIdHeader);
+            headers = i == records.Count - 1 ? [.. part.Headers, new(KeyIndexes.AppendIdHeader, id)] : part.Headers;
+            var record = serialized.Use(headers, partition: null, (timestamp ?? now).ToUnixTimeMilliseconds(), isPosted: false);
+            builder.Add(record.TimestampMs, record.Key, isKeyNull: false, record.Value, !record.HasValue, headers);
+            if (builder.UncompressedBytes > _cluster.Options.Producer.MaxRequestBytes)
+            {
+                throw new ClientException(
+                    ErrorCode.MessageTooLarge,
+                    $"The append is larger than the producer's {nameof(ProducerOptions.MaxRequestBytes)}, "
+                        + $"{_cluster.Options.Producer.MaxRequestBytes} bytes.");
+            }
+        }
+
+        return builder.Build();
+    }
+
+    /// <summary>96 random bits as text. An id has to differ only from the others of its key.</summary>
+    private static byte[] RandomId()
+    {
+        Span<byte> random = stackalloc byte[12];
+        Random.Shared.NextBytes(random);
+        return Base64Url.EncodeToUtf8(random);
+    }
+
+    private static void ThrowIfPastLimit(string? problem)
+    {
+        if (problem is not null)
+        {
+            throw new ClientException(ErrorCode.InvalidRecord, problem);
+        }
+    }
+}

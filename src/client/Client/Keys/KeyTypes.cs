@@ -1,0 +1,27 @@
+using Milena.Model;
+
+namespace Milena.Client;
+
+/// <summary>One record of a conditional append.</summary>
+/// <param name="Value">Null for a tombstone.</param>
+/// <param name="Timestamp">Null for now.</param>
+public sealed record KeyRecord<TValue>(
+    TValue? Value, IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers = null, DateTimeOffset? Timestamp = null);
+
+/// <summary>Some records of one key. The <see cref="ConsumedRecord{TKey, TValue}.Offset"/> of a record is its version.</summary>
+/// <param name="Version">The key's version when it was read, to be expected by the next append: see <see cref="KeyVersion"/>.</param>
+/// <param name="NextVersion">Where the next page begins; null if no record was left out.</param>
+public sealed record KeyPage<TKey, TValue>(IReadOnlyList<ConsumedRecord<TKey, TValue>> Records, long Version, long? NextVersion);
+
+/// <summary>The key did not have the expected version, so nothing was appended.</summary>
+public sealed class VersionConflictException(string topic, long expectedVersion, long actualVersion) : ClientException(
+    KeyIndexes.Conflict,
+    $"The key has version {actualVersion} in the topic '{topic}', and the append expected "
+        + (expectedVersion == KeyVersion.None ? "a key without records." : $"version {expectedVersion}."))
+{
+    /// <summary>The version that the append named.</summary>
+    public long ExpectedVersion { get; } = expectedVersion;
+
+    /// <summary>The version that the key had.</summary>
+    public long ActualVersion { get; } = actualVersion;
+}

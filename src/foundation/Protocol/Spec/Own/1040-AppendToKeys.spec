@@ -1,0 +1,16 @@
+api 1040 AppendToKeys 0-0 flexible 0+
+
+request
+  TimeoutMs int32 0+                                          # how long the appends may wait for their commit
+  Appends []KeyAppend 0+                                      # independent of each other, and in no order
+    TopicId uuid 0+                                           # the topic
+    PartitionIndex int32 0+                                   # the partition of the key
+    ExpectedVersion int64 0+                                  # the version that the key must have; -1 for a key without records, -2 for any
+    Records records 0+                                        # one batch without a producer id, whose records all have the same key
+
+response
+  ThrottleTimeMs int32 0+                                     # how long the client has to wait because of a quota
+  Results []KeyAppendResult 0+                                # one for each append, in their order
+    ErrorCode error 0+                                        # what went wrong, 0 for nothing; INVALID_UPDATE_VERSION for a conflict
+    ErrorMessage string 0+ null 0+ = null                     # a sentence about the error
+    Version int64 0+ = -1                                     # the offset of the batch's last record; in a conflict, the key's version
