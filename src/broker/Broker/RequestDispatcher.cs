@@ -52,11 +52,12 @@ public sealed class RequestDispatcher : IRequestDispatcher
 
     /// <summary>
     /// Whether two requests of a connection may run at once. This is allowed for requests of the same key that fix their order before the handler
-    /// waits: appends in the replicas' mailboxes, and commits in the coordinators'. Fetches change nothing. Any other pipelined request must see the
-    /// effects of the earlier ones.
+    /// waits: appends in the replicas' mailboxes, and commits in the coordinators'. Reads change nothing, and conditional appends have no order.
+    /// Any other pipelined request must see the effects of the earlier ones.
     /// </summary>
     public bool MayOverlap(short earlierApiKey, short laterApiKey) =>
-        earlierApiKey == laterApiKey && (ApiKey)laterApiKey is ApiKey.Produce or ApiKey.Fetch or ApiKey.OffsetCommit;
+        earlierApiKey == laterApiKey
+        && (ApiKey)laterApiKey is ApiKey.Produce or ApiKey.Fetch or ApiKey.OffsetCommit or ApiKey.AppendToKeys or ApiKey.ReadKey;
 
     public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
     {

@@ -30,7 +30,7 @@ public sealed class RequestQuotas(ClientQuotas quotas, TimeProvider time)
         }
 
         // The bytes of a produce request are gone once it is handled.
-        var produced = request is ProduceRequest produce ? BytesOf(produce) : 0;
+        var produced = BytesOf(request);
         var began = Stopwatch.GetTimestamp();
         var result = handler.HandleAsync(context, request);
         var busy = Stopwatch.GetElapsedTime(began);
@@ -68,12 +68,17 @@ public sealed class RequestQuotas(ClientQuotas quotas, TimeProvider time)
         _ => handler is IGuardedApiHandler && handler.Permissions[0].Operation == Operation.ClusterAction,
     };
 
-    private static long BytesOf(ProduceRequest request) =>
-        request.TopicData.Sum(topic => topic.PartitionData.Sum(partition => (long)partition.Records.Length));
+    private static long BytesOf(IRequestMessage request) => request switch
+    {
+        ProduceRequest produce => produce.TopicData.Sum(topic => topic.PartitionData.Sum(partition => (long)partition.Records.Length)),
+        AppendToKeysRequest appends => appends.Appends.Sum(append => (long)append.Records.Length),
+        _ => 0,
+    };
 
     private static long BytesOf(IResponseMessage? response) => response switch
     {
         FetchResponse fetched => fetched.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length)),
+        ReadKeyResponse read => read.Records.Sum(record => (long)record.Value.Length + record.Headers.Length),
         FetchCompressedResponse compressed => compressed.RecordBytes,
         ShareFetchResponse shared => shared.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length)),
         _ => 0,

@@ -37,7 +37,8 @@ internal static class RequestRules
         : HttpPrefixes.Contains(size) ? "it speaks HTTP, and this listener is for Kafka clients"
         : $"a request of {size} bytes is outside the limits of {MinFrameBytes} and {maxBytes}";
 
-    public static bool WaitsForMemory(int size, short apiKey) => size > (apiKey == (short)ApiKey.Produce ? SmallProduceBytes : SmallRequestBytes);
+    public static bool WaitsForMemory(int size, short apiKey) =>
+        size > ((ApiKey)apiKey is ApiKey.Produce or ApiKey.AppendToKeys ? SmallProduceBytes : SmallRequestBytes);
 
     /// <param name="request">Null for an ApiVersions request of an unsupported version, which gets a special response.</param>
     /// <param name="reason">Why the connection must be closed.</param>

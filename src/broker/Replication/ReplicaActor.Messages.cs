@@ -55,6 +55,9 @@ public sealed partial class ReplicaActor
         public const int AnyEpoch = -1;
         public const long AnyTransaction = Storage.Log.AnyTransaction;
 
+        /// <summary>Null for a plain append.</summary>
+        internal KeyCondition? Condition { get; init; }
+
         public void Undelivered() => Reply.Complete(AppendOutcome.Failed(ErrorCode.NotLeaderOrFollower));
     }
 

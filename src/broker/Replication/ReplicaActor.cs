@@ -193,6 +193,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         _host.Moves.ReportDirectory(_replica);
         _host.Moves.Resume(_replica);
         _replica.Log.UpdateSettings(assign.Settings);
+        if (assign.Settings.KeyIndex) _host.KeyIndexes.Track(_replica);
         _role.Mirror = assign.Mirror;
         _tierRecovery.Cancel();
         _repairs.CancelTakeover();

@@ -63,6 +63,8 @@ public sealed class ReplicaHost : IDisposable
         _compaction = new LogCompaction(directories, metadata, configs, CopiedOffset, time, logger);
         var peers = new PeerReplicas(Metadata, Settings, connector, time);
         Repairs = new ReplicaRepairs(repair ?? RepairSettings.Default, Metadata, Directory, Logs, peers, time, logger);
+        KeyIndexes = new KeyIndexMaintenance(time, logger);
+        Keys = new KeyRequests(KeyIndexes, Contact, time);
         Tiers = tierStore is null
             ? null
             : new TierMaintenance(Directory, Contact, tierStore, new TierQuotas(configs, time), Settings.TierInterval, time, RecordTime, logger);
@@ -110,6 +112,11 @@ public sealed class ReplicaHost : IDisposable
 
     /// <summary>Null without tiered storage.</summary>
     public TierMaintenance? Tiers { get; }
+
+    /// <summary>Reads and conditional appends by key.</summary>
+    public KeyRequests Keys { get; }
+
+    internal KeyIndexMaintenance KeyIndexes { get; }
 
     internal ReplicaMetadata Metadata { get; }
 
@@ -222,6 +229,7 @@ public sealed class ReplicaHost : IDisposable
     {
         StopCommunication();
         _compaction.Dispose();
+        KeyIndexes.Dispose();
         Tiers?.Dispose();
         Moves.Dispose();
         Repairs.Dispose();

@@ -99,4 +99,13 @@ internal static partial class ReplicationEvents
     [LoggerMessage(27, LogLevel.Warning,
         "{Partition}: milena.repair.accept-loss gives up damaged records that no running replica has. Remove the setting before the next start")]
     public static partial void AcceptsLoss(ILogger logger, TopicPartition partition);
+
+    [LoggerMessage(28, LogLevel.Warning, "{TopicPartition}: the key index cannot follow the log now: {Reason}")]
+    public static partial void KeyIndexBehind(ILogger logger, TopicPartition topicPartition, string reason);
+
+    [LoggerMessage(29, LogLevel.Warning, "{TopicPartition}: the files of the key index are merged later: {Reason}")]
+    public static partial void KeyIndexNotMerged(ILogger logger, TopicPartition topicPartition, string reason);
+
+    [LoggerMessage(30, LogLevel.Error, "{TopicPartition}: the key index has failed")]
+    public static partial void KeyIndexFailed(ILogger logger, TopicPartition topicPartition, Exception error);
 }

@@ -39,6 +39,7 @@ public sealed class Log : IDisposable
     private readonly LogRetention _retention;
     private readonly SegmentRepair _repair;
     private long _checkpointedStartOffset;
+    private KeyIndex? _keys;
 
     private Log(LogFolder folder, LoadedLog loaded, in LogRecovery recovery)
     {
@@ -86,6 +87,9 @@ public sealed class Log : IDisposable
     /// <summary>Bytes of all segments' records.</summary>
     public long SizeInBytes => Segments.SizeInBytes;
     public int SegmentCount => Segments.All.Length;
+
+    /// <summary>The index of this log's keys. It is empty and has no files until its owner advances it.</summary>
+    public KeyIndex Keys => _keys ?? Interlocked.CompareExchange(ref _keys, new KeyIndex(this), null) ?? _keys;
 
     internal LogEnvironment Environment => _folder.Environment;
     internal bool IsClosed => _folder.IsClosed;
@@ -182,6 +186,8 @@ public sealed class Log : IDisposable
             LeaderEpochs.Close();
             Segments.Close();
         }
+        // Outside the lock, for which the index may wait while it reads.
+        Volatile.Read(ref _keys)?.Close();
     }
 
     // Offsets

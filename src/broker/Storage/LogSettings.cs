@@ -72,6 +72,12 @@ public sealed record LogSettings
     /// <summary>Null is the codec's default.</summary>
     public int? CompressionLevel { get; init; }
 
+    /// <summary>Whether the topic has a key index. Compaction then keeps the last tombstone of a key, whose offset is the key's version.</summary>
+    public bool KeyIndex { get; init; }
+
+    /// <summary>With <see cref="KeyIndex"/>: whether plain producers are rejected.</summary>
+    public bool KeyConditionalOnly { get; init; }
+
     /// <summary>The broker's <c>producer.id.expiration.ms</c>.</summary>
     public long ProducerIdExpirationMs { get; init; } = 86_400_000;
 

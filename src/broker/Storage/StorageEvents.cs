@@ -50,4 +50,7 @@ internal static partial class StorageEvents
 
     [LoggerMessage(14, LogLevel.Error, "{TopicPartition}: the log ends at offset {End}, and had reached {Expected} on disk")]
     public static partial void EndsEarly(ILogger logger, TopicPartition topicPartition, long end, long expected);
+
+    [LoggerMessage(15, LogLevel.Warning, "{Path}: this part of the key index is rebuilt from the log, because {Reason}")]
+    public static partial void KeyRunDamaged(ILogger logger, string path, string reason);
 }

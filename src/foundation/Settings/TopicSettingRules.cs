@@ -108,6 +108,11 @@ public static class TopicSettingRules
                 + "set confluent.value.schema.validation or confluent.key.schema.validation to true as well";
         }
 
+        if (KeyIndexRules.CheckTogether(configs) is { } wrong)
+        {
+            return wrong;
+        }
+
         return Get("min.compaction.lag.ms") > Get("max.compaction.lag.ms")
             ? $"min.compaction.lag.ms ({Get("min.compaction.lag.ms")}) exceeds max.compaction.lag.ms ({Get("max.compaction.lag.ms")}). Lower the "
                 + "first, or raise the second."

@@ -36,7 +36,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             "message.timestamp.after.max.ms",
             "message.timestamp.difference.max.ms",
             "confluent.key.schema.validation",
-            "confluent.value.schema.validation"
+            "confluent.value.schema.validation",
+            KeyIndexes.ConditionalOnlySetting
         ];
 
     /// <summary>

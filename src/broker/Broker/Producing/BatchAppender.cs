@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
+using Milena.Broker.Keys;
 using Milena.Broker.Transactions;
 using Milena.Coordinators.Runtime;
 using Milena.Model;
@@ -166,9 +167,16 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
             return Reject(append, ErrorCode.UnsupportedCompressionType, "Produce requests before version 7 do not know zstd.");
         }
 
-        var rules = leader.Log.Settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        var settings = leader.Log.Settings;
+        if (settings.KeyConditionalOnly)
+        {
+            return Reject(append, ErrorCode.PolicyViolation, $"The topic takes only conditional appends ({KeyIndexes.ConditionalOnlySetting}=true).");
+        }
+
+        var rules = settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds());
         var schemaCheck = _requirements.Of(leader.TopicPartition.Topic) is { } demand ? new SchemaCheck(demand, schemas) : null;
-        var validation = BatchValidator.Validate(bytes.Span, schemaCheck is null ? rules : rules with { RecordCheck = schemaCheck });
+        IRecordCheck? check = settings.KeyIndex ? KeyTopics.PlacementOf(broker, leader, next: schemaCheck) : schemaCheck;
+        var validation = BatchValidator.Validate(bytes.Span, check is null ? rules : rules with { RecordCheck = check });
         if (!validation.IsValid)
         {
             return schemaCheck is { MayPassLater: true } && !hasAllSchemas ? Attempt.NeedsSchemas : Reject(append, validation);

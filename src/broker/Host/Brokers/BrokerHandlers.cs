@@ -3,6 +3,7 @@ using Milena.Broker;
 using Milena.Broker.Fetching;
 using Milena.Broker.Groups;
 using Milena.Broker.Handlers;
+using Milena.Broker.Keys;
 using Milena.Broker.Mirrors;
 using Milena.Broker.Producing;
 using Milena.Broker.Sharing;
@@ -53,6 +54,8 @@ internal static class BrokerHandlers
             fetches,
             new FetchCompressedHandler(fetches),
             new ReadReplicaHandler(context),
+            new AppendToKeysHandler(context, schemas),
+            new ReadKeyHandler(context),
             new ListOffsetsHandler(context),
             new OffsetForLeaderEpochHandler(context),
             new CreateTopicsHandler(context),

@@ -138,7 +138,9 @@ public static class AlterConfigsDecision
         }
 
         if (target.Type == ConfigResourceType.Topic
-            && (TopicSettingRules.CheckTogether(altered) ?? TopicSettingRules.CheckTier(current, altered, context.Settings)) is { } conflict)
+            && (TopicSettingRules.CheckTogether(altered)
+                ?? TopicSettingRules.CheckTier(current, altered, context.Settings)
+                ?? KeyIndexRules.CheckChange(current, altered, image.FindTopic(target.Name)?.Partitions.Length ?? 0)) is { } conflict)
         {
             return (ErrorCode.InvalidConfig, conflict);
         }

@@ -258,6 +258,11 @@ public static class CreatePartitionsDecision
                 $"The number of partitions of {request.Name} cannot change: groups, transactional ids and share partitions are found by it.");
         }
 
+        if (KeyIndexRules.IsOn(image.ConfigOf(ConfigResource.Topic(request.Name))))
+        {
+            return (ErrorCode.PolicyViolation, $"{request.Name} has a key index, so its number of partitions cannot change: keys would move.");
+        }
+
         var current = topic.Partitions.Length;
         if (request.Count <= current)
         {

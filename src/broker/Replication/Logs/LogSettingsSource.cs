@@ -62,6 +62,8 @@ public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver con
             CompressionLevel = codec is CompressionCodec.Gzip or CompressionCodec.Lz4 or CompressionCodec.Zstd
                 ? (int)Number($"compression.{codec.ToString()!.ToLowerInvariant()}.level")
                 : null,
+            KeyIndex = bool.Parse(Text(KeyIndexes.Setting)),
+            KeyConditionalOnly = bool.Parse(Text(KeyIndexes.ConditionalOnlySetting)),
             ProducerIdExpirationMs = long.Parse(configs.BrokerValue(image, "producer.id.expiration.ms") ?? "86400000", CultureInfo.InvariantCulture),
             MayShareProducerIds = MirrorIdentities.SlotOf(image) is not null,
         };

@@ -18,6 +18,7 @@ internal sealed class LeaderAppends(
 
     /// <summary>Neither checked nor written yet, as if they were still in the mailbox.</summary>
     private readonly Queue<Append> _gathered = new();
+    private readonly KeyGuard _keys = new(replica);
 
     /// <param name="hasMoreMessages">If so, the append waits for those that follow it, to share a write with them.</param>
     public void OnAppend(Append append, bool hasMoreMessages)
@@ -42,7 +43,7 @@ internal sealed class LeaderAppends(
         {
             while (_gathered.TryPeek(out var append))
             {
-                if (MayShareWrite(append) && run.TryAdd(append.Batch.Span, out var result))
+                if (MayShareWrite(append) && _keys.TryAdd(append) && run.TryAdd(append.Batch.Span, out var result))
                 {
                     added.Enqueue((_gathered.Dequeue(), result));
                 }
@@ -74,6 +75,7 @@ internal sealed class LeaderAppends(
 
     private void Write(AppendRun run, Queue<(Append Append, AppendResult Result)> added)
     {
+        _keys.OnWritten();
         if (added.Count == 0) return;
         try
         {
@@ -108,6 +110,10 @@ internal sealed class LeaderAppends(
             sequenceGapGrace.Start();
             Reject(append, ErrorCode.KafkaStorageError, shortage);
             leader.HandOver();
+        }
+        else if (!_keys.Holds(append))
+        {
+            Reject(append, KeyCondition.Changed);
         }
         else
         {

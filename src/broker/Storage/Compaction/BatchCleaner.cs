@@ -19,6 +19,9 @@ internal sealed class BatchCleaner(
     private readonly PooledBytes _output = new(64 << 10);
     private readonly long _horizon = deleteRetentionMs > long.MaxValue - nowMs ? long.MaxValue : nowMs + deleteRetentionMs;
 
+    /// <summary>Whether tombstones never expire. Markers still do.</summary>
+    public bool KeepsTombstones { get; init; }
+
     /// <summary>The offset after the last expired tombstone or marker that was removed; 0 if none was.</summary>
     public long PurgedOffset { get; private set; }
 
@@ -73,7 +76,7 @@ internal sealed class BatchCleaner(
 
     private ReadOnlySpan<byte> CleanRecords(scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, ReadOnlySpan<byte> section, bool keepsPlace)
     {
-        var tombstonesStay = !MayPurge(header);
+        var tombstonesStay = KeepsTombstones || !MayPurge(header);
         var (kept, latest, hasNewTombstone) = (0, (long)RecordBatchHeader.None, false);
         var from = 0;
         var reader = new RecordReader(section);
@@ -104,7 +107,7 @@ internal sealed class BatchCleaner(
         }
         if (reader.Failed) throw new InvalidDataException("a malformed record");
         if (kept == 0) return WithoutRecords(header, keepsPlace);
-        var setsHorizon = hasNewTombstone && !header.HasDeleteHorizon;
+        var setsHorizon = hasNewTombstone && !KeepsTombstones && !header.HasDeleteHorizon;
         var isWhole = from == 0;
         if (isWhole && !setsHorizon) return batch;
         if (setsHorizon) CopyRecords(isWhole ? section : _records.Span.ToArray(), header.BaseTimestamp - _horizon);

@@ -46,7 +46,10 @@ internal sealed class CompactionPass(
         // without the tombstone.
         var purgesBelow = Math.Min(cleanable.DirtyFrom, copiedOffset);
         using var cleaner = new BatchCleaner(
-            map, transactions, lastBatches, log.Environment.NowMs, log.Settings.DeleteRetentionMs, purgesBelow, log.PurgedOffset);
+            map, transactions, lastBatches, log.Environment.NowMs, log.Settings.DeleteRetentionMs, purgesBelow, log.PurgedOffset)
+        {
+            KeepsTombstones = log.Settings.KeyIndex,
+        };
         ReadOnlySpan<Segment> left = log.Segments.SealedBelow(until);
         while (left.Length > 0)
         {

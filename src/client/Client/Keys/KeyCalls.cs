@@ -11,7 +11,8 @@ internal sealed class KeyCalls(ClusterLink cluster)
     private readonly ConcurrentDictionary<int, KeyAppendSender> _senders = new();
 
     /// <param name="batch">Carries an append id, so that it may be sent again.</param>
-    public Task<long> AppendAsync(string topic, byte[] key, long expectedVersion, byte[] batch, CancellationToken cancellation) => RetryAsync(
+    public Task<long> AppendAsync(
+        string topic, byte[] key, long expectedVersion, byte[] batch, bool isIdNew, CancellationToken cancellation) => RetryAsync(
         topic,
         key,
         async (topicId, partition, token) =>
@@ -22,6 +23,7 @@ internal sealed class KeyCalls(ClusterLink cluster)
                 TopicId = topicId,
                 PartitionIndex = partition.Index,
                 ExpectedVersion = expectedVersion,
+                IsIdNew = isIdNew,
                 Records = new Records(batch),
             };
             var result = await sender.SendAsync(append, token).ConfigureAwait(false);

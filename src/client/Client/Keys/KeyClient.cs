@@ -68,7 +68,7 @@ public sealed class KeyClient
         }
 
         var batch = BuildBatch(topic, key, records, keys, values, id);
-        return await _calls.AppendAsync(topic, keyBytes, expectedVersion, batch, cancellation).ConfigureAwait(false);
+        return await _calls.AppendAsync(topic, keyBytes, expectedVersion, batch, isIdNew: appendId is null, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Reads the committed records of a key in their order, up to the version that the key had when the reading began.</summary>

@@ -6,6 +6,7 @@ request
     TopicId uuid 0+                                           # the topic
     PartitionIndex int32 0+                                   # the partition of the key
     ExpectedVersion int64 0+                                  # the version that the key must have; -1 for a key without records, -2 for any
+    IsIdNew bool 0+                                           # whether the append id was made for this append, so that only a retry has it
     Records records 0+                                        # one batch without a producer id, whose records all have the same key
 
 response

@@ -1,0 +1,123 @@
+using Milena.Broker.Producing;
+using Milena.Model;
+using Milena.Network;
+using Milena.Protocol;
+using Milena.Replication;
+using Milena.Security;
+using Milena.Storage;
+
+namespace Milena.Broker.Keys;
+
+/// <summary>Appends batches, each if its key has the expected version. A batch must pass all that a produced one must. The API is Milena's own.</summary>
+/// <param name="schemas">Null for a broker without a schema registry.</param>
+public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? schemas = null)
+    : ApiHandler<AppendToKeysRequest>(ApiKey.AppendToKeys, new(0, 0), [new(Operation.Write, ResourceType.Topic)])
+{
+    private readonly SchemaRequirements _requirements = new(broker);
+
+    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AppendToKeysRequest request)
+    {
+        // All are started before the first is awaited, so that they share writes and commits.
+        var started = request.Appends.ConvertAll(append => AppendAsync(context, append, request.TimeoutMs));
+        var response = new AppendToKeysResponse();
+        foreach (var pending in started)
+        {
+            var result = await pending;
+            response.Results.Add(new() { ErrorCode = result.Error, ErrorMessage = result.Message, Version = result.Version });
+        }
+
+        return response;
+    }
+
+    private static string? FindProblem(AppendToKeysRequest.KeyAppend append, ReadOnlySpan<byte> batch)
+    {
+        if (append.ExpectedVersion < KeyVersion.Any)
+        {
+            return $"The expected version {append.ExpectedVersion} is below {KeyVersion.Any}.";
+        }
+
+        // The validator reports a header that cannot be read.
+        return RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None ? null
+            : header.HasProducerId || header.IsTransactional ? "A conditional append has no producer id, and is in no transaction."
+            : KeyIndexes.CheckLimits(keyBytes: 0, header.RecordCount);
+    }
+
+    private async Task<KeyResult> AppendAsync(RequestContext context, AppendToKeysRequest.KeyAppend append, int timeoutMs)
+    {
+        if (KeyTopics.FindLeader(broker, context, Operation.Write, append.TopicId, append.PartitionIndex, out var failure) is not { } leader)
+        {
+            return failure;
+        }
+
+        if (ReadOnlyTopics.Reason(broker.Image, append.TopicId) is { } reason)
+        {
+            return new KeyResult(ReadOnlyTopics.Error, reason);
+        }
+
+        var valid = Validate(leader, append, out failure, out var needsSchemas);
+        if (needsSchemas)
+        {
+            if (await schemas!.RefreshAsync(context.Connection.Closed) is { } problem)
+            {
+                return new KeyResult(ErrorCode.NotEnoughReplicas, $"The schemas of the records cannot be checked now: {problem}");
+            }
+
+            valid = Validate(leader, append, out failure, out _);
+        }
+
+        var result = valid is null ? failure : await broker.Replicas.Keys.AppendAsync(leader, valid, timeoutMs);
+        if (result.Error != KeyIndexes.Conflict)
+        {
+            broker.Replicas.Traffic.Produced(leader.TopicPartition.Topic, result.Error == ErrorCode.None, valid?.RecordCount ?? 0, append.Records.Length);
+        }
+
+        return result;
+    }
+
+    /// <param name="needsSchemas">Whether the batch may pass once this broker has read the latest schemas.</param>
+    /// <returns>Null if the batch is rejected.</returns>
+    private KeyAppend? Validate(Replica leader, AppendToKeysRequest.KeyAppend append, out KeyResult failure, out bool needsSchemas)
+    {
+        needsSchemas = false;
+        if (FindProblem(append, append.Records.Memory.Span) is { } problem)
+        {
+            failure = new KeyResult(ErrorCode.InvalidRecord, problem);
+            return null;
+        }
+
+        // A copy, because the batch is stamped in place, and a client in this process sends its own bytes again when it retries.
+        var batch = append.Records.Memory.ToArray();
+        var schemaCheck = _requirements.Of(leader.TopicPartition.Topic) is { } demand ? new SchemaCheck(demand, schemas) : null;
+        var keys = new OneKey(KeyTopics.PlacementOf(broker, leader), schemaCheck);
+        var validation = BatchValidator.Validate(
+            batch, leader.Log.Settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds()) with { RecordCheck = keys });
+        using var recompressed = validation.Replacement;
+        failure = new KeyResult(validation.Error, validation.RecordErrors is [var first, ..] ? first.Message : validation.Message);
+        needsSchemas = !validation.IsValid && schemaCheck is { MayPassLater: true };
+        return validation.IsValid
+            ? new KeyAppend(
+                recompressed?.Span.ToArray() ?? batch, validation.RecordCount, keys.Key!.Value, keys.AppendId, append.IsIdNew, append.ExpectedVersion)
+            : null;
+    }
+
+    /// <summary>Checks that all records of a batch have one key, and notes it with the append id of the last record.</summary>
+    private sealed class OneKey(KeyPlacement placement, IRecordCheck? next) : IRecordCheck
+    {
+        public KeyHash? Key { get; private set; }
+
+        public KeyHash? AppendId { get; private set; }
+
+        public string? FindProblem(in RecordView record)
+        {
+            var hash = KeyHash.Of(record.Key);
+            if (!record.HasKey || (Key ??= hash) != hash || AppendId is not null)
+            {
+                return $"All records of an append must have the same key, and only the last may have the header {KeyIndexes.AppendIdHeader}.";
+            }
+
+            var id = KeyBatches.AppendIdOf(record);
+            AppendId = id.IsEmpty ? null : hash.WithAppendId(id);
+            return KeyIndexes.CheckLimits(keyBytes: 0, appendIdBytes: id.Length) ?? placement.FindProblem(record.Key) ?? next?.FindProblem(record);
+        }
+    }
+}

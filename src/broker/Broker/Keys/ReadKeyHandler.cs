@@ -1,0 +1,61 @@
+using Milena.Model;
+using Milena.Network;
+using Milena.Protocol;
+using Milena.Replication;
+using Milena.Security;
+using Milena.Storage;
+
+namespace Milena.Broker.Keys;
+
+/// <summary>Returns the version and the committed records of one key. The API is Milena's own.</summary>
+public sealed class ReadKeyHandler(BrokerContext broker)
+    : ApiHandler<ReadKeyRequest>(ApiKey.ReadKey, new(0, 0), [new(Operation.Read, ResourceType.Topic)])
+{
+    private const int MaxBytes = 4 << 20;
+
+    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ReadKeyRequest request)
+    {
+        var leader = KeyTopics.FindLeader(broker, context, Operation.Read, request.TopicId, request.PartitionIndex, out var failure);
+        if (leader is null)
+        {
+            return new ReadKeyResponse { ErrorCode = failure.Error, ErrorMessage = failure.Message };
+        }
+
+        var problem = request.FromVersion < KeyRequests.Latest || request.MaxRecords < 0
+            ? "The version must be -1 or more, and the number of records 0 or more."
+            : KeyTopics.PlacementOf(broker, leader).FindProblem(request.Key.Span);
+        if (problem is not null)
+        {
+            return new ReadKeyResponse { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = problem };
+        }
+
+        var (response, bytes) = (new ReadKeyResponse(), 0L);
+        var result = await broker.Replicas.Keys.ReadAsync(
+            leader, KeyHash.Of(request.Key.Span), request.FromVersion, request.MaxRecords == 0 ? null : Add);
+        broker.Replicas.Traffic.Fetched(leader.TopicPartition.Topic, result.Error == ErrorCode.None, bytes);
+        if (result.Error != ErrorCode.None)
+        {
+            return new ReadKeyResponse { ErrorCode = result.Error, ErrorMessage = result.Message };
+        }
+
+        (response.Version, response.NextVersion) = (result.Version, result.NextVersion);
+        return response;
+
+        bool Add(in RecordBatchHeader header, in RecordView record)
+        {
+            byte[] copy = [.. record.Value, .. record.RawHeaders];
+            response.Records.Add(new()
+            {
+                Offset = header.BaseOffset + record.OffsetDelta,
+                TimestampMs = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta,
+                LeaderEpoch = header.LeaderEpoch,
+                HasValue = record.HasValue,
+                Value = copy.AsMemory(0, record.Value.Length),
+                HeaderCount = record.HeaderCount,
+                Headers = copy.AsMemory(record.Value.Length),
+            });
+            bytes += copy.Length;
+            return response.Records.Count < request.MaxRecords && bytes < Math.Min(request.MaxBytes, MaxBytes);
+        }
+    }
+}

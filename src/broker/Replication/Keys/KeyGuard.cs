@@ -1,0 +1,57 @@
+using Milena.Model;
+using Milena.Storage;
+using static Milena.Replication.ReplicaActor;
+
+namespace Milena.Replication;
+
+/// <summary>What must still be true when a conditional append is written. Its sender has looked at the log below <paramref name="Since"/>.</summary>
+/// <param name="AppendId">Null if the append has no id.</param>
+/// <param name="AnyVersion">Whether the key may get other records meanwhile, outside of transactions.</param>
+internal sealed record KeyCondition(KeyHash Key, KeyHash? AppendId, long Since, bool AnyVersion)
+{
+    /// <summary>The outcome of an append whose condition may not hold. Its sender has to look again.</summary>
+    public const ErrorCode Changed = KeyIndexes.Conflict;
+}
+
+/// <summary>Checks the conditions of appends in the replica's actor, where nothing can come between the check and the write.</summary>
+internal sealed class KeyGuard(Replica replica)
+{
+    /// <summary>The keys of the appends that share the next write, which the index cannot know yet. Null until there is one.</summary>
+    private HashSet<KeyHash>? _unwritten;
+    private bool _hasUnwrittenPlain;
+
+    /// <summary>Whether the append may join those that share the next write. If so, it counts as one of them until <see cref="OnWritten"/>.</summary>
+    public bool TryAdd(Append append)
+    {
+        if (append.Condition is not { } condition) return _hasUnwrittenPlain = true;
+        _unwritten ??= [];
+        var isAffected = condition.AnyVersion ? condition.AppendId is { } id && _unwritten.Contains(id) : _unwritten.Contains(condition.Key);
+        if (_hasUnwrittenPlain || isAffected || !Holds(append)) return false;
+        _unwritten.Add(condition.Key);
+        if (condition.AppendId is { } own) _unwritten.Add(own);
+        return true;
+    }
+
+    public void OnWritten()
+    {
+        _unwritten?.Clear();
+        _hasUnwrittenPlain = false;
+    }
+
+    /// <summary>Whether the append's condition, if any, holds for the log as it is.</summary>
+    public bool Holds(Append append)
+    {
+        if (append.Condition is not { } condition) return true;
+        try
+        {
+            var index = replica.Log.Keys;
+            return index.HasNoneSince(condition.Key, condition.Since, onlyTransactional: condition.AnyVersion)
+                && (!condition.AnyVersion || condition.AppendId is not { } id || index.HasNoneSince(id, condition.Since));
+        }
+        catch (Exception error) when (error is LogIOException or InvalidDataException)
+        {
+            // The sender meets the same error when it looks again, and reports it.
+            return false;
+        }
+    }
+}

@@ -1,0 +1,173 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Milena.Storage;
+
+namespace Milena.Replication;
+
+/// <summary>Loads, advances and merges the key indexes of this broker's replicas in the background. Followers keep theirs current too.</summary>
+/// <remarks>Without a topic that has an index, there is no timer and no thread.</remarks>
+internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : IDisposable
+{
+    /// <summary>The entries that all indexes together keep in memory, at about 80 bytes each, and the bounds of one index's share.</summary>
+    private const int TotalEntries = 1 << 19, MinEntries = 1 << 10, MaxEntries = 1 << 16;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<Replica, Work> _replicas = new();
+    private readonly DiskThreads _advancing = new("key-index", max: 2);
+
+    /// <summary>A merge can take many seconds, which flushes cannot wait.</summary>
+    private readonly DiskThreads _merging = new("key-index-merge", max: 1);
+    private readonly CancellationTokenSource _stopped = new();
+    private readonly Lock _lock = new();
+    private ITimer? _timer;
+    private volatile int _flushEntries = MaxEntries;
+
+    /// <summary>Keeps the replica's index current, until the replica ends or its topic has no index any more.</summary>
+    public void Track(Replica replica)
+    {
+        lock (_lock)
+        {
+            if (_stopped.IsCancellationRequested || !_replicas.TryAdd(replica, new Work())) return;
+            _timer ??= time.CreateTimer(_ => OnTimer(), null, Interval, Interval);
+        }
+        _ = AdvanceAsync(replica);
+    }
+
+    /// <summary>Starts to bring the index up to date, unless that is under way.</summary>
+    /// <returns>Completes when there is no more to do, with null, or with why the index cannot follow its log.</returns>
+    public Task<string?> AdvanceAsync(Replica replica)
+    {
+        if (!_replicas.TryGetValue(replica, out var work)) return Task.FromResult<string?>(null);
+        lock (work.Lock)
+        {
+            if (work.Advancing.IsCompleted) work.Advancing = Task.Run(() => RunAsync(replica, work));
+            return work.Advancing;
+        }
+    }
+
+    /// <summary>Called after a request has added entries, which can come faster than the timer.</summary>
+    public void FlushIfDue(Replica replica, KeyIndex index)
+    {
+        if (index.IsFlushDue(_flushEntries)) _ = AdvanceAsync(replica);
+    }
+
+    /// <summary>Waits for the running disk operations. Call it before the logs are closed.</summary>
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _stopped.Cancel();
+            _timer?.Dispose();
+        }
+        _advancing.Stop();
+        _merging.Stop();
+    }
+
+    /// <returns>What the index must cover, and what it keeps. Null while a leader has not listed its tiered storage.</returns>
+    private static (long Start, long KeepFrom)? RangeOf(Replica replica)
+    {
+        // A follower does not know where the tiered records begin, and needs their entries if it becomes the leader.
+        if (replica.Log.Settings.RemoteStorageEnable && !replica.Leadership.IsLeader) return (replica.Log.LogStartOffset, 0);
+        return replica.StartOffset is >= 0 and var start ? (start, start) : null;
+    }
+
+    private void OnTimer()
+    {
+        _flushEntries = Math.Clamp(TotalEntries / Math.Max(1, _replicas.Count), MinEntries, MaxEntries);
+        foreach (var (replica, work) in _replicas)
+        {
+            var log = replica.Log;
+            if (replica.Ended.IsCompleted) _replicas.TryRemove(replica, out _);
+            else if (!log.Settings.KeyIndex) _ = AdvanceAsync(replica);
+            else if (RangeOf(replica) is not var (start, keepFrom)) continue;
+            else if (log.Keys.NeedsAdvance(start, keepFrom, _flushEntries)) _ = AdvanceAsync(replica);
+            else MergeIfDue(replica, work, keepFrom);
+        }
+    }
+
+    private async Task<string?> RunAsync(Replica replica, Work work)
+    {
+        var failure = await TryAsync(replica, async () =>
+        {
+            while (replica.Log.Settings.KeyIndex && RangeOf(replica) is var (start, keepFrom))
+            {
+                var (log, hasMore) = (replica.Log, false);
+                await _advancing.RunAsync(() => hasMore = log.Keys.Advance(start, keepFrom, _flushEntries, _stopped.Token)).ConfigureAwait(false);
+                MergeIfDue(replica, work, keepFrom);
+                if (!hasMore && !await TryAddTieredAsync(replica, log, start).ConfigureAwait(false)) return;
+            }
+            if (!replica.Log.Settings.KeyIndex) await DeleteAsync(replica).ConfigureAwait(false);
+        }).ConfigureAwait(false);
+        // The timer repeats a failed attempt every second.
+        if (failure is not null && work.Failure is null) ReplicationEvents.KeyIndexBehind(logger, replica.TopicPartition, failure);
+        return work.Failure = failure;
+    }
+
+    /// <returns>False if the index needs nothing from tiered storage, or that has nothing to give now.</returns>
+    private async Task<bool> TryAddTieredAsync(Replica replica, Log log, long start)
+    {
+        var (end, localStart) = (log.Keys.End, log.LogStartOffset);
+        if (end < start || end >= localStart) return false;
+        if (await TieredBatches.ReadAsync(replica, end, localStart, int.MaxValue, time).ConfigureAwait(false) is not { } found) return false;
+        await _advancing.RunAsync(() => log.Keys.AddTiered(end, found.Records.Span, emptyUntil: localStart)).ConfigureAwait(false);
+        return true;
+    }
+
+    private async Task DeleteAsync(Replica replica)
+    {
+        await _advancing.RunAsync(replica.Log.Keys.Delete).ConfigureAwait(false);
+        lock (_lock)
+        {
+            // The actor changes the settings before it calls Track.
+            if (!replica.Log.Settings.KeyIndex) _replicas.TryRemove(replica, out _);
+        }
+    }
+
+    private void MergeIfDue(Replica replica, Work work, long keepFrom)
+    {
+        var index = replica.Log.Keys;
+        lock (work.Lock)
+        {
+            if (work.Merging.IsCompleted && time.GetUtcNow() >= work.MergesFrom && index.IsMergeDue) work.Merging = MergeAsync();
+        }
+
+        async Task MergeAsync()
+        {
+            var failure = await TryAsync(replica, () => _merging.RunAsync(() => index.Merge(keepFrom, _stopped.Token))).ConfigureAwait(false);
+            if (failure is null) return;
+            // A merge that lacks disk space would fill the disk again and again.
+            work.MergesFrom = time.GetUtcNow() + TimeSpan.FromMinutes(1);
+            ReplicationEvents.KeyIndexNotMerged(logger, replica.TopicPartition, failure);
+        }
+    }
+
+    /// <returns>Null, or why the work failed.</returns>
+    private async Task<string?> TryAsync(Replica replica, Func<Task> work)
+    {
+        try
+        {
+            await work().ConfigureAwait(false);
+            return null;
+        }
+        catch (Exception error) when (error is OperationCanceledException or ObjectDisposedException)
+        {
+            // The node stops, or the log was closed or moved.
+            return null;
+        }
+        catch (Exception error)
+        {
+            if (!error.IsDiskError() && error is not InvalidDataException) ReplicationEvents.KeyIndexFailed(logger, replica.TopicPartition, error);
+            return error.Message;
+        }
+    }
+
+    private sealed class Work
+    {
+        public Lock Lock { get; } = new();
+        public Task<string?> Advancing { get; set; } = Task.FromResult<string?>(null);
+        public Task Merging { get; set; } = Task.CompletedTask;
+        public DateTimeOffset MergesFrom { get; set; }
+        public string? Failure { get; set; }
+    }
+}

@@ -1,0 +1,34 @@
+using Milena.Tier;
+
+namespace Milena.Replication;
+
+/// <summary>Reads from a leader's tiered storage, and waits while the records are loaded.</summary>
+internal static class TieredBatches
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    /// <returns>
+    /// At least one batch, or none if the records continue in the local log. Null if the offset is deleted, this broker no longer leads, or the
+    /// store is slow.
+    /// </returns>
+    public static async Task<TierRecords?> ReadAsync(Replica replica, long offset, long localStart, int maxBytes, TimeProvider time)
+    {
+        var (wait, began) = (new FetchWait(), time.GetTimestamp());
+        replica.Waiters.Add(wait);
+        try
+        {
+            for (var left = Timeout; left > TimeSpan.Zero; left = Timeout - time.GetElapsedTime(began))
+            {
+                wait.Rearm();
+                var found = replica.Tier?.Read(offset, localStart, maxBytes, atLeastOneBatch: true);
+                if (found is not { IsBehind: false, Records.IsEmpty: true }) return found;
+                await wait.WaitAsync(left, time, CancellationToken.None).ConfigureAwait(false);
+            }
+            return null;
+        }
+        finally
+        {
+            replica.Waiters.Remove(wait);
+        }
+    }
+}

@@ -1,0 +1,68 @@
+using Milena.Model;
+
+namespace Milena.Storage;
+
+/// <summary>Reads the batches that entries of the key index point to.</summary>
+public static class KeyBatches
+{
+    /// <summary>Reads the batch that holds an entry's offset, or else the next one. Thread-safe.</summary>
+    /// <param name="batch">Gets the checked batch in place of its content. It is left empty with an error, and at the log's end.</param>
+    /// <returns>As <see cref="LogReadInfo.Error"/>.</returns>
+    /// <exception cref="LogIOException">The disk failed.</exception>
+    public static ErrorCode Read(Log log, in KeyEntry entry, PooledBytes batch)
+    {
+        batch.Clear();
+        if (TryReadAtHint(log, entry, batch)) return ErrorCode.None;
+        using var slice = log.Read(entry.Offset, long.MaxValue, maxBytes: 0, atLeastOneBatch: true, out var info);
+        if (slice is null) return info.Error;
+        // Only a follower's log is cut.
+        if (slice.Read(0, batch.Free(info.FirstBatchBytes)[..info.FirstBatchBytes]) < info.FirstBatchBytes) return ErrorCode.NotLeaderOrFollower;
+        batch.Advance(info.FirstBatchBytes);
+        return ErrorCode.None;
+    }
+
+    /// <returns>The records of a compressed batch; null for any other.</returns>
+    /// <exception cref="InvalidDataException">They cannot be unpacked.</exception>
+    public static PooledBytes? Unpack(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
+    {
+        if (header.Codec == CompressionCodec.None || header.RecordCount == 0) return null;
+        return Compression.TryDecompress(header.Codec, batch[RecordBatchHeader.Size..], Compression.MaxDecompressedBound, out var records, out var why)
+            ? records
+            : throw new InvalidDataException($"The batch at offset {header.BaseOffset} cannot be unpacked: {why}");
+    }
+
+    /// <inheritdoc cref="KeyTable.AppendIdOf"/>
+    public static ReadOnlySpan<byte> AppendIdOf(scoped in RecordView record) => KeyTable.AppendIdOf(record);
+
+    /// <summary>From this offset on, no cleaner has changed the log or is changing it.</summary>
+    internal static long UncompactedFrom(Log log) =>
+        Math.Max(log.CompactedOffset, log.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact) ? log.Segments.Active.BaseOffset : 0);
+
+    private static bool TryReadAtHint(Log log, in KeyEntry entry, PooledBytes batch)
+    {
+        var segments = log.Segments.All;
+        if (entry.Position == KeyEntry.NoPosition || entry.Offset < Math.Max(log.LogStartOffset, UncompactedFrom(log))) return false;
+        if (log.Failure is not null || entry.Offset < segments[0].BaseOffset) return false;
+        var segment = segments[LogSegments.Floor(segments, entry.Offset)];
+        if (!segment.TryAcquire()) return false;
+        try
+        {
+            var bytes = batch.Free(entry.BatchBytes)[..entry.BatchBytes];
+            var isRight = segment.File.Read(entry.Position, bytes) == bytes.Length
+                && RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None
+                && header.SizeInBytes == bytes.Length
+                && header.BaseOffset + entry.OffsetDelta == entry.Offset
+                && RecordBatchHeader.ComputeCrc(bytes) == header.Crc;
+            if (isRight) batch.Advance(bytes.Length);
+            return isRight;
+        }
+        catch (Exception error) when (error.IsDiskError())
+        {
+            throw log.Segments.Folder.Fail(error);
+        }
+        finally
+        {
+            log.Segments.Release(segment);
+        }
+    }
+}

@@ -1,0 +1,68 @@
+using System.IO.Hashing;
+using System.Runtime.InteropServices;
+
+namespace Milena.Storage;
+
+/// <summary>Stands for a key, or for an append id of a key, in the key index.</summary>
+/// <remarks>95 bits of XXH128. Among a billion keys of one partition, two are equal with a chance of 1 in 10^11.</remarks>
+[StructLayout(LayoutKind.Sequential, Pack = 4)]
+public readonly record struct KeyHash(ulong High, uint Low)
+{
+    internal bool IsAppendId => (Low & 1) != 0;
+
+    public static KeyHash Of(ReadOnlySpan<byte> key)
+    {
+        var hash = XxHash128.HashToUInt128(key);
+        return new((ulong)(hash >> 64), (uint)hash & ~1u);
+    }
+
+    /// <summary>The hash of an append id of this key.</summary>
+    public KeyHash WithAppendId(ReadOnlySpan<byte> id)
+    {
+        var hash = XxHash128.HashToUInt128(id, seed: (long)High);
+        return new((ulong)(hash >> 64), ((uint)hash ^ Low) | 1);
+    }
+}
+
+/// <summary>One record in the key index. Its 32 bytes in memory, little-endian, are also those in a file.</summary>
+/// <remarks>The place of the record's batch saves a search in the segment. It is a hint, because compaction and repairs move batches.</remarks>
+[StructLayout(LayoutKind.Sequential, Pack = 4)]
+public readonly record struct KeyEntry
+{
+    internal const int Size = 32;
+    internal const int NoPosition = -1;
+
+    // Negative while the record may belong to an aborted transaction.
+    private readonly int _batchBytes;
+
+    internal KeyEntry(KeyHash hash, long offset, int offsetDelta = 0, int position = NoPosition, int batchBytes = 0, bool mayBeAborted = false)
+    {
+        (Hash, Offset, OffsetDelta, Position) = (hash, offset, offsetDelta, position);
+        _batchBytes = mayBeAborted ? ~batchBytes : batchBytes;
+    }
+
+    public KeyHash Hash { get; }
+
+    public long Offset { get; }
+
+    /// <summary>Whether the record was written in a transaction that is not known to be committed.</summary>
+    public bool MayBeAborted => _batchBytes < 0;
+
+    internal int OffsetDelta { get; }
+
+    /// <summary>Where the record's batch begins in its segment.</summary>
+    internal int Position { get; }
+
+    internal int BatchBytes => MayBeAborted ? ~_batchBytes : _batchBytes;
+
+    internal KeyEntry AsCommitted() => new(Hash, Offset, OffsetDelta, Position, BatchBytes);
+
+    /// <summary>The order of a file: by hash, then by offset.</summary>
+    internal bool IsBefore(in KeyEntry other) =>
+        Hash.High != other.Hash.High ? Hash.High < other.Hash.High : Hash.Low != other.Hash.Low ? Hash.Low < other.Hash.Low : Offset < other.Offset;
+}
+
+/// <summary>The offsets that a part of the key index covers, and the last batch in them, by which a different log is recognized.</summary>
+/// <param name="To">Exclusive.</param>
+[StructLayout(LayoutKind.Sequential, Pack = 4)]
+internal readonly record struct KeyRange(long From, long To, int LastEpoch, uint LastCrc);
