@@ -88,6 +88,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             StartEmptyAt(logStartOffset);
             logEndOffset = logStartOffset;
         }
+        KeyFiles.DeleteAbove(_disk, folder, files, logEndOffset);
         var epochCheck = new LeaderEpochCheck(_epochs, _segments, logStartOffset, logEndOffset);
         // After a crash, the list and the summary may agree and both be out of date.
         var trustsEpochs = areEpochsIntact && recovery.CleanShutdown && !hasRestoredFiles;

@@ -45,6 +45,7 @@ internal sealed class LogTruncator(
             offsets.Start = offset;
             segments.All = [segments.Create(offset)];
             producers.DeleteSnapshotsAbove(long.MinValue);
+            KeyFiles.DeleteAbove(folder.Disk, folder.FullPath, folder.Disk.Files(folder.FullPath), long.MinValue);
             EndAt(offset);
         });
         StorageEvents.Truncated(folder.Environment.Logger, folder.TopicPartition, offset);
@@ -65,6 +66,7 @@ internal sealed class LogTruncator(
         offsets.HighWatermark = Math.Clamp(offsets.HighWatermark, offsets.Start, offset);
         epochs.TruncateFromEnd(offset);
         producers.DeleteSnapshotsAbove(offset);
+        KeyFiles.DeleteAbove(folder.Disk, folder.FullPath, folder.Disk.Files(folder.FullPath), offset);
         producers.Rebuild();
         producers.ApplyHighWatermark();
     }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Milena.Model;
@@ -14,6 +15,15 @@ internal sealed class KeyFiles(Log log)
 
     private Guid TopicId => log.TopicId ?? Guid.Empty;
 
+    /// <summary>Durably deletes the runs that reach beyond a log's new end. The log calls it before other records can take those offsets.</summary>
+    public static void DeleteAbove(IDisk disk, string folder, IEnumerable<string> files, long endOffset)
+    {
+        var above = files.Where(path => path.EndsWith(KeyRun.Suffix, StringComparison.Ordinal)
+            && long.TryParse(Path.GetFileNameWithoutExtension(path).Split('-')[^1], CultureInfo.InvariantCulture, out var to) && to > endOffset).ToList();
+        above.ForEach(disk.DeleteFile);
+        if (above.Count > 0) disk.SyncFolder(folder);
+    }
+
     /// <summary>Opens the runs that follow each other and describe this log, and deletes all others.</summary>
     public KeyRun[] Load()
     {
@@ -26,7 +36,7 @@ internal sealed class KeyFiles(Log log)
         }
         // A crash may leave a merged run beside its parts. Of those that begin alike, the longest is taken.
         List<KeyRun> chain = [];
-        foreach (var run in intact.Where(run => run.Range.To > 0).OrderBy(run => run.Range.From).ThenByDescending(run => run.Range.To))
+        foreach (var run in intact.OrderBy(run => run.Range.From).ThenByDescending(run => run.Range.To))
         {
             if ((chain.Count == 0 || chain[^1].Range.To == run.Range.From) && Describes(run.Range)) chain.Add(run);
         }
@@ -36,7 +46,9 @@ internal sealed class KeyFiles(Log log)
 
     /// <param name="sorted">In the order of <see cref="KeyEntry.IsBefore"/>.</param>
     /// <param name="maxCount">An upper bound of their number.</param>
-    public KeyRun Write(KeyRange range, IEnumerable<KeyEntry> sorted, long maxCount, CancellationToken cancellationToken)
+    /// <param name="truncations">The log's count when the entries were read.</param>
+    /// <exception cref="OperationCanceledException">Also if the log was truncated since.</exception>
+    public KeyRun Write(KeyRange range, IEnumerable<KeyEntry> sorted, long maxCount, int truncations, CancellationToken cancellationToken)
     {
         var path = Path.Combine(Folder.FullPath, $"{range.From:D20}-{range.To:D20}{KeyRun.Suffix}");
         var temporary = path + LogFiles.TemporarySuffix;
@@ -49,11 +61,14 @@ internal sealed class KeyFiles(Log log)
                 // The parts of a merged run are deleted next. The name needs no sync: a missing run is rebuilt.
                 file.Sync();
             }
-            return WhileOpen(() =>
+            // Under this lock, a truncation either sees the file or is seen here.
+            lock (log.Segments.Lock)
             {
+                if (truncations != log.Segments.Truncations) throw new OperationCanceledException("The log was truncated.");
+                Folder.ThrowIfUnusable();
                 Folder.Disk.MoveFile(temporary, path);
                 return KeyRun.TryOpen(Folder.Disk, path, TopicId) ?? throw new IOException($"'{path}' does not hold what was written to it.");
-            });
+            }
         }
         catch
         {
@@ -93,7 +108,8 @@ internal sealed class KeyFiles(Log log)
         }
     }
 
-    /// <summary>Whether the log still has the records from which a run was made. A truncation or a power cut may have replaced them.</summary>
+    /// <summary>Whether the log still has the records from which a run was made.</summary>
+    /// <remarks>Kafka and earlier versions truncate a log without <see cref="DeleteAbove"/>.</remarks>
     private bool Describes(in KeyRange range)
     {
         var last = range.To - 1;

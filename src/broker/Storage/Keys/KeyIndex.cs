@@ -36,7 +36,6 @@ public sealed class KeyIndex
     private KeyTable? _table;
     private KeyRun? _damaged;
     private int _truncations;
-    private bool _wasLoaded;
 
     internal KeyIndex(Log log) => (_log, _files) = (log, new KeyFiles(log));
 
@@ -215,18 +214,18 @@ public sealed class KeyIndex
     /// <inheritdoc cref="Advance"/>
     public void Merge(long keepFrom, CancellationToken cancellationToken)
     {
-        var parts = KeyMerge.Choose(Volatile.Read(ref _runs), _log.HighWatermark);
-        if (parts.Length == 0 || parts[^1].Range.To <= keepFrom) return;
+        KeyRun[] runs;
+        int truncations;
+        lock (_lock) (runs, truncations) = (IsLoaded ? _runs : [], _truncations);
+        var parts = KeyMerge.Choose(runs, _log.HighWatermark);
+        // Runs that are about to be deleted would leave a gap before a merged run that begins at keepFrom.
+        if (parts.Length == 0 || runs[0].Range.To <= keepFrom) return;
         var range = parts[^1].Range with { From = Math.Max(parts[0].Range.From, keepFrom) };
-        // A run that begins at keepFrom has to be the first one, and must not take the name of a part.
-        if (range.From >= parts[0].Range.To || (range.From > parts[0].Range.From && Volatile.Read(ref _runs) is [var first, ..] && first != parts[0]))
-        {
-            return;
-        }
         KeyRun merged;
         try
         {
-            merged = _files.Write(range, KeyMerge.Merge(parts, keepFrom, CleanedOffset), parts.Sum(run => run.Count), cancellationToken);
+            var entries = KeyMerge.Merge(parts, keepFrom, CleanedOffset);
+            merged = _files.Write(range, entries, parts.Sum(run => run.Count), truncations, cancellationToken);
         }
         catch (Exception error) when (error is KeyRunDamagedException or ObjectDisposedException)
         {
@@ -279,19 +278,15 @@ public sealed class KeyIndex
         Close();
         if (_damaged is { } damaged) _files.Delete([damaged]);
         _damaged = null;
-        var truncations = _log.Segments.Truncations;
+        int truncations;
+        // Under the lock, so that no truncation is half done.
+        lock (_log.Segments.Lock) truncations = _log.Segments.Truncations;
         var runs = _files.Load();
-        // Runs below the log cannot be compared with it. If the log has just started over there, their last records may never have been committed.
-        if (_wasLoaded && truncations != _truncations && runs.Length > 0 && runs[^1].Range.To <= _log.LogStartOffset)
-        {
-            _files.Delete(runs);
-            runs = [];
-        }
         lock (_lock)
         {
             // The runs have no open file yet.
             _log.Segments.Folder.ThrowIfUnusable();
-            (_runs, _truncations, _wasLoaded) = (runs, truncations, true);
+            (_runs, _truncations) = (runs, truncations);
             _table = new KeyTable(runs.Length > 0 ? runs[^1].Range.To : start, _log.Environment.NowMs);
         }
     }
@@ -299,15 +294,16 @@ public sealed class KeyIndex
     private void Flush(CancellationToken cancellationToken)
     {
         KeyTable frozen;
+        int truncations;
         lock (_lock)
         {
             if (!IsLoaded) return;
             if (_frozen is null) (_frozen, _table) = (_table, new KeyTable(_table!.Range.To, _log.Environment.NowMs));
-            frozen = _frozen!;
+            (frozen, truncations) = (_frozen!, _truncations);
         }
         var entries = frozen.ToArray();
         KeyMerge.Sort(entries, _log);
-        var run = _files.Write(frozen.Range, entries, entries.Length, cancellationToken);
+        var run = _files.Write(frozen.Range, entries, entries.Length, truncations, cancellationToken);
         lock (_lock)
         {
             if (IsLoaded && _frozen == frozen)
