@@ -1,0 +1,221 @@
+using System.Text;
+using Akka.Actor;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Model;
+using Milena.Replication;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+/// <summary>Reads by key against a reading of the whole log.</summary>
+public sealed class KeyIndexTests
+{
+    private static readonly LogSettings Indexed = new() { KeyIndex = true, DeleteRetentionMs = 0, FileDeleteDelayMs = 0 };
+
+    public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 24, nightly: 600)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task Reads_by_key_equal_the_log_whatever_happens_to_it(int seed)
+    {
+        var (log, random) = (new CompactedLog(Indexed, seed), new Random(seed));
+        var compacts = seed % 2 == 0;
+        if (!compacts) log.Log.UpdateSettings(log.Fixture.Settings = Indexed);
+        var keys = Enumerable.Range(0, seed % 3 == 0 ? 3 : 40).Select(key => key == 0 ? "" : $"key {key}").ToArray();
+        var versions = keys.ToDictionary(key => key, _ => KeyVersion.None);
+        List<long> ends = [0];
+        for (var step = 0; step < 300; step++)
+        {
+            switch (random.Next(20))
+            {
+                case < 7: log.Put(Records(), random.Next(4) == 0 ? CompressionCodec.Lz4 : CompressionCodec.None); break;
+                case < 10: log.Transact(producerId: step, commit: random.Next(2) == 0, Records()); break;
+                case 10: log.Log.Roll(); break;
+                case 11 when compacts: log.Clean(); break;
+                case 12 when random.Next(4) == 0:
+                    log.Log.OnHighWatermark(log.Log.Flush());
+                    log.Log.AdvanceLogStartOffset(ends[random.Next(ends.Count / 2)]);
+                    break;
+                case 13 when random.Next(3) == 0:
+                    var cut = ends[^random.Next(1, Math.Min(4, ends.Count) + 1)];
+                    if (cut >= Math.Max(log.Log.CompactedOffset, log.Log.LogStartOffset)) LoseFrom(cut);
+                    break;
+                case 14 when random.Next(3) == 0:
+                    var cleaned = log.Log.Compaction.CleanedOffset;
+                    var (recoveryPoint, start) = (log.Log.RecoveryPoint, log.Log.LogStartOffset);
+                    log.Log.Dispose();
+                    log.Fixture.Disk.Crash(random);
+                    log.Fixture.Replace(log.Fixture.Open(cleanShutdown: false, recoveryPoint, start, cleaned));
+                    LoseFrom(ends.Last(end => end <= log.Log.LogEndOffset));
+                    break;
+                case 15 when RunsOf(log) is [_, ..] files && random.Next(2) == 0:
+                    FileDamage.Apply(log.Fixture.Disk, files[random.Next(files.Count)], random);
+                    break;
+                case 16 or 17: Advance(log.Log, flushEntries: random.Next(1, 100)); break;
+                case 18: await CheckAsync(); break;
+            }
+            if (log.Log.LogEndOffset > ends[^1]) ends.Add(log.Log.LogEndOffset);
+        }
+        await CheckAsync();
+        Assert.Empty(log.Fixture.Failures);
+        log.Log.Dispose();
+        Assert.Equal(0, log.Fixture.Disk.Handles);
+
+        (string, string?)[] Records() =>
+        [
+            .. Enumerable.Range(0, random.Next(10) == 0 ? 200 : random.Next(1, 5))
+                .Select(_ => (keys[random.Next(keys.Length)], random.Next(6) == 0 ? null : log.NextValue())),
+        ];
+
+        // Later records take the same offsets in the same epoch, before the index has looked.
+        void LoseFrom(long offset)
+        {
+            log.Log.TruncateTo(offset);
+            log.Log.Flush();
+            ends.RemoveAll(end => end > offset);
+            foreach (var key in keys) versions[key] = KeyVersion.None;
+        }
+
+        async Task CheckAsync()
+        {
+            var all = log.Read(committedOnly: true).Where(record => record.Offset >= log.Log.LogStartOffset).ToLookup(record => record.Key);
+            foreach (var key in keys)
+            {
+                var (from, expected) = (random.Next(2) * random.NextInt64(log.Log.LogEndOffset + 1), all[key].ToList());
+                var (version, found) = await ReadAsync(log.Log, key, from, pageRecords: random.Next(1, 300));
+                Assert.Equal(expected.Where(record => record.Offset >= from), found);
+                Assert.Equal(expected.LastOrDefault()?.Offset ?? log.Log.LogStartOffset - 1, version);
+                Assert.Equal(expected.TakeLast(1), (await ReadAsync(log.Log, key, KeyRequests.Latest)).Records);
+                Assert.True(version >= versions[key], $"The version of '{key}' went back from {versions[key]} to {version}.");
+                versions[key] = version;
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_lookup_among_many_keys_reads_a_few_pages()
+    {
+        // More pages than a run has fences, and one key that fills many of them.
+        const int Keys = 600_000;
+        var log = new CompactedLog(Indexed);
+        for (var first = 0; first < Keys; first += 1000)
+        {
+            log.Put([.. Enumerable.Range(first, 1000).Select(key => (key % 50 == 0 ? "hot" : $"{key}", (string?)"v"))]);
+            log.History.Clear();
+        }
+        Advance(log.Log, flushEntries: 180_000);
+        Assert.Single(RunsOf(log));
+
+        var reads = 0;
+        log.Fixture.Disk.Fault = (operation, path) => reads += operation == DiskOperation.Read && IsRun(path) ? 1 : 0;
+        for (var key = 1; key < Keys; key += 350)
+        {
+            Assert.True(log.Log.Keys.TryFindLast(HashOf($"{key}"), 0, Keys, out var found));
+            Assert.Equal(key, found?.Offset);
+            Assert.True(log.Log.Keys.TryFindLast(HashOf($"missing {key}"), 0, Keys, out found));
+            Assert.Null(found);
+        }
+        Assert.InRange(reads, 1, 2 * 2 * Keys / 350);
+        Assert.Equal(
+            Enumerable.Range(2001, (Keys / 50) - 2001).Select(index => index * 50L),
+            (await ReadAsync(log.Log, "hot", 100_001)).Records.Select(record => record.Offset));
+    }
+
+    [Fact]
+    public async Task Compaction_keeps_the_last_tombstone_and_shrinks_the_index()
+    {
+        var log = new CompactedLog(Indexed);
+        log.Put("gone", "1");
+        log.Put("gone", null);
+        for (var round = 0; round < 60; round++)
+        {
+            log.Put([.. Enumerable.Range(0, 500).Select(key => ($"{key % 10}", (string?)log.NextValue()))]);
+            log.Log.Roll();
+            log.Fixture.Time.Advance(TimeSpan.FromDays(1));
+            Advance(log.Log, flushEntries: 100);
+            log.Clean();
+        }
+
+        var (version, records) = await ReadAsync(log.Log, "gone", 0);
+        Assert.Equal((1, null), (version, Assert.Single(records).Value));
+        Assert.InRange(RunsOf(log).Sum(log.Fixture.Disk.FileLength), 1, 3000 * KeyEntry.Size);
+    }
+
+    [Fact]
+    public async Task A_full_disk_fails_neither_the_log_nor_lookups()
+    {
+        var log = new CompactedLog(Indexed);
+        log.Put("a", "1");
+        log.Fixture.Disk.CapacityBytes = log.Fixture.Disk.UsedBytes;
+
+        Assert.ThrowsAny<IOException>(() => Advance(log.Log, flushEntries: 1));
+
+        Assert.Equal(0, (await ReadAsync(log.Log, "a", 0)).Version);
+        Assert.Empty(log.Fixture.Failures);
+        Assert.DoesNotContain(log.Fixture.Disk.AllFiles, path => path.Contains(KeyRun.Suffix, StringComparison.Ordinal));
+        log.Fixture.Disk.CapacityBytes = long.MaxValue;
+        Advance(log.Log, flushEntries: 1);
+        Assert.Single(RunsOf(log));
+    }
+
+    [Fact]
+    public void A_reopened_index_continues_from_its_files()
+    {
+        var log = new CompactedLog(Indexed);
+        log.Put("a", "1");
+        Advance(log.Log, flushEntries: 1);
+        log.Put("b", "2");
+        var files = RunsOf(log);
+        log.Fixture.Reopen();
+
+        Advance(log.Log, flushEntries: 100);
+
+        Assert.Equal(files, RunsOf(log));
+        Assert.Equal(2, log.Log.Keys.End);
+        log.Log.Keys.Delete();
+        Assert.Empty(RunsOf(log));
+    }
+
+    private static KeyHash HashOf(string key) => KeyHash.Of(Encoding.UTF8.GetBytes(key));
+
+    private static bool IsRun(string path) => path.EndsWith(KeyRun.Suffix, StringComparison.Ordinal);
+
+    private static List<string> RunsOf(CompactedLog log) => [.. log.Fixture.Disk.Files(LogFixture.Folder).Where(IsRun).Order(StringComparer.Ordinal)];
+
+    private static void Advance(Log log, int flushEntries)
+    {
+        log.OnHighWatermark(log.LogEndOffset);
+        while (log.Keys.Advance(log.LogStartOffset, log.LogStartOffset, flushEntries, CancellationToken.None))
+        {
+            log.Keys.Merge(log.LogStartOffset, CancellationToken.None);
+        }
+    }
+
+    private static async Task<(long Version, List<CompactedLog.Written> Records)> ReadAsync(Log log, string key, long from, int pageRecords = 1000)
+    {
+        log.OnHighWatermark(log.LogEndOffset);
+        var replica = new Replica(default, log.TopicPartition, log, ActorRefs.Nobody) { Leadership = new Leadership(1, 0, IsLeader: true, false) };
+        using var maintenance = new KeyIndexMaintenance(TimeProvider.System, NullLogger.Instance);
+        var requests = new KeyRequests(maintenance, new ControllerContact(TimeProvider.System), TimeProvider.System);
+        List<CompactedLog.Written> records = [], page = [];
+        for (var rebuilds = 0; ; page.Clear())
+        {
+            var result = await requests.ReadAsync(replica, HashOf(key), from, (in header, in record) =>
+            {
+                var value = record.HasValue ? Encoding.UTF8.GetString(record.Value) : null;
+                page.Add(new(header.BaseOffset + record.OffsetDelta, Encoding.UTF8.GetString(record.Key), value, IsAborted: false));
+                return page.Count < pageRecords;
+            });
+            if (result.Error == ErrorCode.OffsetNotAvailable && rebuilds++ < 20)
+            {
+                Advance(log, flushEntries: 50);
+                continue;
+            }
+            Assert.Equal(ErrorCode.None, result.Error);
+            records.AddRange(page);
+            if (result.NextVersion < 0) return (result.Version, records);
+            from = result.NextVersion;
+        }
+    }
+}
