@@ -1,0 +1,63 @@
+using Milena.Model;
+using Milena.Support;
+
+namespace Milena.Client.Tests.Keys;
+
+[Collection(NodeFixture.Collection)]
+public sealed class EventStoreExampleTests(NodeFixture node)
+{
+    [Fact]
+    public void Each_example_of_the_page_is_code_of_this_file() => Assert.Empty(PageExamples.MissingHere("develop/event-store"));
+
+    [Fact]
+    public async Task Events_are_appended_and_read()
+    {
+        var (client, events) = (node.Broker.Client, new List<string?>());
+
+        await client.Admin.CreateTopicAsync("accounts", partitions: 8, configs: new Dictionary<string, string>
+        {
+            ["milena.key.index"] = "true",
+            ["retention.ms"] = "-1",
+        });
+
+        var version = await client.Keys.AppendAsync("accounts", "alice", KeyVersion.None, "opened");
+        version = await client.Keys.AppendRecordsAsync<string, string>("accounts", "alice", version, [new("deposited 50"), new("withdrew 20")]);
+
+        await foreach (var record in client.Keys.ReadAsync<string, string>("accounts", "alice"))
+        {
+            events.Add(record.Value);
+        }
+
+        Assert.Equal(["opened", "deposited 50", "withdrew 20"], events);
+        Assert.Equal(2, version);
+    }
+
+    [Fact]
+    public async Task No_increment_of_a_counter_is_lost()
+    {
+        var client = node.Broker.Client;
+        await client.Admin.CreateTopicAsync("counters", configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => IncrementAsync())).InTime();
+
+        Assert.Equal(20, Assert.Single((await client.Keys.ReadLatestAsync<string, int>("counters", "visits")).Records).Value);
+
+        async Task IncrementAsync()
+        {
+            while (true)
+            {
+                var latest = await client.Keys.ReadLatestAsync<string, int>("counters", "visits");
+                var count = latest.Records is [var last] ? last.Value : 0;
+                try
+                {
+                    await client.Keys.AppendAsync("counters", "visits", latest.Version, count + 1);
+                    break;
+                }
+                catch (VersionConflictException)
+                {
+                    // Another writer was first.
+                }
+            }
+        }
+    }
+}
