@@ -8,7 +8,7 @@ using Milena.Storage;
 
 namespace Milena.Broker.Keys;
 
-/// <summary>Appends batches, each if its key has the expected version. A batch must pass all that a produced one must. The API is Milena's own.</summary>
+/// <summary>Appends batches, each if its key has the expected version and it is valid as a produced one. The API is Milena's own.</summary>
 /// <param name="schemas">Null for a broker without a schema registry.</param>
 public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? schemas = null)
     : ApiHandler<AppendToKeysRequest>(ApiKey.AppendToKeys, new(0, 0), [new(Operation.Write, ResourceType.Topic)])
@@ -68,7 +68,8 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         var result = valid is null ? failure : await broker.Replicas.Keys.AppendAsync(leader, valid, timeoutMs);
         if (result.Error != KeyIndexes.Conflict)
         {
-            broker.Replicas.Traffic.Produced(leader.TopicPartition.Topic, result.Error == ErrorCode.None, valid?.RecordCount ?? 0, append.Records.Length);
+            broker.Replicas.Traffic.Produced(
+                leader.TopicPartition.Topic, result.Error == ErrorCode.None, valid?.RecordCount ?? 0, append.Records.Length);
         }
 
         return result;

@@ -47,7 +47,9 @@ public sealed class ReadKeyHandler(BrokerContext broker)
             response.Records.Add(new()
             {
                 Offset = header.BaseOffset + record.OffsetDelta,
-                TimestampMs = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta,
+                TimestampMs = header.TimestampType == TimestampType.LogAppendTime
+                    ? header.MaxTimestamp
+                    : header.BaseTimestamp + record.TimestampDelta,
                 LeaderEpoch = header.LeaderEpoch,
                 HasValue = record.HasValue,
                 Value = copy.AsMemory(0, record.Value.Length),

@@ -61,7 +61,8 @@ public sealed class KeyRequests
                 if (outcome.Error == ErrorCode.None) return new KeyResult(ErrorCode.None, Version: outcome.BaseOffset + append.RecordCount - 1);
                 if (outcome.MayBeWritten)
                 {
-                    return new KeyResult(ErrorCode.NotEnoughReplicasAfterAppend, $"The append may be stored, but is not committed ({outcome.Error}).");
+                    return new KeyResult(
+                        ErrorCode.NotEnoughReplicasAfterAppend, $"The append may be stored, and be committed later ({outcome.Error}).");
                 }
                 if (outcome.Error != KeyCondition.Changed) return new KeyResult(outcome.Error, outcome.Message);
                 if (_time.GetElapsedTime(began) > MaxWait) throw KeyView.NotIndexed(replica);
@@ -93,10 +94,7 @@ public sealed class KeyRequests
             // Records behind an open transaction of another key are returned, so that a writer can read what it has appended.
             var below = view.FindTransactional(log.LastStableOffset(highWatermark), highWatermark) ?? highWatermark;
             var latest = await view.FindLatestAsync(below).ConfigureAwait(false);
-            var next = sink is null || latest is not { } last
-                ? -1
-                : await SendAsync(view, fromVersion == Latest ? [last] : view.Entries(view.SkipCompacted(fromVersion, below), last.Offset + 1), last, sink)
-                    .ConfigureAwait(false);
+            var next = sink is null || latest is not { } last ? -1 : await SendAsync(view, fromVersion, last, sink).ConfigureAwait(false);
             ConfirmLeadership(replica, log, epoch);
             return new KeyResult(ErrorCode.None, null, latest?.Offset ?? start - 1, next);
         }
@@ -119,10 +117,10 @@ public sealed class KeyRequests
     };
 
     /// <returns>The version at which to continue; -1 after the last record.</returns>
-    private static async ValueTask<long> SendAsync(KeyView view, IEnumerable<KeyEntry> entries, KeyEntry last, KeyRecordSink sink)
+    private static async ValueTask<long> SendAsync(KeyView view, long fromVersion, KeyEntry last, KeyRecordSink sink)
     {
-        var count = 0;
-        foreach (var entry in entries)
+        var (below, count) = (last.Offset + 1, 0);
+        foreach (var entry in fromVersion == Latest ? [last] : view.Entries(view.SkipCompacted(fromVersion, below), below))
         {
             var wantsMore = !await view.TryMoveToAsync(entry).ConfigureAwait(false) || sink(view.Header, view.Record);
             if (entry.Offset < last.Offset && (!wantsMore || view.BytesRead >= MaxBytesRead || ++count >= MaxEntriesRead)) return entry.Offset + 1;
@@ -193,7 +191,7 @@ public sealed class KeyRequests
         }
         catch (OperationCanceledException)
         {
-            throw new KeyRequestException(ErrorCode.OffsetNotAvailable, "The key's last records are not committed yet: replicas are slow or missing.");
+            throw new KeyRequestException(ErrorCode.OffsetNotAvailable, "The key's last records wait for slow or missing replicas.");
         }
     }
 

@@ -26,7 +26,8 @@ public static class KeyBatches
     public static PooledBytes? Unpack(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
     {
         if (header.Codec == CompressionCodec.None || header.RecordCount == 0) return null;
-        return Compression.TryDecompress(header.Codec, batch[RecordBatchHeader.Size..], Compression.MaxDecompressedBound, out var records, out var why)
+        var section = batch[RecordBatchHeader.Size..];
+        return Compression.TryDecompress(header.Codec, section, Compression.MaxDecompressedBound, out var records, out var why)
             ? records
             : throw new InvalidDataException($"The batch at offset {header.BaseOffset} cannot be unpacked: {why}");
     }

@@ -19,7 +19,8 @@ internal sealed class KeyFiles(Log log)
     public static void DeleteAbove(IDisk disk, string folder, IEnumerable<string> files, long endOffset)
     {
         var above = files.Where(path => path.EndsWith(KeyRun.Suffix, StringComparison.Ordinal)
-            && long.TryParse(Path.GetFileNameWithoutExtension(path).Split('-')[^1], CultureInfo.InvariantCulture, out var to) && to > endOffset).ToList();
+            && long.TryParse(Path.GetFileNameWithoutExtension(path).Split('-')[^1], CultureInfo.InvariantCulture, out var to)
+            && to > endOffset).ToList();
         above.ForEach(disk.DeleteFile);
         if (above.Count > 0) disk.SyncFolder(folder);
     }

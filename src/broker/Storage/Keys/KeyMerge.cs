@@ -47,7 +47,8 @@ internal static class KeyMerge
         var first = Array.FindIndex(entries, entry => entry.MayBeAborted);
         if (first >= 0)
         {
-            var aborted = log.AbortedTransactions(Math.Max(entries[first].Offset, log.LogStartOffset), stable).OrderBy(one => one.FirstOffset).ToList();
+            var aborted = log.AbortedTransactions(Math.Max(entries[first].Offset, log.LogStartOffset), stable)
+                .OrderBy(one => one.FirstOffset).ToList();
             // After the list is read: retention and compaction remove aborted transactions from it.
             var listedFrom = Math.Max(log.LogStartOffset, KeyBatches.UncompactedFrom(log));
             var (next, abortedUntil) = (0, -1L);

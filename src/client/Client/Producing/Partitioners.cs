@@ -22,7 +22,8 @@ public static class Partitioners
     private const uint Fnv1aPrime = 0x01000193;
 
     /// <summary>The Java client's, and the default here.</summary>
-    public static Partitioner Murmur2Random { get; } = static (_, key, hasKey, partitions) => hasKey ? Murmur2Hash.PartitionOf(key, partitions) : null;
+    public static Partitioner Murmur2Random { get; } =
+        static (_, key, hasKey, partitions) => hasKey ? Murmur2Hash.PartitionOf(key, partitions) : null;
 
     /// <summary>As <see cref="Murmur2Random"/>, but all records without a key go to one partition.</summary>
     public static Partitioner Murmur2 { get; } = static (_, key, _, partitions) => Murmur2Hash.PartitionOf(key, partitions);

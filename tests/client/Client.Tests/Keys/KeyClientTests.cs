@@ -102,7 +102,9 @@ public sealed class KeyClientTests(NodeFixture node)
         Task<long> AppendAsync(string key, long expected) =>
             Keys.AppendRecordsAsync(topic, key, expected, [new KeyRecord<string>("paid")], appendId: "payment 7");
 
-        Assert.All(await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => AppendAsync("alice", KeyVersion.Any))), version => Assert.Equal(0, version));
+        var versions = await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => AppendAsync("alice", KeyVersion.Any)));
+
+        Assert.All(versions, version => Assert.Equal(0, version));
         Assert.Equal(0, await AppendAsync("alice", 0));
         Assert.Equal(1, await AppendAsync("bob", KeyVersion.None));
     }
