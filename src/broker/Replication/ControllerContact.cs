@@ -27,6 +27,9 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     {
     }
 
+    /// <summary>How long a broker whose contact <see cref="IsRecent"/> may have been replaced without knowing it.</summary>
+    internal TimeSpan Window => _window;
+
     /// <summary>Reports the current state of the contact. Call it several times a second.</summary>
     /// <param name="hasLeaderContact">
     /// Whether this node is the quorum's leader or gets messages directly from it. A leader that only other nodes report does not count.

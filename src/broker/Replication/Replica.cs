@@ -67,6 +67,9 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         internal set => Volatile.Write(ref _leadership, value);
     }
 
+    /// <summary>Set before <see cref="Leadership"/> changes. Null if no other broker has led while this replica ran.</summary>
+    internal FormerLeader? FormerLeader { get; set; }
+
     /// <summary>
     /// True while this follower copies nothing because its disk is short of space. Consumers that have read all its records must not wait here,
     /// because no more will come.

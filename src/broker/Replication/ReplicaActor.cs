@@ -187,6 +187,11 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         if (_role.IsOffline || registration.LeaderEpoch < _role.Epoch) return;
         var isElected = registration.Leader == _replica.Id.BrokerId;
 
+        if (_replica.Leadership is { Leader: >= 0 and var former, IsLeader: false } && former != registration.Leader && former != _host.BrokerId)
+        {
+            _replica.FormerLeader = new FormerLeader(former, _host.Time.GetTimestamp());
+        }
+
         // Only a follower of another broker waits for disk space.
         _replica.WaitsForDiskSpace &= !isElected && registration.Leader != PartitionRegistration.NoLeader;
         if (registration.LeaderEpoch > _role.Epoch) _host.Assignments.WithdrawStepDown(_replica.Id);

@@ -18,6 +18,9 @@ public static class KeyIndexes
     /// <summary>The most records in one append.</summary>
     public const int MaxRecordsPerAppend = 10_000;
 
+    /// <summary>The most appends that a client puts into one request.</summary>
+    public const int MaxAppendsPerRequest = 1000;
+
     /// <summary>The largest append id, in bytes of UTF-8.</summary>
     public const int MaxAppendIdBytes = 128;
 

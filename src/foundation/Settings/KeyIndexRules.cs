@@ -5,6 +5,9 @@ namespace Milena.Settings;
 /// <summary>What may change on a topic with a key index. Each key must stay in the partition in which a read looks for it.</summary>
 public static class KeyIndexRules
 {
+    /// <summary>They are kept when a client replaces all settings of a topic, because a tool that omits them would end the index for good.</summary>
+    public static IReadOnlyList<string> Settings { get; } = [KeyIndexes.Setting, KeyIndexes.ConditionalOnlySetting];
+
     public static bool IsOn(IReadOnlyDictionary<string, string> configs) => IsTrue(configs, KeyIndexes.Setting);
 
     /// <param name="configs">A topic's settings, whose values are valid.</param>

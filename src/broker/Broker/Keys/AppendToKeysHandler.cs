@@ -17,6 +17,12 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AppendToKeysRequest request)
     {
+        if (request.Appends.Count > KeyIndexes.MaxAppendsPerRequest)
+        {
+            throw new CloseConnectionException(
+                $"a request has {request.Appends.Count} conditional appends, and the limit is {KeyIndexes.MaxAppendsPerRequest}");
+        }
+
         // All are started before the first is awaited, so that they share writes and commits.
         var started = request.Appends.ConvertAll(append => AppendAsync(context, append, request.TimeoutMs));
         var response = new AppendToKeysResponse();
@@ -47,6 +53,11 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         if (KeyTopics.FindLeader(broker, context, Operation.Write, append.TopicId, append.PartitionIndex, out var failure) is not { } leader)
         {
             return failure;
+        }
+
+        if (leader.TopicPartition.Topic is var topic && TopicNames.IsInternal(topic))
+        {
+            return new KeyResult(ErrorCode.InvalidTopicException, $"The topic {topic} is internal: only the broker writes it.");
         }
 
         if (ReadOnlyTopics.Reason(broker.Image, append.TopicId) is { } reason)

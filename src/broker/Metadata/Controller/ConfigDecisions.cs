@@ -45,7 +45,7 @@ public static class AlterConfigsDecision
         {
             var target = Target(resource.ResourceType, resource.ResourceName);
             // A client that writes back the settings it has read does not know the unlisted ones.
-            var kept = resource.Configs.Select(config => config.Name).Concat(TopicSettingRules.Unlisted);
+            var kept = resource.Configs.Select(config => config.Name).Concat(TopicSettingRules.Unlisted).Concat(KeyIndexRules.Settings);
             var sets = resource.Configs.Select(config => new Change(config.Name, Operation.Set, config.Value));
             var deletions = image.ConfigOf(target).Keys.Except(kept).Select(name => new Change(name, Operation.Delete, null));
             return new Alteration(target, [.. sets, .. deletions]);

@@ -21,7 +21,7 @@ public delegate bool KeyRecordSink(in RecordBatchHeader header, in RecordView re
 /// <summary>Reads and conditional appends by key, on the partitions that this broker leads. Both are linearizable.</summary>
 /// <remarks>
 /// An append looks its key up here, where it may wait for a disk. The actor then only checks in memory that nothing has changed since
-/// (<see cref="KeyGuard"/>). A response that no commit confirms needs recent contact with the quorum, because another broker may lead by now.
+/// (<see cref="KeyGuard"/>). A response that no commit confirms needs the <see cref="ILeaderLease"/>, because another broker may lead by now.
 /// </remarks>
 public sealed class KeyRequests
 {
@@ -35,16 +35,17 @@ public sealed class KeyRequests
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     private readonly KeyIndexMaintenance _maintenance;
-    private readonly ControllerContact _contact;
+    private readonly ILeaderLease _lease;
     private readonly TimeProvider _time;
 
-    internal KeyRequests(KeyIndexMaintenance maintenance, ControllerContact contact, TimeProvider time) =>
-        (_maintenance, _contact, _time) = (maintenance, contact, time);
+    internal KeyRequests(KeyIndexMaintenance maintenance, ILeaderLease lease, TimeProvider time) =>
+        (_maintenance, _lease, _time) = (maintenance, lease, time);
 
     /// <summary>Appends the batch if its key has the expected version, and waits for the commit.</summary>
     public async ValueTask<KeyResult> AppendAsync(Replica replica, KeyAppend append, int timeoutMs)
     {
         var (epoch, began) = (replica.Leadership.Epoch, _time.GetTimestamp());
+        if (!_lease.MayAppend(replica)) return new KeyResult(ErrorCode.OffsetNotAvailable, "The former leader may still serve reads by key.");
         try
         {
             for (var mustSeeEnd = false; ; mustSeeEnd = true)
@@ -117,13 +118,15 @@ public sealed class KeyRequests
     };
 
     /// <returns>The version at which to continue; -1 after the last record.</returns>
-    private static async ValueTask<long> SendAsync(KeyView view, long fromVersion, KeyEntry last, KeyRecordSink sink)
+    private async ValueTask<long> SendAsync(KeyView view, long fromVersion, KeyEntry last, KeyRecordSink sink)
     {
-        var (below, count) = (last.Offset + 1, 0);
+        var (below, count, began) = (last.Offset + 1, 0, _time.GetTimestamp());
         foreach (var entry in fromVersion == Latest ? [last] : view.Entries(view.SkipCompacted(fromVersion, below), below))
         {
             var wantsMore = !await view.TryMoveToAsync(entry).ConfigureAwait(false) || sink(view.Header, view.Record);
-            if (entry.Offset < last.Offset && (!wantsMore || view.BytesRead >= MaxBytesRead || ++count >= MaxEntriesRead)) return entry.Offset + 1;
+            // Each record in tiered storage may take a download of its own.
+            var isEnough = view.BytesRead >= MaxBytesRead || ++count >= MaxEntriesRead || _time.GetElapsedTime(began) > MaxWait;
+            if (entry.Offset < last.Offset && (!wantsMore || isEnough)) return entry.Offset + 1;
         }
         return -1;
     }
@@ -143,7 +146,7 @@ public sealed class KeyRequests
 
         // The first attempt of an append has changed the version, so a retry cannot match it.
         var mayBeRetry = !matches || expected == KeyVersion.Any || !append.IsIdNew;
-        var first = mayBeRetry && append.AppendId is { } id ? view.FindLast(id, end) : null;
+        var first = mayBeRetry && append.AppendId is { } id ? await view.FindAppendAsync(id, end).ConfigureAwait(false) : null;
         if (first is null && matches) return null;
         if (first is null && pending is not null)
         {
@@ -198,7 +201,8 @@ public sealed class KeyRequests
     /// <summary>Call it after the log was read. In another epoch, it may have been truncated meanwhile.</summary>
     private void ConfirmLeadership(Replica replica, Log log, int epoch)
     {
-        if (replica.Leadership is not { IsLeader: true } leadership || leadership.Epoch != epoch || replica.Log != log || !_contact.IsRecent)
+        if (replica.Leadership is not { IsLeader: true } leadership || leadership.Epoch != epoch || replica.Log != log
+            || !_lease.MayRespond(replica, epoch))
         {
             throw new KeyRequestException(ErrorCode.NotLeaderOrFollower);
         }

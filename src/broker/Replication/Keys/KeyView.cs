@@ -77,8 +77,21 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     public async ValueTask<KeyEntry?> FindLatestAsync(long below)
     {
         var last = FindLast(hash, below);
-        while (last is { MayBeAborted: true } entry && !await TryMoveToAsync(entry).ConfigureAwait(false)) last = FindLast(hash, entry.Offset);
+        while (last is { MayBeAborted: true } entry && !await TryMoveToAsync(entry).ConfigureAwait(false))
+        {
+            last = FindLast(hash, _isAborted ? Header.BaseOffset : entry.Offset);
+        }
         return last;
+    }
+
+    /// <summary>The last record of the key's append with this id; null if the log has none.</summary>
+    public async ValueTask<KeyEntry?> FindAppendAsync(KeyHash id, long below)
+    {
+        if (FindLast(id, below) is { } found) return found;
+        // The index forgets the ids of compacted offsets. The key has one record there, which has its own in a header.
+        var cleaned = Math.Min(below, log.Keys.CleanedOffset);
+        if (cleaned <= start || await FindLatestAsync(cleaned).ConfigureAwait(false) is not { } kept) return null;
+        return await TryMoveToAsync(kept).ConfigureAwait(false) && hash.WithAppendId(KeyBatches.AppendIdOf(Record)) == id ? kept : null;
     }
 
     /// <summary>Reads an entry's record. False if it is aborted, or no longer in the log.</summary>
@@ -130,17 +143,19 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         if (log.LogStartOffset is var localStart && entry.Offset < localStart)
         {
             _batch.Clear();
-            if (entry.Offset < replica.StartOffset) return;
+            // Skipping the record would make an older one pass for the latest.
+            if (entry.Offset < replica.StartOffset) throw new KeyRequestException(ErrorCode.OffsetNotAvailable, "Records were deleted meanwhile.");
             var found = await TieredBatches.ReadAsync(replica, entry.Offset, localStart, maxBytes: 0, time).ConfigureAwait(false)
                 ?? throw new KeyRequestException(
                     ErrorCode.OffsetNotAvailable, $"Tiered storage has not returned offset {entry.Offset} of {replica.TopicPartition} yet.");
             _batch.Append(found.Records.Span);
             aborted = found.Aborted;
         }
-        if (RecordBatchHeader.TryRead(_batch.Span, out var header) != ErrorCode.None || header.IsControl) return;
-        _unpacked = KeyBatches.Unpack(header, _batch.Span);
+        BytesRead += _batch.Length;
+        if (RecordBatchHeader.TryRead(_batch.Span, out var header) != ErrorCode.None || header.IsControl || header.BaseOffset > entry.Offset) return;
         _isAborted = header.IsTransactional && aborted.Any(transaction => Covers(transaction, header));
-        BytesRead += _batch.Length + (_unpacked?.Length ?? 0);
+        _unpacked = _isAborted ? null : KeyBatches.Unpack(header, _batch.Span);
+        BytesRead += _unpacked?.Length ?? 0;
         (_header, _current) = (header, (0, header.BaseOffset));
     }
 }

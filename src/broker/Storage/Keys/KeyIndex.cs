@@ -330,14 +330,14 @@ public sealed class KeyIndex
     private int ReadChunk()
     {
         var from = _table!.Range.To;
-        var end = _log.LogEndOffset;
+        // The log publishes its end just before the bytes, so only a gap in a segment that was sealed before the read is final.
+        var (end, sealedUntil) = (_log.LogEndOffset, _log.Segments.Active.BaseOffset);
         using var slice = _log.Read(from, end, ChunkBytes, atLeastOneBatch: true, out var info);
         if (info.Error == ErrorCode.CorruptMessage) throw new InvalidDataException($"The log is damaged at offset {from}.");
         if (slice is null)
         {
-            // The log publishes its end just before the bytes. Only a gap that ends at a later segment is final.
-            if (info.Error != ErrorCode.None || _log.NextSegmentBase(from) is not { } next || next > end) return -1;
-            _table.SkipTo(next);
+            if (info.Error != ErrorCode.None || from >= sealedUntil) return -1;
+            _table.SkipTo(Math.Min(end, sealedUntil));
             return 0;
         }
         using var chunk = new PooledBytes(slice.Length);

@@ -16,6 +16,9 @@ internal sealed class KeyTable(long from, long createdMs)
     private readonly List<int> _previous = [];
     private readonly Dictionary<KeyHash, int> _last = [];
 
+    /// <summary>What <see cref="FindLast"/> has found last, so that a walk back over many entries does not start over at each step.</summary>
+    private int _found = None;
+
     public KeyRange Range { get; private set; } = new(from, from, None, 0);
 
     public int Count => _entries.Count;
@@ -61,8 +64,9 @@ internal sealed class KeyTable(long from, long createdMs)
 
     public KeyEntry? FindLast(KeyHash hash, long below)
     {
-        var at = _last.GetValueOrDefault(hash, None);
+        var at = _found != None && _entries[_found].Hash == hash && _entries[_found].Offset >= below ? _found : _last.GetValueOrDefault(hash, None);
         while (at != None && _entries[at].Offset >= below) at = _previous[at];
+        _found = at;
         return at == None ? null : _entries[at];
     }
 

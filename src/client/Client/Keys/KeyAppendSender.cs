@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Protocol;
 using Result = Milena.Protocol.AppendToKeysResponse.KeyAppendResult;
 
@@ -9,7 +10,7 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker)
     /// <summary>One request can be on its way while the broker commits the other. More would only make the requests smaller.</summary>
     private const int MaxInFlight = 2;
 
-    private const int MaxAppends = 1000;
+    private const int MaxAppends = KeyIndexes.MaxAppendsPerRequest;
     private const int MaxBytes = 1 << 20;
 
     private readonly Lock _lock = new();

@@ -143,6 +143,27 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
+    public async Task An_append_id_counts_as_long_as_compaction_keeps_its_record()
+    {
+        var log = new CompactedLog(Indexed);
+        using var batch = new RecordBatchBuilder();
+        log.Fixture.Append(batch.Add(log.Fixture.Environment.NowMs, [.. "a"u8], [1], [new(KeyIndexes.AppendIdHeader, [7])]).Build());
+        for (var round = 0; round < 10; round++)
+        {
+            log.Put([($"b {round}", "1"), ($"c {round}", "2")]);
+            log.Log.Roll();
+            log.Clean();
+            Advance(log.Log, flushEntries: 1);
+        }
+        var replica = new Replica(default, log.Log.TopicPartition, log.Log, ActorRefs.Nobody);
+        using var view = new KeyView(replica, log.Log, HashOf("a"), start: 0, TimeProvider.System);
+
+        Assert.Null(view.FindLast(HashOf("a").WithAppendId([7]), log.Log.LogEndOffset));
+        Assert.Equal(0, (await view.FindAppendAsync(HashOf("a").WithAppendId([7]), log.Log.LogEndOffset))?.Offset);
+        Assert.Null(await view.FindAppendAsync(HashOf("a").WithAppendId([8]), log.Log.LogEndOffset));
+    }
+
+    [Fact]
     public async Task A_full_disk_fails_neither_the_log_nor_lookups()
     {
         var log = new CompactedLog(Indexed);
@@ -197,7 +218,7 @@ public sealed class KeyIndexTests
         log.OnHighWatermark(log.LogEndOffset);
         var replica = new Replica(default, log.TopicPartition, log, ActorRefs.Nobody) { Leadership = new Leadership(1, 0, IsLeader: true, false) };
         using var maintenance = new KeyIndexMaintenance(TimeProvider.System, NullLogger.Instance);
-        var requests = new KeyRequests(maintenance, new ControllerContact(TimeProvider.System), TimeProvider.System);
+        var requests = new KeyRequests(maintenance, new LoneLeader(), TimeProvider.System);
         List<CompactedLog.Written> records = [], page = [];
         for (var rebuilds = 0; ; page.Clear())
         {
@@ -217,5 +238,12 @@ public sealed class KeyIndexTests
             if (result.NextVersion < 0) return (result.Version, records);
             from = result.NextVersion;
         }
+    }
+
+    private sealed class LoneLeader : ILeaderLease
+    {
+        public bool MayRespond(Replica replica, int epoch) => true;
+
+        public bool MayAppend(Replica replica) => true;
     }
 }

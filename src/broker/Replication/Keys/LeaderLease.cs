@@ -1,0 +1,29 @@
+namespace Milena.Replication;
+
+/// <summary>Keeps a former leader from showing a key's old version after its successor has acknowledged a newer one.</summary>
+internal interface ILeaderLease
+{
+    /// <summary>Whether the replica may give a response that no commit confirms.</summary>
+    bool MayRespond(Replica replica, int epoch);
+
+    /// <summary>Whether the lease of the replica's predecessor is over.</summary>
+    bool MayAppend(Replica replica);
+}
+
+/// <remarks>
+/// A leader with recent contact to the quorum learns of its successor within <see cref="ControllerContact.Window"/>. The successor need not wait
+/// that long if the former leader is fenced, or is in the ISR: nothing is committed until it follows.
+/// </remarks>
+internal sealed class LeaderLease(ReplicaMetadata metadata, ControllerContact contact, TimeProvider time) : ILeaderLease
+{
+    public bool MayRespond(Replica replica, int epoch) => contact.IsRecent && metadata.RegistrationOf(replica.Id)?.LeaderEpoch == epoch;
+
+    public bool MayAppend(Replica replica) =>
+        replica.FormerLeader is not { } former || time.GetElapsedTime(former.ReplacedAt) >= contact.Window
+        || metadata.BrokerOf(former.BrokerId) is not { Fenced: false }
+        || metadata.RegistrationOf(replica.Id)?.Isr.Contains(former.BrokerId) == true;
+}
+
+/// <summary>The last other broker that a replica has known as its leader.</summary>
+/// <param name="ReplacedAt">The timestamp at which the replica learned that it no longer leads.</param>
+internal sealed record FormerLeader(int BrokerId, long ReplacedAt);
