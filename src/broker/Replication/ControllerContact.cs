@@ -21,6 +21,8 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     private long _reportedAt = Never;
     private long _inContactSince = Never;
     private long _lastContactAt = Never;
+    private long _committedEnd;
+    private long _earlierCommittedEnd;
 
     public ControllerContact(TimeProvider time)
         : this(time, FailureTimeouts.Default)
@@ -29,6 +31,13 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
 
     /// <summary>How long a broker whose contact <see cref="IsRecent"/> may have been replaced without knowing it.</summary>
     internal TimeSpan Window => _window;
+
+    /// <summary>The quorum's high watermark at the report before the last. A broker whose image lags behind it is slow to apply metadata.</summary>
+    internal long EarlierCommittedEnd => Volatile.Read(ref _earlierCommittedEnd);
+
+    /// <summary>Reports the quorum's high watermark, as often as <see cref="Observe"/>.</summary>
+    public void ObserveCommitted(long highWatermark) =>
+        Volatile.Write(ref _earlierCommittedEnd, Interlocked.Exchange(ref _committedEnd, highWatermark));
 
     /// <summary>Reports the current state of the contact. Call it several times a second.</summary>
     /// <param name="hasLeaderContact">

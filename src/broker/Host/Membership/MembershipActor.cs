@@ -148,6 +148,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private void OnTick()
     {
         var status = _node.Quorum();
+        _node.Contact.ObserveCommitted(status.HighWatermark);
         _node.Contact.Observe(status.HasLeaderContact);
         var (state, leader) = StateOf(status);
         _node.Link.Tell(new ControllerLink.ControllerAt(leader));

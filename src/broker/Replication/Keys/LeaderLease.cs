@@ -11,12 +11,14 @@ internal interface ILeaderLease
 }
 
 /// <remarks>
-/// A leader with recent contact to the quorum learns of its successor within <see cref="ControllerContact.Window"/>. The successor need not wait
-/// that long if the former leader is fenced, or is in the ISR: nothing is committed until it follows.
+/// A leader that has recent contact with the quorum, and applies what it commits, learns of its successor within
+/// <see cref="ControllerContact.Window"/>. The successor need not wait that long if the former leader is fenced, or is in the ISR: nothing is
+/// committed until it follows.
 /// </remarks>
 internal sealed class LeaderLease(ReplicaMetadata metadata, ControllerContact contact, TimeProvider time) : ILeaderLease
 {
-    public bool MayRespond(Replica replica, int epoch) => contact.IsRecent && metadata.RegistrationOf(replica.Id)?.LeaderEpoch == epoch;
+    public bool MayRespond(Replica replica, int epoch) =>
+        contact.IsRecent && metadata.Current.Offset + 1 >= contact.EarlierCommittedEnd && metadata.RegistrationOf(replica.Id)?.LeaderEpoch == epoch;
 
     public bool MayAppend(Replica replica) =>
         replica.FormerLeader is not { } former || time.GetElapsedTime(former.ReplacedAt) >= contact.Window
