@@ -2,6 +2,7 @@ using BenchmarkDotNet.Columns;
 using BenchmarkDotNet.Configs;
 using BenchmarkDotNet.Running;
 using Milena.Benchmarks;
+using Milena.Benchmarks.EventStore;
 using Milena.Benchmarks.Nexmark;
 
 if (args is [SqlQueries.Name, var server])
@@ -13,6 +14,12 @@ if (args is [SqlQueries.Name, var server])
 if (args is [SqlScans.Name, .. var size])
 {
     Environment.ExitCode = await SqlScans.RunAsync(size) ? 0 : 1;
+    return;
+}
+
+if (args is [EventStoreComparison.Name, .. var sizes])
+{
+    Environment.ExitCode = await EventStoreComparison.RunAsync(sizes);
     return;
 }
 

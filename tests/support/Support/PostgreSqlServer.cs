@@ -7,11 +7,20 @@ public sealed class PostgreSqlServer : IDisposable
 {
     private readonly string _data = Directory.CreateTempSubdirectory("milena-postgresql-").FullName;
     private readonly string _programs;
+    private readonly IReadOnlyList<string> _settings;
 
     /// <param name="programs">The folder with <c>initdb</c> and <c>pg_ctl</c>; null for that of Debian's newest version.</param>
     public PostgreSqlServer(string? programs = null)
+        : this(programs, ["fsync=off", "wal_level=logical", "max_replication_slots=100"])
+    {
+    }
+
+    /// <inheritdoc cref="PostgreSqlServer(string?)"/>
+    /// <param name="settings">NAME=VALUE, without spaces.</param>
+    public PostgreSqlServer(string? programs, IReadOnlyList<string> settings)
     {
         _programs = programs ?? Programs!;
+        _settings = settings;
         if (Environment.UserName == "root")
         {
             // It refuses to run as root.
@@ -48,7 +57,7 @@ public sealed class PostgreSqlServer : IDisposable
 
     public void Start() => RunOwn(
         "pg_ctl", "start", "-D", _data, "-w", "-t", "170", "-l", Path.Combine(_data, "log"), "-o",
-        $"-p {Port} -k {_data} -c listen_addresses=127.0.0.1 -c fsync=off -c wal_level=logical -c max_replication_slots=100");
+        $"-p {Port} -k {_data} -c listen_addresses=127.0.0.1{string.Concat(_settings.Select(setting => $" -c {setting}"))}");
 
     /// <param name="mode">With <c>fast</c>, the server waits until readers of its log have confirmed all of it.</param>
     public void Stop(string mode = "immediate") => RunOwn("pg_ctl", "stop", "-D", _data, "-m", mode, "-w", "-t", "170");
