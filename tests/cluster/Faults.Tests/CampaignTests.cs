@@ -61,6 +61,17 @@ public sealed class CampaignTests(ITestOutputHelper output)
         Assert.True(result.Acknowledged > 0);
     }
 
+    [SkippableTheory]
+    [InlineData("--key-writers 6")]
+    [InlineData("--key-writers 6 --kinds damage --set milena.durable-acks=true")]
+    public void Conditional_appends_and_reads_by_key_are_linearizable_seed_1(string arguments)
+    {
+        Skip.IfNot(TestProfile.IsNightly, MinutesEach);
+        var result = Run(FaultsOptions.Parse(arguments.Split(' ')) with { Seconds = NightlyMovingSeconds, Rate = 300 });
+        Assert.Empty(result.Violations);
+        Assert.NotEmpty(result.Outcomes);
+    }
+
     [SkippableFact]
     public void No_schema_is_lost_and_no_id_given_twice_when_nodes_are_killed_that_register_schemas_seed_1()
     {

@@ -4,6 +4,7 @@ using Milena.Bench;
 using Milena.Faults.Checking;
 using Milena.Faults.Copying;
 using Milena.Faults.Damage;
+using Milena.Faults.Keys;
 using Milena.Faults.Kinds;
 using Milena.Faults.Load;
 using Milena.Faults.Nodes;
@@ -71,17 +72,20 @@ public sealed class Campaign
         var remade = new Lazy<RemadeLoad>(
             () => new RemadeLoad(cluster, Topic, _clock, new Random(_options.Seed), (kind, what) => ReportViolation(kind, -1, what)));
         using var registries = new RegistryLoad(cluster, _options.Seed, (kind, what) => ReportViolation(kind, -1, what));
+        using var keys = _options.KeyWriters == 0 ? null : new KeyLoad(
+            cluster, _options.KeyWriters, _options.Seed, () => _clock.Elapsed, (kind, what) => ReportViolation(kind, -1, what));
         using var copying = new CopyLoad(cluster, _options.Partitions, (kind, what) => ReportViolation(kind, -1, what));
         using var transactions = _options.Transactions == 0 ? null : new TransactionLoad(
             cluster, Topic, _options.Partitions, _options.Transactions, _options.Seed, () => _clock.Elapsed,
             (kind, what) => ReportViolation(kind, -1, what));
-        var faults = InflictAll(cluster, idle, kinds, load, remade, registries, copying, transactions);
+        var faults = InflictAll(cluster, idle, kinds, load, remade, registries, keys, copying, transactions);
         registries.Stop();
         foreach (var problem in load.Finish())
         {
             ReportViolation(ViolationKind.Unavailable, -1, problem);
         }
 
+        var ofKeys = keys?.Finish(Print) ?? [];
         var notCopied = copying.Finish(_histories);
         var ofTransactions = transactions?.Finish([.. _histories.Select(history => history.Acknowledged.Max(placed => placed.Offset))]) ?? [];
         if (transactions is not null)
@@ -100,6 +104,7 @@ public sealed class Campaign
         List<Violation> violations =
         [
             .. _accusations,
+            .. ofKeys,
             .. notCopied,
             .. ofTransactions,
             .. load.CommitViolations,
@@ -131,7 +136,7 @@ public sealed class Campaign
 
     private List<Inflicted> InflictAll(
         RealCluster cluster, IdlePartitions idle, IReadOnlyList<FaultKind> kinds, LoadOnTopic load, Lazy<RemadeLoad> remade, RegistryLoad registries,
-        CopyLoad copying, TransactionLoad? transactions)
+        KeyLoad? keys, CopyLoad copying, TransactionLoad? transactions)
     {
         var random = new Random(_options.Seed);
         var deck = new Queue<FaultKind>();
@@ -176,6 +181,7 @@ public sealed class Campaign
             nodes.WaitUntilAllInSync(Topic);
             idle.WaitUntilAllInSync();
             load.WaitForMore();
+            keys?.WaitForMore();
             if (remade.IsValueCreated)
             {
                 remade.Value.Check();

@@ -36,6 +36,9 @@ public sealed record FaultsOptions
 
     public int Writers { get; init; } = 3;
 
+    /// <summary>Clients that compete for a few keys with conditional appends.</summary>
+    public int KeyWriters { get; init; }
+
     /// <summary>Applications that copy the load in transactions.</summary>
     public int Transactions { get; init; }
 
@@ -85,6 +88,7 @@ public sealed record FaultsOptions
           --idle-partitions N
                              of other topics, with three replicas each, that nobody writes to: faults in a big cluster (default: 0)
           --writers N        idempotent producers, each of which writes to all partitions (default: 3)
+          --key-writers N    clients that compete for six keys with conditional appends; the history must be linearizable (default: 0)
           --transactions N   applications that copy the load in transactions, a group of them (default: 0)
           --rate N           records a second, of all writers together (default: 1000)
           --value-bytes N    bytes of a record's value (default: 100)
@@ -149,6 +153,7 @@ public sealed record FaultsOptions
         "--partitions" => this with { Partitions = Integer(name, value, 1, MaxPartitions) },
         "--idle-partitions" => this with { IdlePartitions = Integer(name, value, 0, MaxIdlePartitions) },
         "--writers" => this with { Writers = Integer(name, value, 1, 100) },
+        "--key-writers" => this with { KeyWriters = Integer(name, value, 0, 100) },
         "--transactions" => this with { Transactions = Integer(name, value, 0, MaxCopiers) },
         "--rate" => this with { Rate = Integer(name, value, 1, MaxRate) },
         "--value-bytes" => this with { ValueBytes = Integer(name, value, Checking.Value.Size, MaxValueBytes) },

@@ -42,6 +42,15 @@ public enum ViolationKind
     /// <summary>Some records of a transaction are there, and others or the offsets that it committed are not.</summary>
     Torn,
 
+    /// <summary>An append took effect on another version than it expected or despite its error, or had a conflict without a reason.</summary>
+    WrongVersion,
+
+    /// <summary>A read by key, or the version in a conflict, does not match the topic.</summary>
+    WrongRead,
+
+    /// <summary>An operation on a key is older than one that had completed before it began.</summary>
+    NotLinearizable,
+
     /// <summary>A schema registry lacks an acknowledged schema, has it twice, left out a version, or refused a valid schema.</summary>
     SchemaLost,
 

@@ -121,6 +121,15 @@ public sealed class RealCluster : IDisposable
     public void CreateTopic(string name, int partitions) =>
         CreateTopic(new() { Name = name, NumPartitions = partitions, ReplicationFactor = Replicas });
 
+    /// <inheritdoc cref="CreateTopic(string, int)"/>
+    public void CreateTopic(string name, int partitions, IReadOnlyDictionary<string, string> settings) => CreateTopic(new()
+    {
+        Name = name,
+        NumPartitions = partitions,
+        ReplicationFactor = Replicas,
+        Configs = [.. settings.Select(setting => new CreateTopicsRequest.CreatableTopicConfig { Name = setting.Key, Value = setting.Value })],
+    });
+
     /// <summary>Makes a topic of one partition on certain nodes, which may be down.</summary>
     /// <param name="replicas">The first of them is to lead it.</param>
     /// <param name="minInSync">How many of them must have a record before it is acknowledged.</param>
