@@ -1,0 +1,83 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Tests.Cli;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.Operations.Tests.Mirrors;
+
+/// <summary>Reads and versions by key, against a model, in the copy that a mirror or a restore makes of a topic.</summary>
+[Collection(TwoClusters.Name)]
+[Trait("Set", "Full")]
+public sealed class CopiedKeyTests(TwoClusters clusters)
+{
+    private const int Partitions = 2;
+
+    private MilenaClient Source => clusters.Source.Client;
+
+    private MilenaClient Own => clusters.Own.Client;
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public async Task A_mirror_serves_the_versions_of_its_source_and_takes_appends_after_the_cutover(int seed, bool isConditionalOnly)
+    {
+        var name = $"keys-mirrored-{seed}";
+        var model = new KeyModel(name, seed, isConditionalOnly);
+        await Source.Admin.CreateTopicAsync(name, Partitions, configs: model.Settings);
+        await model.WriteAsync(Source);
+        await clusters.StartAsync(name, name);
+        await model.WriteAsync(Source);
+        await clusters.WhenCaughtUpAsync(name);
+
+        var refused = await Assert.ThrowsAsync<ClientException>(() => Own.Keys.AppendAsync(name, "key-0", KeyVersion.Any, "too early"));
+        Assert.Equal(ErrorCode.PolicyViolation, refused.Code);
+        await model.CheckReadsAsync(Own);
+
+        await model.WriteAsync(Source);
+        await clusters.SwitchAsync(name, name);
+        await model.CheckAsync(Own);
+        await model.WriteAsync(Own);
+        await model.CheckAsync(Own);
+        await Own.Admin.StopMirrorAsync(name);
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public async Task A_restored_topic_has_all_keys_with_its_new_offsets_as_versions(int seed, bool isConditionalOnly)
+    {
+        var name = $"keys-restored-{seed}";
+        var model = new KeyModel(name, seed, isConditionalOnly);
+        await Source.Admin.CreateTopicAsync(name, Partitions, configs: model.Settings);
+        // Deleted records make the offsets of the copy differ.
+        await new KeyModel(name, -seed, isConditionalOnly).WriteAsync(Source);
+        for (var partition = 0; partition < Partitions; partition++)
+        {
+            await Source.Admin.DeleteRecordsAsync(new TopicPartition(name, partition), before: null);
+        }
+
+        await model.WriteAsync(Source);
+        var folder = Directory.CreateTempSubdirectory("milena-key-backup-");
+        try
+        {
+            foreach (var (command, cluster) in new[] { ("backup", clusters.Source), ("restore", clusters.Own) })
+            {
+                var run = await Run.OfAsync([command, folder.FullName, "--topics", name, "--server", cluster.BootstrapServers]);
+                Assert.True(run.ExitCode == 0, run.Errors);
+            }
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+
+        await clusters.Own.WaitForMetadataAsync(Wait.Token());
+        var settings = await Own.Admin.DescribeConfigsAsync(ConfigResource.Topic(name));
+        Assert.All(model.Settings, setting => Assert.Equal(setting.Value, settings[setting.Key].Value));
+        await model.AdoptOffsetsAsync(Own);
+        await model.CheckAsync(Own);
+        await model.WriteAsync(Own);
+        await model.CheckAsync(Own);
+    }
+}
