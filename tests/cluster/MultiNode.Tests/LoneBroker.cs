@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Broker;
 using Milena.Coordinators.Runtime;
@@ -31,7 +33,7 @@ internal sealed class LoneBroker : IDisposable
                 {
                     BrokerId = 1, Fenced = false, EndPoints = [new() { Name = "PLAINTEXT", Host = "localhost", Port = 9092 }]
                 },
-                .. topics.Select(topic => (Name: topic, Id: Guid.NewGuid())).SelectMany(topic => new IMessage[]
+                .. topics.Select(topic => (Name: topic, Id: IdOf(topic))).SelectMany(topic => new IMessage[]
                 {
                     new TopicRecord { Name = topic.Name, TopicId = topic.Id },
                     new PartitionRecord { TopicId = topic.Id, PartitionId = 0, Replicas = [1], Isr = [1], Leader = 1 },
@@ -52,6 +54,8 @@ internal sealed class LoneBroker : IDisposable
     }
 
     public RequestDispatcher Dispatcher { get; }
+
+    public static Guid IdOf(string topic) => new(SHA256.HashData(Encoding.UTF8.GetBytes(topic)).AsSpan(0, 16));
 
     public void Dispose() => _replicas.Dispose();
 }

@@ -23,6 +23,8 @@ public sealed partial class AuthorizationTests
         Produce                       Write Topic secret                                                  TopicAuthorizationFailed
         Fetch                         Read Topic secret                                                   TopicAuthorizationFailed
         FetchCompressed               Read Topic secret                                                   TopicAuthorizationFailed
+        AppendToKeys                  Write Topic secret                                                  TopicAuthorizationFailed
+        ReadKey                       Read Topic secret                                                   TopicAuthorizationFailed
         ListOffsets                   Describe Topic secret                                               TopicAuthorizationFailed
         Metadata                      Describe Topic secret                                               TopicAuthorizationFailed
         OffsetCommit                  Read Group group, Read Topic open                                   GroupAuthorizationFailed

@@ -25,6 +25,8 @@ public sealed partial class AuthorizationTests : IDisposable
         Produce: Write Topic, Write TransactionalId
         Fetch: Read Topic, ClusterAction Cluster
         FetchCompressed: Read Topic
+        AppendToKeys: Write Topic
+        ReadKey: Read Topic
         ListOffsets: Describe Topic
         Metadata: Describe Topic, Create Cluster, Create Topic, Describe Cluster
         OffsetCommit: Read Group, Read Topic
@@ -100,8 +102,8 @@ public sealed partial class AuthorizationTests : IDisposable
         """;
 
     /// <summary>
-    /// A request of each API that names a topic, a group or nothing, in a version that names topics and not their ids. New ones each time: handlers
-    /// take out what they refuse.
+    /// A request of each API that names a topic, a group or nothing, in a version that names topics and not their ids if there is one. New ones
+    /// each time: handlers take out what they refuse.
     /// </summary>
     private static (ApiKey Key, short Version, IRequestMessage Request)[] Requests =>
     [
@@ -112,6 +114,9 @@ public sealed partial class AuthorizationTests : IDisposable
             }),
         (ApiKey.Fetch, 12, new FetchRequest { ReplicaId = -1, MaxBytes = 1, Topics = [new() { Topic = Secret, Partitions = [new()] }] }),
         (ApiKey.FetchCompressed, 0, Packed(new FetchRequest { MaxBytes = 1, Topics = [new() { Topic = Secret, Partitions = [new()] }] })),
+        (ApiKey.AppendToKeys, 0,
+            new AppendToKeysRequest { Appends = [new() { TopicId = LoneBroker.IdOf(Secret), Records = new Records(Batches.Plain()) }] }),
+        (ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = LoneBroker.IdOf(Secret) }),
         (ApiKey.ListOffsets, 9,
             new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = Secret, Partitions = [new() { Timestamp = -1 }] }] }),
         (ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = Secret }] }),

@@ -1,0 +1,97 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Security.Quotas;
+using Milena.Support;
+using Milena.Support.Nodes;
+using QuotaEntity = Milena.Client.QuotaEntity;
+
+namespace Milena.MultiNode.Tests.Keys;
+
+/// <summary>The ACLs of a topic and the byte-rate quotas apply to reads and appends by key.</summary>
+[Trait("Set", "Full")]
+public sealed class KeyAccessTests(KeyAccessTests.OneNode node) : IClassFixture<KeyAccessTests.OneNode>
+{
+    private InProcessCluster Cluster => node.Cluster;
+
+    [Fact]
+    public async Task An_append_needs_the_right_to_write_and_a_read_the_right_to_read_seed_1()
+    {
+        var model = new KeyModel("guarded", seed: 1);
+        await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
+        await client.Admin.CreateTopicAsync(model.Topic, partitions: 2, configs: model.Settings);
+
+        await AllowOnlyAsync(AclOperation.Write);
+        await model.WriteAsync(client);
+        await AssertDeniedAsync(() => client.Keys.ReadLatestAsync<string, string>(model.Topic, "key-0"));
+        await AssertDeniedAsync(() => client.Keys.ReadPageAsync<string, string>(model.Topic, "key-0", maxRecords: 0));
+
+        await AllowOnlyAsync(AclOperation.Read);
+        await AssertDeniedAsync(() => client.Keys.AppendAsync(model.Topic, "key-0", KeyVersion.Any, "denied"));
+        await AssertDeniedAsync(() => client.Keys.AppendAsync(model.Topic, "key-0", KeyVersion.None, "denied, and no conflict"));
+        await model.CheckReadsAsync(client);
+
+        async Task AllowOnlyAsync(AclOperation operation)
+        {
+            (await client.Admin.DeleteAclsAsync([new AclFilter()])).ThrowIfFailed();
+            (await client.Admin.CreateAclsAsync([new AclRule(AclResourceType.Topic, model.Topic, "User:ANONYMOUS", operation)])).ThrowIfFailed();
+            await Cluster.WhenMetadataIsAppliedAsync();
+        }
+
+        static async Task AssertDeniedAsync(Func<Task> call) =>
+            Assert.Equal(ErrorCode.TopicAuthorizationFailed, (await Assert.ThrowsAsync<ClientException>(call)).Code);
+    }
+
+    [Theory]
+    [InlineData(QuotaKeys.ProducerByteRate, true, false)]
+    [InlineData(QuotaKeys.ConsumerByteRate, false, true)]
+    public async Task Appends_count_as_produced_bytes_and_reads_as_consumed_bytes(string quota, bool isAppendThrottled, bool isReadThrottled)
+    {
+        await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
+        var topic = await client.Admin.CreateTopicAsync(quota, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        await Cluster.WhenLeadersServeAsync(1, topic.Name);
+        await SetQuotaAsync(1);
+        try
+        {
+            // Each request has a connection of its own, so none waits for the throttle time.
+            var (key, value) = ("key"u8.ToArray(), new byte[1000]);
+            using var batch = new RecordBatchBuilder();
+            batch.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), key, value);
+            var appended = Cluster.Ask<AppendToKeysResponse>(1, ApiKey.AppendToKeys, 0, new AppendToKeysRequest
+            {
+                TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
+                Appends = [new() { TopicId = topic.Id, ExpectedVersion = KeyVersion.None, Records = new Records(batch.Build()) }],
+            });
+            var read = Cluster.Ask<ReadKeyResponse>(
+                1, ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = topic.Id, Key = key, MaxRecords = 1, MaxBytes = 1 << 20 });
+
+            Assert.Equal((ErrorCode.None, 0), (appended.Results.Single().ErrorCode, appended.Results.Single().Version));
+            Assert.Equal(value.Length, Assert.Single(read.Records).Value.Length);
+            Assert.Equal((isAppendThrottled, isReadThrottled), (appended.ThrottleTimeMs > 0, read.ThrottleTimeMs > 0));
+        }
+        finally
+        {
+            await SetQuotaAsync(null);
+        }
+
+        async Task SetQuotaAsync(double? bytesPerSecond)
+        {
+            await client.Admin.AlterQuotasAsync(new QuotaEntity("ANONYMOUS"), new Dictionary<string, double?> { [quota] = bytesPerSecond });
+            await Cluster.WhenMetadataIsAppliedAsync();
+        }
+    }
+
+    /// <summary>A node that allows everything on a resource without ACLs.</summary>
+    public sealed class OneNode : IAsyncLifetime
+    {
+        public InProcessCluster Cluster { get; private set; } = null!;
+
+        public async Task InitializeAsync() => Cluster = await InProcessCluster.StartedAsync(
+            1,
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "allow.everyone.if.no.acl.found=true",
+            "--set", "milena.disk.reserve.bytes=0");
+
+        public async Task DisposeAsync() => await Cluster.DisposeAsync();
+    }
+}

@@ -1,0 +1,138 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Keys;
+
+/// <summary>Reads and versions by key, against a model, while a partition changes its leader and its brokers.</summary>
+[Trait("Set", "Full")]
+public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture<KeyClusterTests.Nodes>
+{
+    private InProcessCluster Cluster => nodes.Cluster;
+
+    [Fact]
+    public async Task Clients_over_remoting_and_over_tcp_see_the_appends_of_each_other_seed_1()
+    {
+        var model = new KeyModel("transports", seed: 1);
+        await using var overTcp = MilenaClient.Connect(Cluster.BootstrapServers);
+        await using var overAkka = MilenaClient.Connect($"akka.tcp://milena@127.0.0.1:{Cluster.ClusterPortOf(1)}");
+        await CreateAsync(overTcp, model, [1, 2], [2, 3], [3, 1]);
+        foreach (var writer in new[] { overAkka, overTcp })
+        {
+            await model.WriteAsync(writer);
+            await model.CheckAsync(overTcp);
+            await model.CheckAsync(overAkka);
+        }
+    }
+
+    [Fact]
+    public async Task A_follower_takes_over_all_keys_and_so_does_the_old_leader_after_its_restart_seed_2()
+    {
+        var model = new KeyModel("failover", seed: 2);
+        await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
+        await CreateAsync(client, model, [3, 2]);
+        await model.WriteAsync(client);
+
+        await Cluster.StopAsync(3);
+        try
+        {
+            await model.CheckAsync(client);
+            await model.WriteAsync(client);
+        }
+        finally
+        {
+            Cluster.ForgetCleanStop(3);
+            await Cluster.StartAsync(3, more: nodes.Arguments);
+        }
+
+        await MoveAsync(client, model, 3);
+        await model.CheckAsync(client);
+    }
+
+    [Fact]
+    public async Task A_partition_that_moves_to_another_broker_and_back_keeps_its_keys_seed_3()
+    {
+        var model = new KeyModel("moved", seed: 3, isConditionalOnly: true);
+        await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
+        await CreateAsync(client, model, [1]);
+        await model.WriteAsync(client);
+        foreach (var broker in new[] { 2, 1 })
+        {
+            await Task.WhenAll(model.WriteAsync(client), MoveAsync(client, model, broker));
+            await model.CheckAsync(client);
+        }
+    }
+
+    [Fact]
+    public async Task Tiered_records_are_read_by_key_also_from_a_leader_that_never_had_their_segments_seed_4()
+    {
+        var model = new KeyModel("tiered", seed: 4) { Settings = { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "1" } };
+        await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
+        await CreateAsync(client, model, [1]);
+        await model.WriteAsync(client);
+        var tiered = await WhenAllIsTieredAsync(1, model);
+        await model.CheckAsync(client);
+
+        await MoveAsync(client, model, 2);
+        Assert.Equal(tiered, Cluster[2].Replicas.Find(new TopicPartition(model.Topic, 0))!.Log.LogStartOffset);
+        await model.CheckAsync(client);
+        await model.WriteAsync(client);
+        await model.CheckAsync(client);
+
+        // The third leader needs what both others have copied.
+        await WhenAllIsTieredAsync(2, model);
+        await MoveAsync(client, model, 3);
+        await model.CheckAsync(client);
+    }
+
+    /// <param name="replicas">Of each partition, with its leader first.</param>
+    private async Task CreateAsync(MilenaClient client, KeyModel model, params int[][] replicas)
+    {
+        (await client.Admin.CreateTopicsAsync([new NewTopic(model.Topic) { Replicas = replicas, Configs = model.Settings }])).ThrowIfFailed();
+        await Cluster.WhenMetadataIsAppliedAsync();
+    }
+
+    /// <summary>Completes when the broker has the only replica of the first partition, and leads it.</summary>
+    private async Task MoveAsync(MilenaClient client, KeyModel model, int broker)
+    {
+        await client.Admin.ReassignPartitionAsync(new TopicPartition(model.Topic, 0), [broker]);
+        await Cluster[broker].WhenAsync(
+            image => image.FindTopic(model.Topic)?.Partitions[0] is { Replicas.Length: 1 } partition && partition.Leader == broker);
+        await Cluster.WhenLeadersServeAsync(broker, model.Topic);
+    }
+
+    /// <returns>The log end offset.</returns>
+    private async Task<long> WhenAllIsTieredAsync(int leader, KeyModel model)
+    {
+        var replica = Cluster[leader].Replicas.Find(new TopicPartition(model.Topic, 0))!;
+        var end = replica.HighWatermark;
+        await Wait.UntilAsync(() => replica.Log.LogStartOffset == end, () => $"the records below {end} have left the disk");
+        return end;
+    }
+
+    /// <summary>Three nodes with tiered storage in a folder.</summary>
+    public sealed class Nodes : IAsyncLifetime
+    {
+        private readonly DirectoryInfo _store = Directory.CreateTempSubdirectory("milena-key-tier-");
+
+        public InProcessCluster Cluster { get; private set; } = null!;
+
+        internal string[] Arguments =>
+        [
+            "--set", "remote.log.storage.system.enable=true",
+            "--set", $"milena.tier.url={new Uri(_store.FullName).AbsoluteUri}",
+            "--set", "remote.log.manager.task.interval.ms=50",
+            "--set", "log.retention.check.interval.ms=50",
+            "--set", "milena.disk.reserve.bytes=0",
+        ];
+
+        public async Task InitializeAsync() => Cluster = await InProcessCluster.StartedAsync(3, Arguments);
+
+        public async Task DisposeAsync()
+        {
+            await Cluster.DisposeAsync();
+            _store.Delete(recursive: true);
+        }
+    }
+}
