@@ -16,6 +16,9 @@ internal sealed class KeyLoad : IDisposable
     private const int Readers = 2;
     private const int SuccessesAfterFault = 10;
 
+    /// <summary>More entries than an index keeps in memory.</summary>
+    private const int FillerRecords = 70_000;
+
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     private readonly RealCluster _cluster;
@@ -23,6 +26,7 @@ internal sealed class KeyLoad : IDisposable
     private readonly KeyWorker[] _workers;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task[] _working;
+    private int _filled;
 
     /// <param name="clock">Time since the campaign began.</param>
     public KeyLoad(RealCluster cluster, int writers, int seed, Func<TimeSpan> clock, Action<ViolationKind, string> reportViolation)
@@ -34,6 +38,10 @@ internal sealed class KeyLoad : IDisposable
         cluster.WaitUntilAllInSync(Topic);
         _workers = [.. Enumerable.Range(0, writers + Readers).Select(NewWorker)];
         _working = Array.ConvertAll(_workers, worker => Task.Run(() => worker.RunAsync(_stopping.Token)));
+        for (var partition = 0; partition < Partitions; partition++)
+        {
+            FillAsync().GetAwaiter().GetResult();
+        }
 
         KeyWorker NewWorker(int number) =>
             new(cluster.Bootstrap, number, new Random(seed + number), clock, what => reportViolation(ViolationKind.Unavailable, what))
@@ -44,11 +52,7 @@ internal sealed class KeyLoad : IDisposable
 
     /// <summary>Two in each partition.</summary>
     public static IReadOnlyList<string> Keys { get; } =
-    [
-        .. Enumerable.Range(0, 100).Select(number => $"key-{number}")
-            .GroupBy(key => Murmur2Hash.PartitionOf(Encoding.UTF8.GetBytes(key), Partitions))
-            .SelectMany(partition => partition.Take(2)),
-    ];
+        [.. Enumerable.Range(0, Partitions).SelectMany(partition => KeysOf(partition, "key-").Take(2))];
 
     /// <summary>After a fault, every client has to succeed again.</summary>
     public void WaitForMore()
@@ -64,6 +68,8 @@ internal sealed class KeyLoad : IDisposable
         {
             Stop();
         }
+
+        FillAsync().GetAwaiter().GetResult();
 
         bool HasFailed() => Array.Exists(_working, task => task.IsFaulted);
     }
@@ -85,6 +91,22 @@ internal sealed class KeyLoad : IDisposable
         Task.WhenAll(_working).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
         Task.WhenAll(_workers.Select(worker => worker.DisposeAsync().AsTask())).GetAwaiter().GetResult();
         _stopping.Dispose();
+    }
+
+    private static IEnumerable<string> KeysOf(int partition, string prefix) =>
+        Enumerable.Range(0, int.MaxValue).Select(number => $"{prefix}{number}")
+            .Where(key => Murmur2Hash.PartitionOf(Encoding.UTF8.GetBytes(key), Partitions) == partition);
+
+    /// <summary>Writes other keys to the next partition, so that its index writes a file, and merges files from time to time.</summary>
+    private async Task FillAsync()
+    {
+        await using var client = MilenaClient.Connect(_cluster.Bootstrap);
+        foreach (var key in KeysOf(_filled++ % Partitions, prefix: "").Take(FillerRecords))
+        {
+            await client.PostAsync(Topic, key, 0L);
+        }
+
+        await client.Producer.FlushAsync();
     }
 
     private void Stop()
@@ -133,7 +155,7 @@ internal sealed class KeyLoad : IDisposable
         {
             foreach (var record in await consumer.NextBatchAsync(cancellation))
             {
-                log[record.Key!].Add(KeyedRecord.Of(record.Offset, record.Value));
+                log.GetValueOrDefault(record.Key!)?.Add(KeyedRecord.Of(record.Offset, record.Value));
             }
         }
 

@@ -89,7 +89,7 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
         }
     }
 
-    /// <summary>Some appends are given up at once, and half of those of unknown outcome are repeated with their id.</summary>
+    /// <summary>Some appends are given up at once. Half of them have an id of the application, with which they may be repeated.</summary>
     private async Task AppendAsync(string key)
     {
         var expected = random.Next(10) switch
@@ -101,23 +101,23 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
         var count = random.Next(3) == 0 ? random.Next(2, KeyedRecord.MaxPerAppend + 1) : 1;
         var append = Begin(count, expected);
         using var givingUp = new CancellationTokenSource(random.Next(20) == 0 ? random.Next(1, 4) : Timeout.Infinite);
-        append = await SendAsync(key, append, givingUp.Token);
-        while (append.Outcome == AppendOutcome.Unknown && random.Next(2) == 0)
+        var id = random.Next(2) == 0 ? $"{append.Number}" : null;
+        append = await SendAsync(key, append, id, givingUp.Token);
+        while (append.Outcome == AppendOutcome.Unknown && id is not null && random.Next(3) > 0)
         {
-            var repeated = await SendAsync(key, append, CancellationToken.None);
+            var repeated = await SendAsync(key, append, id, CancellationToken.None);
             append = repeated.Outcome == AppendOutcome.Rejected ? append : repeated;
         }
 
         Complete(key, append);
     }
 
-    private async Task<KeyAppend> SendAsync(string key, KeyAppend append, CancellationToken cancellation)
+    private async Task<KeyAppend> SendAsync(string key, KeyAppend append, string? id, CancellationToken cancellation)
     {
         var records = Enumerable.Range(0, append.Count).Select(index => new KeyRecord<long>(KeyedRecord.ValueOf(append.Number, index))).ToList();
         try
         {
-            var version = await _client.Keys.AppendRecordsAsync(
-                KeyLoad.Topic, key, append.Expected, records, appendId: $"{append.Number}", cancellation: cancellation);
+            var version = await _client.Keys.AppendRecordsAsync(KeyLoad.Topic, key, append.Expected, records, appendId: id, cancellation: cancellation);
             return append with { Outcome = AppendOutcome.Acknowledged, Version = version };
         }
         catch (VersionConflictException e)
