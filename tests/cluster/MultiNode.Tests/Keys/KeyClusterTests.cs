@@ -1,5 +1,7 @@
 using Milena.Client;
+using Milena.Host;
 using Milena.Model;
+using Milena.Protocol;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -86,6 +88,31 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
         await model.CheckAsync(client);
     }
 
+    [Fact]
+    public async Task A_leader_that_has_not_heard_of_its_removal_returns_no_old_version()
+    {
+        var controller = Cluster.Ask<DescribeQuorumResponse>(1, ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest
+        {
+            Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }],
+        }).Topics[0].Partitions[0].LeaderId;
+        var (old, next) = controller == 1 ? (2, 1) : (1, controller);
+        var model = new KeyModel("deposed", seed: 5);
+        await using var client = Cluster[next].CreateClient();
+        await CreateAsync(client, model, [old, next]);
+        var version = await client.Keys.AppendAsync(model.Topic, "key", KeyVersion.None, "old");
+        var topicId = Cluster[next].Metadata.Current.FindTopic(model.Topic)!.Id;
+
+        using var hold = new MetadataHold(Cluster[old]);
+        await client.Admin.AlterConfigAsync(ConfigResource.Topic(model.Topic), "retention.bytes", "1000000000");
+        await hold.Began.InTime();
+        await MoveAsync(client, model, next);
+        await using var writer = Cluster[next].CreateClient();
+        version = await writer.Keys.AppendAsync(model.Topic, "key", version, "new");
+
+        var read = Cluster.Ask<ReadKeyResponse>(old, ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = topicId, Key = "key"u8.ToArray() });
+        Assert.True(read.ErrorCode != ErrorCode.None, $"The old leader returns version {read.Version} after {version} was acknowledged.");
+    }
+
     /// <param name="replicas">Of each partition, with its leader first.</param>
     private async Task CreateAsync(MilenaClient client, KeyModel model, params int[][] replicas)
     {
@@ -109,6 +136,23 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
         var end = replica.HighWatermark;
         await Wait.UntilAsync(() => replica.Log.LogStartOffset == end, () => $"the records below {end} have left the disk");
         return end;
+    }
+
+    /// <summary>Keeps a node from applying metadata after the next change, as a busy machine may for a moment.</summary>
+    private sealed class MetadataHold : IDisposable
+    {
+        private readonly TaskCompletionSource _began = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource _released = new();
+
+        public MetadataHold(MilenaNode node) => node.Metadata.Observe(_ =>
+        {
+            _began.TrySetResult();
+            _released.Task.GetAwaiter().GetResult();
+        });
+
+        public Task Began => _began.Task;
+
+        public void Dispose() => _released.SetResult();
     }
 
     /// <summary>Three nodes with tiered storage in a folder.</summary>
