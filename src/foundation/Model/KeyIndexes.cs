@@ -27,6 +27,7 @@ public static class KeyIndexes
     /// <summary>The error code of an append whose key does not have the expected version.</summary>
     public const ErrorCode Conflict = ErrorCode.InvalidUpdateVersion;
 
+    /// <summary>Checks a key or an append against the limits.</summary>
     /// <returns>Null if an append of this size is within the limits, else a sentence that names the limit.</returns>
     public static string? CheckLimits(int keyBytes, int records = 1, int appendIdBytes = 0) =>
         keyBytes > MaxKeyBytes ? $"The key has {keyBytes} bytes. The limit in a topic with a key index is {MaxKeyBytes}."

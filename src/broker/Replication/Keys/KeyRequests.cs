@@ -51,14 +51,14 @@ public sealed class KeyRequests
             for (var mustSeeEnd = false; ; mustSeeEnd = true)
             {
                 var log = replica.Log;
-                var (start, end) = await IndexAsync(replica, log, mustSeeEnd ? log.LogEndOffset : CommittedEnd(log)).ConfigureAwait(false);
-                if (await DecideAsync(replica, log, epoch, append, start, end).ConfigureAwait(false) is { } decided) return decided;
+                var (start, end) = await IndexAsync(replica, log, mustSeeEnd ? log.LogEndOffset : CommittedEnd(log));
+                if (await DecideAsync(replica, log, epoch, append, start, end) is { } decided) return decided;
 
                 var completion = new AppendCompletion();
                 var condition = new KeyCondition(append.Key, append.AppendId, end, append.ExpectedVersion == KeyVersion.Any);
                 replica.Actor.Tell(
                     new ReplicaActor.Append(append.Batch, Acks: -1, completion, timeoutMs, epoch) { Condition = condition }, ActorRefs.NoSender);
-                var outcome = await completion.Task.ConfigureAwait(false);
+                var outcome = await completion.Task;
                 if (outcome.Error == ErrorCode.None) return new KeyResult(ErrorCode.None, Version: outcome.BaseOffset + append.RecordCount - 1);
                 if (outcome.MayBeWritten)
                 {
@@ -84,18 +84,18 @@ public sealed class KeyRequests
         try
         {
             var (highWatermark, committedEnd) = (log.HighWatermark, CommittedEnd(log));
-            var (start, _) = await IndexAsync(replica, log, committedEnd).ConfigureAwait(false);
+            var (start, _) = await IndexAsync(replica, log, committedEnd);
             using var view = new KeyView(replica, log, key, start, _time);
             if (highWatermark < committedEnd && view.FindLast(key, committedEnd)?.Offset >= log.LastStableOffset(highWatermark))
             {
-                await WhenCommittedAsync(replica, epoch, committedEnd).ConfigureAwait(false);
+                await WhenCommittedAsync(replica, epoch, committedEnd);
                 highWatermark = committedEnd;
             }
 
             // Records behind an open transaction of another key are returned, so that a writer can read what it has appended.
             var below = view.FindTransactional(log.LastStableOffset(highWatermark), highWatermark) ?? highWatermark;
-            var latest = await view.FindLatestAsync(below).ConfigureAwait(false);
-            var next = sink is null || latest is not { } last ? -1 : await SendAsync(view, fromVersion, last, sink).ConfigureAwait(false);
+            var latest = await view.FindLatestAsync(below);
+            var next = sink is null || latest is not { } last ? -1 : await SendAsync(view, fromVersion, last, sink);
             ConfirmLeadership(replica, log, epoch);
             return new KeyResult(ErrorCode.None, null, latest?.Offset ?? start - 1, next);
         }
@@ -123,7 +123,7 @@ public sealed class KeyRequests
         var (below, count, began) = (last.Offset + 1, 0, _time.GetTimestamp());
         foreach (var entry in fromVersion == Latest ? [last] : view.Entries(view.SkipCompacted(fromVersion, below), below))
         {
-            var wantsMore = !await view.TryMoveToAsync(entry).ConfigureAwait(false) || sink(view.Header, view.Record);
+            var wantsMore = !await view.TryMoveToAsync(entry) || sink(view.Header, view.Record);
             // Each record in tiered storage may take a download of its own.
             var isEnough = view.BytesRead >= MaxBytesRead || ++count >= MaxEntriesRead || _time.GetElapsedTime(began) > MaxWait;
             if (entry.Offset < last.Offset && (!wantsMore || isEnough)) return entry.Offset + 1;
@@ -139,14 +139,14 @@ public sealed class KeyRequests
         var (expected, version, matches) = (append.ExpectedVersion, KeyVersion.None, pending is null);
         if (matches && expected != KeyVersion.Any)
         {
-            var latest = await view.FindLatestAsync(end).ConfigureAwait(false);
+            var latest = await view.FindLatestAsync(end);
             version = latest?.Offset ?? start - 1;
             matches = expected == version || (expected == KeyVersion.None && latest is null);
         }
 
         // The first attempt of an append has changed the version, so a retry cannot match it.
         var mayBeRetry = !matches || expected == KeyVersion.Any || !append.IsIdNew;
-        var first = mayBeRetry && append.AppendId is { } id ? await view.FindAppendAsync(id, end).ConfigureAwait(false) : null;
+        var first = mayBeRetry && append.AppendId is { } id ? await view.FindAppendAsync(id, end) : null;
         if (first is null && matches) return null;
         if (first is null && pending is not null)
         {
@@ -155,7 +155,7 @@ public sealed class KeyRequests
         }
 
         version = first?.Offset ?? version;
-        await WhenCommittedAsync(replica, epoch, version + 1).ConfigureAwait(false);
+        await WhenCommittedAsync(replica, epoch, version + 1);
         ConfirmLeadership(replica, log, epoch);
         return new KeyResult(first is null ? KeyIndexes.Conflict : ErrorCode.None, Version: version);
     }
@@ -174,9 +174,10 @@ public sealed class KeyRequests
             }
 
             var advancing = _maintenance.AdvanceAsync(replica);
-            await ((Task)advancing).WaitAsync(MaxWait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)advancing).WaitAsync(MaxWait, _time).ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (!advancing.IsCompleted) break;
-            failure = await advancing.ConfigureAwait(false);
+            failure = await advancing;
         }
         throw KeyView.NotIndexed(replica, failure);
     }
@@ -187,7 +188,7 @@ public sealed class KeyRequests
         using var timeout = new CancellationTokenSource(MaxWait, _time);
         try
         {
-            if (!await replica.WhenAsync(() => replica.HighWatermark >= end, epoch, timeout.Token).ConfigureAwait(false))
+            if (!await replica.WhenAsync(() => replica.HighWatermark >= end, epoch, timeout.Token))
             {
                 throw new KeyRequestException(ErrorCode.NotLeaderOrFollower);
             }

@@ -77,7 +77,7 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     public async ValueTask<KeyEntry?> FindLatestAsync(long below)
     {
         var last = FindLast(hash, below);
-        while (last is { MayBeAborted: true } entry && !await TryMoveToAsync(entry).ConfigureAwait(false))
+        while (last is { MayBeAborted: true } entry && !await TryMoveToAsync(entry))
         {
             last = FindLast(hash, _isAborted ? Header.BaseOffset : entry.Offset);
         }
@@ -90,8 +90,8 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         if (FindLast(id, below) is { } found) return found;
         // The index forgets the ids of compacted offsets. The key has one record there, which has its own in a header.
         var cleaned = Math.Min(below, log.Keys.CleanedOffset);
-        if (cleaned <= start || await FindLatestAsync(cleaned).ConfigureAwait(false) is not { } kept) return null;
-        return await TryMoveToAsync(kept).ConfigureAwait(false) && hash.WithAppendId(KeyBatches.AppendIdOf(Record)) == id ? kept : null;
+        if (cleaned <= start || await FindLatestAsync(cleaned) is not { } kept) return null;
+        return await TryMoveToAsync(kept) && hash.WithAppendId(KeyBatches.AppendIdOf(Record)) == id ? kept : null;
     }
 
     /// <summary>Reads an entry's record. False if it is aborted, or no longer in the log.</summary>
@@ -99,7 +99,7 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     {
         if (_header is not { } header || entry.Offset < _current.Offset || entry.Offset > header.LastOffset)
         {
-            await LoadAsync(entry).ConfigureAwait(false);
+            await LoadAsync(entry);
         }
         return _header is not null && !_isAborted && TrySeek(entry.Offset);
     }
@@ -145,7 +145,7 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
             _batch.Clear();
             // Skipping the record would make an older one pass for the latest.
             if (entry.Offset < replica.StartOffset) throw new KeyRequestException(ErrorCode.OffsetNotAvailable, "Records were deleted meanwhile.");
-            var found = await TieredBatches.ReadAsync(replica, entry.Offset, localStart, maxBytes: 0, time).ConfigureAwait(false)
+            var found = await TieredBatches.ReadAsync(replica, entry.Offset, localStart, maxBytes: 0, time)
                 ?? throw new KeyRequestException(
                     ErrorCode.OffsetNotAvailable, $"Tiered storage has not returned offset {entry.Offset} of {replica.TopicPartition} yet.");
             _batch.Append(found.Records.Span);

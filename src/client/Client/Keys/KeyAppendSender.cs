@@ -31,7 +31,7 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker)
 
         if (startsSending)
         {
-            _ = SendQueuedAsync();
+            ThreadPool.UnsafeQueueUserWorkItem(static sender => _ = sender.SendQueuedAsync(), this, preferLocal: false);
         }
 
         return queued.Task.WaitAsync(cancellation);
@@ -39,15 +39,8 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker)
 
     private async Task SendQueuedAsync()
     {
-        while (true)
+        while (Take() is { } taken)
         {
-            // The writers that the last response has woken are ahead in the thread pool's queue, so their next appends join this request.
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            if (Take() is not { } taken)
-            {
-                return;
-            }
-
             try
             {
                 await RequestAsync(taken).ConfigureAwait(false);
@@ -63,6 +56,9 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker)
 
                 taken.ForEach(queued => queued.TrySetException(e));
             }
+
+            // The pool's global queue comes after the writers that the response has woken, so their next appends join the next request.
+            await Task.Yield();
         }
     }
 
