@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Routing;
 using Milena.RestProxy.V3.Administration;
 using Milena.RestProxy.V3.Consuming;
 using Milena.RestProxy.V3.Documentation;
+using Milena.RestProxy.V3.Keys;
 using Milena.RestProxy.V3.Producing;
 
 namespace Milena.RestProxy.V3;
@@ -20,6 +21,7 @@ internal static class V3Endpoints
         AclEndpoints.Map(clusters);
         new ProduceEndpoints(upstream).Map(clusters);
         new ConsumeEndpoints(upstream).Map(clusters);
+        new KeyEndpoints(upstream).Map(clusters);
         DocumentEndpoint.Map(routes);
     }
 }

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Milena.RestProxy.V3.Consuming;
 using Milena.RestProxy.V3.Documentation;
+using Milena.RestProxy.V3.Keys;
 using Milena.RestProxy.V3.Producing;
 using Milena.RestProxy.V3.Resources;
 
@@ -32,6 +33,9 @@ namespace Milena.RestProxy.V3;
 [JsonSerializable(typeof(ProduceBatchRequest))]
 [JsonSerializable(typeof(ProduceBatchResponse))]
 [JsonSerializable(typeof(IReadOnlyList<ConsumedRecordData>))]
+[JsonSerializable(typeof(KeyRecordsData))]
+[JsonSerializable(typeof(KeyVersionData))]
+[JsonSerializable(typeof(VersionConflictData))]
 [JsonSerializable(typeof(ProduceBody))]
 [JsonSerializable(typeof(JsonObject))]
 [JsonSerializable(typeof(CreateTopicRequest))]

@@ -20,8 +20,8 @@ public sealed partial class HttpAuthorizationTests
 {
     /// <summary>
     /// A route; the rights that it needs, or <c>-</c> where every user that logs in gets a response, if only to learn that there is nothing that it
-    /// may see, or <c>open</c> for a route without a login, or <c>nodes</c> for one that lets in no user; and a body or a query that makes sense to
-    /// it.
+    /// may see, or <c>open</c> for a route without a login, or <c>nodes</c> for one that lets in no user; and a query, a body or both that make
+    /// sense to it.
     /// </summary>
     private const string Table = """
         registry GET / | -
@@ -158,6 +158,8 @@ public sealed partial class HttpAuthorizationTests
         rest POST /v3/clusters/{cluster_id}/acls:batch | Alter Cluster | {"data":[{"resource_type":"TOPIC","resource_name":"none","pattern_type":"LITERAL","principal":"User:none","host":"*","operation":"READ","permission":"ALLOW"}]}
         rest POST /v3/clusters/{cluster_id}/topics/{topic_name}/records | Write Topic | {"value":{"type":"STRING","data":"one"}}
         rest GET /v3/clusters/{cluster_id}/topics/{topic_name}/records | Read Topic | ?from=beginning&limit=1&timeout=60000
+        rest GET /v3/clusters/{cluster_id}/topics/{topic_name}/records:by-key | Read Topic | ?key=a
+        rest POST /v3/clusters/{cluster_id}/topics/{topic_name}/records:by-key | Write Topic | ?key=a | {"value":{"type":"STRING","data":"one"}}
         rest POST /v3/clusters/{cluster_id}/topics/{topic_name}/records:batch | Write Topic | {"entries":[{"id":"1","value":{"type":"STRING","data":"one"}}]}
         connect GET / | Describe Cluster
         connect GET /health | open
@@ -321,7 +323,7 @@ public sealed partial class HttpAuthorizationTests
                 ? path.Replace("/orders", "/old", StringComparison.Ordinal)
                 : path;
             using var request = new HttpRequestMessage(
-                new HttpMethod(parts[1]), new Uri(AddressOf(node, parts[0]), row is [_, _, ['?', ..] query] ? path + query : path));
+                new HttpMethod(parts[1]), new Uri(AddressOf(node, parts[0]), row is [_, _, ['?', ..] query, ..] ? path + query : path));
             request.Headers.Authorization = user is null
                 ? null
                 : new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:secret")));
@@ -330,7 +332,7 @@ public sealed partial class HttpAuthorizationTests
                 : path.StartsWith("/topics", StringComparison.Ordinal)
                 ? "application/vnd.kafka.binary.v2+json"
                 : "application/vnd.kafka.v2+json";
-            request.Content = row is [_, _, not ['?', ..]] ? new StringContent(row[2], Encoding.UTF8, type) : null;
+            request.Content = row is [_, _, .., not ['?', ..]] ? new StringContent(row[^1], Encoding.UTF8, type) : null;
             using var response = await http.SendAsync(request);
             // Records have errors of their own.
             return (await response.Content.ReadAsStringAsync()).Contains("\"error_code\":40301", StringComparison.Ordinal)

@@ -42,7 +42,8 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
     private async Task ReadAsync(ClusterRequest request)
     {
         var read = ReadRequest.Of(request);
-        var text = new RecordText(await upstream.CodecsAsync(request.Http), await upstream.SchemasAsync(request.Http), read);
+        var text = new RecordText(
+            await upstream.CodecsAsync(request.Http), await upstream.SchemasAsync(request.Http), read.KeyFormat, read.ValueFormat);
         var isStream = request.Http.Request.Headers.Accept.Any(accept => accept?.Contains(Events, StringComparison.OrdinalIgnoreCase) == true);
         await using var source = await RecordSource.OpenAsync(request, read, isStream, upstream.Options.Time);
         if (isStream)
@@ -102,7 +103,7 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
     }
 
     /// <summary>Counts the response's buffer, and ends the response early while memory is short.</summary>
-    private static bool IsFull(ArrayBufferWriter<byte> array, MemoryReservation held)
+    public static bool IsFull(ArrayBufferWriter<byte> array, MemoryReservation held)
     {
         held.Overdraw(array.Capacity - held.Bytes);
         return array.WrittenCount >= MaxArrayBytes || held.IsBufferFull;

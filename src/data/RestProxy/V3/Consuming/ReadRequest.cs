@@ -21,13 +21,14 @@ internal sealed record ReadRequest(
     EmbeddedFormat? KeyFormat,
     EmbeddedFormat? ValueFormat)
 {
+    public const string KeyFormatName = "key_format";
+    public const string ValueFormatName = "value_format";
+
     private const string From = "from";
     private const string Partition = "partition";
     private const string GroupName = "group";
     private const string LimitName = "limit";
     private const string TimeoutName = "timeout";
-    private const string KeyFormatName = "key_format";
-    private const string ValueFormatName = "value_format";
     private const string LastEventId = "Last-Event-ID";
     private const int MaxTimeoutMs = 300_000;
 
@@ -48,12 +49,7 @@ internal sealed record ReadRequest(
     /// <exception cref="RejectedException">A parameter is unknown, or its value makes no sense.</exception>
     public static ReadRequest Of(ClusterRequest request)
     {
-        // Refuse unknown parameters: a misspelt one would silently start reading at the wrong place.
-        if (request.Http.Request.Query.Keys.FirstOrDefault(name => Parameters.All(known => known.Name != name)) is { } unknown)
-        {
-            throw V3Errors.BadRequest($"There is no parameter {unknown}. There are {string.Join(", ", Parameters.Select(known => known.Name))}.");
-        }
-
+        RejectUnknown(request, Parameters);
         var read = new ReadRequest(
             request.Query(GroupName) is { Length: > 0 } group ? group : null,
             request.Query(Partition) is { Length: > 0 } partitions
@@ -75,12 +71,21 @@ internal sealed record ReadRequest(
         };
     }
 
-    private static long Number(string name, string text, long max) =>
+    /// <summary>A misspelt parameter would silently start reading at the wrong place.</summary>
+    public static void RejectUnknown(ClusterRequest request, IReadOnlyList<QueryParameter> parameters)
+    {
+        if (request.Http.Request.Query.Keys.FirstOrDefault(name => parameters.All(known => known.Name != name)) is { } unknown)
+        {
+            throw V3Errors.BadRequest($"There is no parameter {unknown}. There are {string.Join(", ", parameters.Select(known => known.Name))}.");
+        }
+    }
+
+    public static long Number(string name, string text, long max) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number <= max
             ? number
             : throw V3Errors.BadRequest($"{name}={text} is no number from 0 to {max}.");
 
-    private static EmbeddedFormat? FormatOf(string name, string? text) =>
+    public static EmbeddedFormat? FormatOf(string name, string? text) =>
         text is null or "" || text.Equals("auto", StringComparison.OrdinalIgnoreCase)
         ? null
         : EmbeddedFormats.Find(text)

@@ -9,7 +9,7 @@ using Milena.Schemas;
 namespace Milena.RestProxy.V3.Consuming;
 
 /// <summary>Writes records as JSON, in the shape in which they can be produced again. For one caller at a time.</summary>
-internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, ReadRequest read)
+internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, EmbeddedFormat? keyFormat, EmbeddedFormat? valueFormat)
 {
     private const int MaxUnknownSchemas = 1000;
 
@@ -50,9 +50,9 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, R
 
         json.WriteEndArray();
         json.WritePropertyName("key"u8);
-        await WriteAsync(json, KeyOrValue.Key, read.KeyFormat, record.Key, record.Headers, cancellation);
+        await WriteAsync(json, KeyOrValue.Key, keyFormat, record.Key, record.Headers, cancellation);
         json.WritePropertyName("value"u8);
-        await WriteAsync(json, KeyOrValue.Value, read.ValueFormat, record.Value, record.Headers, cancellation);
+        await WriteAsync(json, KeyOrValue.Value, valueFormat, record.Value, record.Headers, cancellation);
         json.WriteEndObject();
     }
 

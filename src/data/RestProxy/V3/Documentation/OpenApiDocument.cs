@@ -76,7 +76,12 @@ internal sealed class OpenApiDocument
         {
             ["summary"] = doc.Summary,
             ["tags"] = new JsonArray(path.StartsWith("/v3", StringComparison.Ordinal) ? "v3" : "v2"),
-            ["parameters"] = new JsonArray([.. route.RoutePattern.Parameters.Select(ToParameter), .. doc.Query.Select(ToParameter)]),
+            ["parameters"] = new JsonArray(
+            [
+                .. route.RoutePattern.Parameters.Select(ToParameter),
+                .. doc.Query.Select(parameter => ToParameter(parameter, "query")),
+                .. doc.Headers.Select(header => ToParameter(header, "header")),
+            ]),
         };
         if (doc.Body is { } body)
         {
@@ -104,8 +109,8 @@ internal sealed class OpenApiDocument
     private static JsonNode ToParameter(RoutePatternParameterPart parameter) => ToParameter(
         parameter.Name, "path", "", parameter.Name is "partition_id" or "broker_id" or "partition" ? "integer" : "string", isRequired: true);
 
-    private static JsonNode ToParameter(QueryParameter parameter) =>
-        ToParameter(parameter.Name, "query", parameter.Description, parameter.Type, parameter.IsRequired);
+    private static JsonObject ToParameter(QueryParameter parameter, string place) =>
+        ToParameter(parameter.Name, place, parameter.Description, parameter.Type, parameter.IsRequired);
 
     private static JsonObject ToParameter(string name, string place, string description, string type, bool isRequired)
     {

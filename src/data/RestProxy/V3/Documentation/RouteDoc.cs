@@ -5,6 +5,8 @@ internal sealed record RouteDoc(string Summary)
 {
     public IReadOnlyList<QueryParameter> Query { get; init; } = [];
 
+    public IReadOnlyList<QueryParameter> Headers { get; init; } = [];
+
     /// <summary>The type of the request's body; null where it has none.</summary>
     public Type? Body { get; init; }
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Json;
 using Milena.RestProxy.Records;
 
@@ -6,6 +7,8 @@ namespace Milena.RestProxy.V3.Producing;
 /// <summary>The key or value of a record in a request: its data, format and schema. Reused for each record.</summary>
 internal sealed class DataRequest
 {
+    private static readonly SchemaChoice Binary = new() { Format = EmbeddedFormat.Binary };
+
     public SchemaChoice Choice { get; private set; }
 
     /// <summary>The JSON of the data; empty where there is none.</summary>
@@ -60,6 +63,39 @@ internal sealed class DataRequest
                 ReadSchema(ref reader);
             }
         }
+    }
+
+    /// <returns>Null if the record has no such part.</returns>
+    public ValueTask<DataWriter?> FindWriterAsync(RecordCodecs codecs, string topic, KeyOrValue part, CancellationToken cancellation)
+    {
+        if (!IsGiven)
+        {
+            return default;
+        }
+
+        // Treat a null part as binary, so that no schema is looked up.
+        var writer = codecs.FindWriterAsync(topic, part, IsNull ? Binary : Choice, cancellation);
+        return writer.IsCompletedSuccessfully ? new ValueTask<DataWriter?>(writer.Result) : Await(writer);
+
+        static async ValueTask<DataWriter?> Await(ValueTask<DataWriter> writer) => await writer;
+    }
+
+    /// <returns>False if the key or value is null. Nothing is written then.</returns>
+    public bool Write(DataWriter? writer, IBufferWriter<byte> destination)
+    {
+        if (writer is null || !HasData)
+        {
+            return false;
+        }
+
+        if (!writer.Format.HasSchema)
+        {
+            PlainWriter.Write(writer.Format, Data.Span, destination);
+            return true;
+        }
+
+        using var document = JsonDocument.Parse(Data, new JsonDocumentOptions { MaxDepth = RecordRequest.MaxDepth });
+        return writer.Write(document.RootElement, destination);
     }
 
     private static EmbeddedFormat? ReadFormat(ref Utf8JsonReader reader)

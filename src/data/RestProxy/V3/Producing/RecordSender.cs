@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Text.Json;
 using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V3.Producing;
@@ -9,8 +8,6 @@ namespace Milena.RestProxy.V3.Producing;
 internal sealed class RecordSender(
     Producer producer, RecordCodecs codecs, string topic, bool exists, RestOptions options, CancellationToken cancellation)
 {
-    private static readonly SchemaChoice Binary = new() { Format = EmbeddedFormat.Binary };
-
     private readonly ArrayBufferWriter<byte> _bytes = new();
     private bool _exists = exists;
     private bool _isMissing;
@@ -23,11 +20,11 @@ internal sealed class RecordSender(
         try
         {
             _bytes.ResetWrittenCount();
-            var keyWriter = await FindWriterAsync(KeyOrValue.Key, request.Key);
-            var hasKey = Write(keyWriter, request.Key);
+            var keyWriter = await request.Key.FindWriterAsync(codecs, topic, KeyOrValue.Key, cancellation);
+            var hasKey = request.Key.Write(keyWriter, _bytes);
             var keyBytes = _bytes.WrittenCount;
-            var valueWriter = await FindWriterAsync(KeyOrValue.Value, request.Value);
-            var hasValue = Write(valueWriter, request.Value);
+            var valueWriter = await request.Value.FindWriterAsync(codecs, topic, KeyOrValue.Value, cancellation);
+            var hasValue = request.Value.Write(valueWriter, _bytes);
             var written = _bytes.WrittenMemory;
             var timestamp = request.Timestamp ?? options.Time.GetUtcNow();
             var (key, value) =
@@ -60,37 +57,5 @@ internal sealed class RecordSender(
         {
             throw V3Errors.TopicNotFound(topic);
         }
-    }
-
-    private ValueTask<DataWriter?> FindWriterAsync(KeyOrValue part, DataRequest request)
-    {
-        if (!request.IsGiven)
-        {
-            return default;
-        }
-
-        // Treat a null part as binary, so that no schema is looked up.
-        var writer = codecs.FindWriterAsync(topic, part, request.IsNull ? Binary : request.Choice, cancellation);
-        return writer.IsCompletedSuccessfully ? new ValueTask<DataWriter?>(writer.Result) : Await(writer);
-
-        static async ValueTask<DataWriter?> Await(ValueTask<DataWriter> writer) => await writer;
-    }
-
-    /// <returns>False if the key or value is null. Nothing is written then.</returns>
-    private bool Write(DataWriter? writer, DataRequest request)
-    {
-        if (writer is null || !request.HasData)
-        {
-            return false;
-        }
-
-        if (!writer.Format.HasSchema)
-        {
-            PlainWriter.Write(writer.Format, request.Data.Span, _bytes);
-            return true;
-        }
-
-        using var document = JsonDocument.Parse(request.Data, new JsonDocumentOptions { MaxDepth = RecordRequest.MaxDepth });
-        return writer.Write(document.RootElement, _bytes);
     }
 }

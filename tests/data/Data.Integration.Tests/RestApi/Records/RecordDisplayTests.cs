@@ -24,8 +24,7 @@ public sealed class RecordDisplayTests
     {
         var registry = new Failing { Error = error };
         await registry.Inner.RegisterAsync("a", new SchemaDefinition(SchemaFormat.Avro, "\"long\""));
-        var text = new RecordText(
-            new RecordCodecs(registry), registry, new ReadRequest(null, null, StartPoint.Beginning, null, null, TimeSpan.Zero, null, null));
+        var text = new RecordText(new RecordCodecs(registry), registry, keyFormat: null, valueFormat: null);
         Assert.Equal("BINARY", await TypeAsync());
         registry.Error = null;
         Assert.Equal("AVRO", await TypeAsync());

@@ -1,0 +1,66 @@
+using System.Buffers;
+using System.Text.Json;
+using Milena.Model;
+using Milena.RestProxy.Records;
+using Milena.RestProxy.V3.Producing;
+
+namespace Milena.RestProxy.V3.Keys;
+
+/// <summary>Reads the records of an append: one JSON object, or an array of them.</summary>
+internal static class AppendBody
+{
+    /// <exception cref="RejectedException">A record is invalid, or there are none or too many.</exception>
+    public static async Task<List<KeyRecord<byte[]>>> ReadAsync(ClusterRequest request, RecordCodecs codecs)
+    {
+        using var body = new MemoryStream();
+        await request.Http.Request.Body.CopyToAsync(body, request.Cancellation);
+        var records = new List<KeyRecord<byte[]>>();
+        var record = new RecordRequest();
+        var value = new ArrayBufferWriter<byte>();
+        foreach (var json in Split(body.GetBuffer().AsMemory(0, (int)body.Length)))
+        {
+            record.Read(json);
+            if (record.Key.IsGiven || record.Partition is not null)
+            {
+                throw V3Errors.BadRequest("Bad Request: the URL names the key, so a record has neither key nor partition_id.");
+            }
+
+            value.ResetWrittenCount();
+            var writer = await record.Value.FindWriterAsync(codecs, request.Topic, KeyOrValue.Value, request.Cancellation);
+            var hasValue = record.Value.Write(writer, value);
+            records.Add(new KeyRecord<byte[]>(hasValue ? value.WrittenSpan.ToArray() : null, record.Headers, record.Timestamp));
+        }
+
+        return records;
+    }
+
+    private static List<ReadOnlyMemory<byte>> Split(ReadOnlyMemory<byte> json)
+    {
+        var reader = new Utf8JsonReader(json.Span, new JsonReaderOptions { MaxDepth = RecordRequest.MaxDepth });
+        var records = new List<ReadOnlyMemory<byte>>();
+        try
+        {
+            var isArray = !json.IsEmpty && reader.Read() && reader.TokenType == JsonTokenType.StartArray && reader.Read();
+            while (reader.TokenType == JsonTokenType.StartObject)
+            {
+                if (records.Count == KeyIndexes.MaxRecordsPerAppend)
+                {
+                    throw V3Errors.BadRequest($"The append has too many records. The limit is {KeyIndexes.MaxRecordsPerAppend}.");
+                }
+
+                var start = (int)reader.TokenStartIndex;
+                reader.Skip();
+                records.Add(json[start..(int)reader.BytesConsumed]);
+                reader.Read();
+            }
+
+            return records.Count > 0 && (!isArray || (reader.TokenType == JsonTokenType.EndArray && !reader.Read()))
+                ? records
+                : throw V3Errors.Payload("""Send a record such as {"value":{"type":"STRING","data":"hello"}}, or an array of records.""");
+        }
+        catch (JsonException e)
+        {
+            throw JsonExchange.Unreadable(e);
+        }
+    }
+}

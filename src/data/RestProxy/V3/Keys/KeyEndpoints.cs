@@ -1,0 +1,139 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using Microsoft.AspNetCore.Http;
+using Milena.RestProxy.V3.Consuming;
+using Milena.RestProxy.V3.Documentation;
+using Milena.RestProxy.V3.Producing;
+
+namespace Milena.RestProxy.V3.Keys;
+
+/// <summary>Reads and appends the records of one key, in topics with a key index. The key's version is the entity tag.</summary>
+internal sealed class KeyEndpoints(Upstream upstream)
+{
+    private const string Path = "/topics/{topic_name}/records:by-key";
+    private const string From = "from";
+    private const string Latest = "latest";
+    private const string Limit = "limit";
+    private const int DefaultLimit = 500;
+    private const int MaxLimit = 10_000;
+
+    private static readonly QueryParameter IfMatch = new("If-Match", "The version that the key must have, in quotes. Otherwise the status is 412.");
+
+    private static readonly QueryParameter[] ReadParameters =
+    [
+        .. KeyParameter.Parameters,
+        new(From, $"The lowest version to return, or {Latest} for only the last record. Left out: 0."),
+        new(Limit, $"The most records, up to {MaxLimit}. Left out: {DefaultLimit}. With 0, only the version is read.", "integer"),
+        new(ReadRequest.ValueFormatName, "AUTO, BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF."),
+    ];
+
+    public void Map(ClusterRoutes routes)
+    {
+        routes.Get(Path, ReadAsync, new RouteDoc("Reads a key's version and records through the key index. The next page begins at next_version.")
+        {
+            Query = ReadParameters,
+            Headers = [IfMatch, new("If-None-Match", "Versions in quotes. If the key has one of them, the status is 304.")],
+            Response = typeof(KeyRecordsData),
+        });
+        routes.Post(Path, AppendAsync, new RouteDoc("Appends a record or an array of records to a key, all or none, if it has the expected version.")
+        {
+            Query = KeyParameter.Parameters,
+            Headers =
+            [
+                IfMatch,
+                new("If-None-Match", "With *, the key must have no record."),
+                new(Preconditions.IdempotencyKey, "If the key has an append with this id, its version is returned and nothing is appended."),
+            ],
+            Body = typeof(ProduceRecordRequest),
+            Response = typeof(KeyVersionData),
+        });
+    }
+
+    private async Task ReadAsync(ClusterRequest request)
+    {
+        ReadRequest.RejectUnknown(request, ReadParameters);
+        var http = request.Http;
+        var expected = Preconditions.IfMatch(http.Request);
+        var codecs = await upstream.CodecsAsync(http);
+        var valueFormat = ReadRequest.FormatOf(ReadRequest.ValueFormatName, request.Query(ReadRequest.ValueFormatName));
+        var text = new RecordText(codecs, await upstream.SchemasAsync(http), KeyParameter.FormatOf(request), valueFormat);
+        var page = await ReadPageAsync(request, await KeyParameter.ReadAsync(request, codecs));
+        http.Response.Headers.ETag = Preconditions.TagOf(page.Version);
+        http.Response.Headers.CacheControl = "no-cache";
+        if (expected is not null && expected != page.Version)
+        {
+            await RespondConflictAsync(request, $"The key has version {page.Version}, and If-Match names {expected}.", page.Version);
+        }
+        else if (Preconditions.IsUnchanged(http.Request, page.Version))
+        {
+            http.Response.StatusCode = StatusCodes.Status304NotModified;
+        }
+        else
+        {
+            await RespondPageAsync(request, page, text);
+        }
+    }
+
+    private async Task AppendAsync(ClusterRequest request)
+    {
+        ReadRequest.RejectUnknown(request, KeyParameter.Parameters);
+        var expected = Preconditions.ExpectedVersion(request.Http.Request);
+        var id = Preconditions.AppendId(request.Http.Request);
+        var codecs = await upstream.CodecsAsync(request.Http);
+        var key = await KeyParameter.ReadAsync(request, codecs);
+        var records = await AppendBody.ReadAsync(request, codecs);
+        try
+        {
+            var version = await request.Client.Keys.AppendRecordsAsync(
+                request.Topic, key, expected, records, appendId: id, cancellation: request.Cancellation);
+            request.Http.Response.Headers.ETag = Preconditions.TagOf(version);
+            await request.RespondAsync(new KeyVersionData(version), V3Json.Relaxed.KeyVersionData);
+        }
+        catch (VersionConflictException e)
+        {
+            request.Http.Response.Headers.ETag = Preconditions.TagOf(e.ActualVersion);
+            await RespondConflictAsync(request, e.Message, e.ActualVersion);
+        }
+    }
+
+    private static Task<KeyPage<byte[], byte[]>> ReadPageAsync(ClusterRequest request, byte[] key)
+    {
+        var limit = request.Query(Limit) is { } count ? (int)ReadRequest.Number(Limit, count, MaxLimit) : DefaultLimit;
+        var from = request.Query(From) ?? "0";
+        var keys = request.Client.Keys;
+        if (from == Latest && limit > 0)
+        {
+            return keys.ReadLatestAsync<byte[], byte[]>(request.Topic, key, cancellation: request.Cancellation);
+        }
+
+        return long.TryParse(from, NumberStyles.None, CultureInfo.InvariantCulture, out var version) || from == Latest
+            ? keys.ReadPageAsync<byte[], byte[]>(request.Topic, key, version, limit, cancellation: request.Cancellation)
+            : throw V3Errors.BadRequest($"{From}={from} is neither a version from 0 on nor {Latest}.");
+    }
+
+    private static async Task RespondPageAsync(ClusterRequest request, KeyPage<byte[], byte[]> page, RecordText text)
+    {
+        using var held = RequestMemory.Of(request.Http).Budget.Open("The response");
+        var json = new ArrayBufferWriter<byte>();
+        Write($"{{\"version\":{page.Version},\"records\":[");
+        var count = 0;
+        // JSON can be many times as large as its records, so the page may end earlier than the broker's.
+        while (count < page.Records.Count && (count == 0 || !ConsumeEndpoints.IsFull(json, held)))
+        {
+            json.Write(count == 0 ? default : ","u8);
+            await text.WriteAsync(page.Records[count++], json, request.Cancellation);
+        }
+
+        var next = count < page.Records.Count ? page.Records[count].Offset : page.NextVersion;
+        Write($"],\"next_version\":{(object?)next ?? "null"}}}");
+        await request.Http.WriteAsync(json.WrittenMemory);
+
+        void Write(FormattableString part) => Encoding.UTF8.GetBytes(FormattableString.Invariant(part), json);
+    }
+
+    private static Task RespondConflictAsync(ClusterRequest request, string message, long version) => request.RespondAsync(
+        new VersionConflictData(StatusCodes.Status412PreconditionFailed, message, version),
+        V3Json.Relaxed.VersionConflictData,
+        StatusCodes.Status412PreconditionFailed);
+}

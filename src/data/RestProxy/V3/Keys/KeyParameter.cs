@@ -1,0 +1,90 @@
+using System.Buffers;
+using System.Buffers.Text;
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using Microsoft.AspNetCore.WebUtilities;
+using Milena.RestProxy.Records;
+using Milena.RestProxy.V3.Consuming;
+using Milena.RestProxy.V3.Documentation;
+
+namespace Milena.RestProxy.V3.Keys;
+
+/// <summary>Reads the key that a request names.</summary>
+/// <remarks>It is in the query, because clients and proxies remove empty segments, <c>.</c> and <c>..</c> from a path.</remarks>
+internal static class KeyParameter
+{
+    private const string Name = "key";
+    private const string SchemaId = "key_schema_id";
+
+    public static IReadOnlyList<QueryParameter> Parameters { get; } =
+    [
+        new(Name, "The key, URL-encoded. It may be empty.", IsRequired: true),
+        new(ReadRequest.KeyFormatName, "AUTO and STRING take the key's bytes as they are, and BINARY as base64. The other formats take JSON."),
+        new(SchemaId, "The schema that the key was written with. Left out: the latest of the topic's subject.", "integer"),
+    ];
+
+    public static EmbeddedFormat? FormatOf(ClusterRequest request) =>
+        ReadRequest.FormatOf(ReadRequest.KeyFormatName, request.Query(ReadRequest.KeyFormatName));
+
+    /// <exception cref="RejectedException">There is not exactly one key, or it does not fit its format.</exception>
+    public static async Task<byte[]> ReadAsync(ClusterRequest request, RecordCodecs codecs)
+    {
+        var given = BytesOf(request);
+        var format = FormatOf(request);
+        var id = request.Query(SchemaId) is { } text ? (int?)ReadRequest.Number(SchemaId, text, int.MaxValue) : null;
+        if (id is not null && format is not { HasSchema: true })
+        {
+            throw V3Errors.BadRequest($"{SchemaId} needs {ReadRequest.KeyFormatName}=AVRO, JSONSCHEMA or PROTOBUF.");
+        }
+
+        return format switch
+        {
+            null or EmbeddedFormat.String => given,
+            EmbeddedFormat.Binary => FromBase64(given),
+            _ => FromJson(
+                given,
+                await codecs.FindWriterAsync(request.Topic, KeyOrValue.Key, new SchemaChoice { Format = format, Id = id }, request.Cancellation)),
+        };
+    }
+
+    /// <summary>The decoded query cannot be used: it keeps escapes that are no UTF-8, so <c>%FF</c> and <c>%25FF</c> would be one key.</summary>
+    private static byte[] BytesOf(ClusterRequest request)
+    {
+        var keys = new List<byte[]>();
+        foreach (var pair in new QueryStringEnumerable(request.Http.Request.QueryString.Value))
+        {
+            if (pair.DecodeName().Span.Equals(Name, StringComparison.OrdinalIgnoreCase))
+            {
+                var encoded = Encoding.UTF8.GetBytes(pair.EncodedValue.ToString());
+                keys.Add(WebUtility.UrlDecodeToBytes(encoded, 0, encoded.Length));
+            }
+        }
+
+        return keys is [var key] ? key : throw V3Errors.BadRequest($"Give the parameter {Name} exactly once, as in ?{Name}=alice.");
+    }
+
+    private static byte[] FromBase64(byte[] given)
+    {
+        // An unescaped plus arrives as a space, which the decoder would skip.
+        var text = Encoding.Latin1.GetString(given).Replace(' ', '-').Replace('+', '-').Replace('/', '_');
+        return Base64Url.IsValid(text) ? Base64Url.DecodeFromChars(text) : throw DataErrors.Malformed(KeyOrValue.Key, "It is not valid base64.");
+    }
+
+    private static byte[] FromJson(byte[] given, DataWriter writer)
+    {
+        try
+        {
+            using var json = Utf8.IsValid(given) ? JsonDocument.Parse(given) : throw DataErrors.Malformed(KeyOrValue.Key, "It is no UTF-8.");
+            var key = new ArrayBufferWriter<byte>();
+            return writer.Write(json.RootElement, key)
+                ? key.WrittenSpan.ToArray()
+                : throw DataErrors.Malformed(KeyOrValue.Key, "It is null, and records without a key are not in the index.");
+        }
+        catch (JsonException e)
+        {
+            throw DataErrors.Malformed(KeyOrValue.Key, $"It is no JSON: {e.Message}", e);
+        }
+    }
+}

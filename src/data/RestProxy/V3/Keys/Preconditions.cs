@@ -1,0 +1,48 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+using Milena.Model;
+
+namespace Milena.RestProxy.V3.Keys;
+
+/// <summary>A key's version as an entity tag, and the headers that make a request depend on it.</summary>
+internal static class Preconditions
+{
+    public const string IdempotencyKey = "Idempotency-Key";
+
+    public static string TagOf(long version) => string.Create(CultureInfo.InvariantCulture, $"\"{version}\"");
+
+    /// <summary>The version that an append expects. It is <see cref="KeyVersion.Any"/> only if the request has neither header.</summary>
+    /// <exception cref="RejectedException">The headers do not name exactly one version.</exception>
+    public static long ExpectedVersion(HttpRequest request) => (IfMatch(request), request.Headers.IfNoneMatch) switch
+    {
+        (var version, []) => version ?? KeyVersion.Any,
+        (null, ["*"]) => KeyVersion.None,
+        (null, _) => throw V3Errors.BadRequest("In an append, If-None-Match takes only *, which means a key without records."),
+        _ => throw V3Errors.BadRequest("Give If-Match or If-None-Match, and not both."),
+    };
+
+    /// <returns>Null if the request has no such header.</returns>
+    /// <exception cref="RejectedException">It is not one tag that <see cref="TagOf"/> can have written.</exception>
+    public static long? IfMatch(HttpRequest request) => request.Headers.IfMatch switch
+    {
+        [] => null,
+        [['"', .. var text, '"'] tag] when long.TryParse(text, CultureInfo.InvariantCulture, out var version)
+            && version >= KeyVersion.None && tag == TagOf(version) => version,
+        _ => throw V3Errors.BadRequest("""If-Match takes one version in quotes, as ETag gives it: If-Match: "7". It takes no list, W/ or *."""),
+    };
+
+    /// <summary>Whether the client of a read has this version. A header that cannot be parsed matches nothing.</summary>
+    public static bool IsUnchanged(HttpRequest request, long version) =>
+        request.GetTypedHeaders().IfNoneMatch.Any(known => known.Tag == "*" || known.Tag == TagOf(version));
+
+    /// <returns>Null if the request has no such header.</returns>
+    /// <exception cref="RejectedException">It is empty or repeated.</exception>
+    public static string? AppendId(HttpRequest request) => request.Headers[IdempotencyKey] switch
+    {
+        [] => null,
+        // The header's specification has quotes, and most clients send none.
+        [['"', .. { Length: > 0 } id, '"']] => id,
+        [{ Length: > 0 } and not "\"\"" and var id] => id,
+        _ => throw V3Errors.BadRequest($"Give {IdempotencyKey} once, and not empty."),
+    };
+}

@@ -1,0 +1,188 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Milena.Client;
+using Milena.Model;
+using Milena.Testing;
+
+namespace Milena.Data.Integration.Tests.RestApi.V3;
+
+public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
+{
+    private const string One = """{"value":{"type":"STRING","data":"one"}}""";
+
+    private readonly string _topic = $"keys-{Guid.NewGuid():N}";
+    private ClusterInTest _cluster = null!;
+
+    private MilenaClient Client => _cluster.Rest.Client;
+
+    private string Path => $"{_cluster.Path}/topics/{_topic}/records:by-key";
+
+    public async Task InitializeAsync()
+    {
+        _cluster = await ClusterInTest.StartAsync(milena.Broker);
+        await Client.Admin.CreateTopicAsync(_topic, 3, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+    }
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task An_append_needs_the_version_that_a_read_has_given()
+    {
+        var empty = await GetAsync("key=a");
+        Assert.Equal(("\"-1\"", """{"version":-1,"records":[],"next_version":null}"""), (empty.Tag, empty.Body.Text));
+        Assert.Equal((200, "\"0\""), StatusOf(await PostAsync("key=a", One, ("If-Match", empty.Tag!))));
+        Assert.Equal((200, "\"2\""), StatusOf(await PostAsync("key=a", $$"""[{{One}}, {"value":null}]""", ("If-Match", "\"0\""))));
+        foreach (var stale in new[] { ("If-Match", "\"0\""), ("If-Match", "\"-1\""), ("If-Match", "\"3\""), ("If-None-Match", "*") })
+        {
+            var conflict = await PostAsync("key=a", One, stale);
+            conflict.Body.AssertError(412);
+            Assert.Equal(("\"2\"", 2), (conflict.Tag, (long)conflict.Body.Json["version"]!));
+        }
+
+        Assert.Null(Assert.Single((await GetAsync("key=a&from=latest")).Body.Json["records"]!.AsArray())!["value"]);
+        Assert.Equal((304, "\"2\""), StatusOf(await GetAsync("key=a", ("If-None-Match", "\"1\", W/\"2\""))));
+        Assert.Equal((200, "\"2\""), StatusOf(await GetAsync("key=a", ("If-None-Match", "\"1\""))));
+        Assert.Equal((412, "\"2\""), StatusOf(await GetAsync("key=a", ("If-Match", "\"1\""))));
+        Assert.Equal("""{"version":3}""", (await PostAsync("key=a", One)).Body.Text);
+        Assert.Equal(200, (await PostAsync("key=b", One, ("If-None-Match", "*"))).Body.Status);
+    }
+
+    [Fact]
+    public async Task A_repeated_request_with_an_idempotency_key_appends_nothing()
+    {
+        foreach (var id in new[] { "first", "first", "\"first\"" })
+        {
+            Assert.Equal((200, "\"0\""), StatusOf(await PostAsync("key=a", One, ("If-None-Match", "*"), ("Idempotency-Key", id))));
+        }
+
+        Assert.Equal((412, "\"0\""), StatusOf(await PostAsync("key=a", One, ("If-None-Match", "*"), ("Idempotency-Key", "second"))));
+    }
+
+    [Fact]
+    public async Task A_precondition_that_is_not_one_version_appends_nothing()
+    {
+        string[] tags = ["", " ", "-1", "\"", "\"\"", "\"-2\"", "\"-01\"", "\" -1\"", "W/\"-1\"", "\"-1\", \"0\"", "*", "\"99999999999999999999\""];
+        string[] others =
+        [
+            "If-None-Match:", "If-None-Match: \"5\"", "If-None-Match: *, *", "If-None-Match: *\r\nIf-Match: \"-1\"",
+            "If-Match: \"-1\"\r\nIf-Match: \"-1\"", "If-Match: \"-1\"\r\nIf-Match:", "Idempotency-Key:", "Idempotency-Key: \"\"",
+            "Idempotency-Key: a\r\nIdempotency-Key: b",
+        ];
+        foreach (var headers in tags.Select(tag => $"If-Match: {tag}").Concat(others))
+        {
+            using var request = await RawRequest.OpenAsync(
+                _cluster.Rest, $"{Path}?key=a", headers: $"{headers}\r\nContent-Type: application/json\r\nContent-Length: {One.Length}\r\n");
+            await request.SendAsync(One);
+            Assert.Equal((headers, "HTTP/1.1 400 Bad Request"), (headers, await request.ReadLineAsync(_ => true)));
+        }
+
+        Assert.Equal("\"-1\"", (await GetAsync("key=a")).Tag);
+    }
+
+    [Fact]
+    public async Task Every_key_can_be_reached()
+    {
+        string[] texts = ["", ".", "..", "a/b", "a%2Fb", "%", "%FF", "a b", "a+b", "a&key=b", "#?", "Zoë 🐧", "\0"];
+        byte[][] keys = [.. texts.Select(Encoding.UTF8.GetBytes), [0xff], [0xfb, 0xef, 0xbe, 0xff]];
+        foreach (var key in keys)
+        {
+            var escaped = string.Concat(key.Select(value => $"%{value:X2}"));
+            var appended = await PostAsync($"key={escaped}", One, ("If-None-Match", "*"));
+            Assert.Equal("one", Assert.Single((await Client.Keys.ReadPageAsync<byte[], string>(_topic, key)).Records).Value);
+
+            // Base64 is sent without escapes.
+            var read = await GetAsync($"key_format=BINARY&key={Convert.ToBase64String(key)}");
+            Assert.Equal(appended.Tag, read.Tag);
+            Assert.Equal(Convert.ToBase64String(key), (string?)read.Body.Json["records"]![0]!["key"]!["data"]);
+        }
+
+        var longest = Convert.ToBase64String(Enumerable.Repeat((byte)0xff, KeyIndexes.MaxKeyBytes).ToArray());
+        Assert.Equal(200, (await PostAsync($"key_format=BINARY&key={longest}", One)).Body.Status);
+    }
+
+    [Fact]
+    public async Task Keys_have_the_bytes_and_partitions_that_producing_gives_them()
+    {
+        var avro = new JsonObject { ["type"] = "AVRO", ["schema"] = "\"string\"", ["data"] = "ada" };
+        var json = new JsonObject { ["type"] = "JSON", ["data"] = new JsonObject { ["id"] = 1 } };
+        var empty = new JsonObject { ["type"] = "STRING", ["data"] = "" };
+        foreach (var (key, query) in new[] { (avro, "AVRO&key=%22ada%22"), (json, "JSON&key=%7B%22id%22:+1%7D"), (empty, "STRING&key=") })
+        {
+            var produced = await _cluster.PostAsync($"/topics/{_topic}/records", new JsonObject { ["key"] = key });
+            Assert.Equal(200, (int)produced.Json["error_code"]!);
+            var record = Assert.Single((await GetAsync($"key_format={query}")).Body.Expect(200)["records"]!.AsArray())!;
+            Assert.Equal(key["data"]!.ToJsonString(), record["key"]!["data"]!.ToJsonString());
+        }
+    }
+
+    [Fact]
+    public async Task Pages_have_each_record_once()
+    {
+        var records = Enumerable.Range(0, 1200).Select(i => $$$"""{"value":{"type":"JSON","data":{{{i}}}}}""");
+        (await PostAsync("key=a", $"[{string.Join(',', records)}]")).Body.Expect(200);
+        var (values, pages) = (new List<int>(), 0);
+        for (long? next = 100; next is not null; pages++)
+        {
+            var page = (await GetAsync($"key=a&from={next}")).Body.Expect(200);
+            values.AddRange(page["records"]!.AsArray().Select(record => (int)record!["value"]!["data"]!));
+            next = (long?)page["next_version"];
+        }
+
+        Assert.Equal(Enumerable.Range(100, 1100), values);
+        Assert.Equal(3, pages);
+        Assert.Empty((await GetAsync("key=a&limit=0")).Body.Json["records"]!.AsArray());
+    }
+
+    [Fact]
+    public async Task Errors_name_their_limit_or_cause_and_append_nothing()
+    {
+        var large = $$$"""{"value":{"type":"STRING","data":"{{{new string('x', 2 << 20)}}}"}}""";
+        Assert.Contains("4096", (await PostAsync($"key={new string('k', 4097)}", One)).Body.AssertError(40002));
+        Assert.Contains("128", (await PostAsync("key=a", One, ("Idempotency-Key", new string('i', 129)))).Body.AssertError(40002));
+        Assert.Contains("10000", (await PostAsync("key=a", $"[{string.Join(',', Enumerable.Repeat(One, 10_001))}]")).Body.AssertError(400));
+        Assert.Contains("1048576", (await PostAsync("key=a", large)).Body.AssertError(413));
+        Assert.Contains("10000", (await GetAsync("key=a&limit=10001")).Body.AssertError(400));
+        string[] bodies =
+        [
+            "", " ", "[]", "null", $"[{One},1]", $"[{One}", $"{One}{One}", $"[{One}]{One}",
+            $$$"""[{{{One}}},{"value":{"type":"BINARY","data":"?"}}]""", """{"key":{"type":"STRING","data":"b"}}""", """{"partition_id":0}""",
+        ];
+        foreach (var body in bodies)
+        {
+            Assert.True((await PostAsync("key=a", body)).Body.Status is 400 or 422, body);
+        }
+
+        string[] queries =
+        [
+            "", "key=a&key=b", "key=a&KEY=b", "key=a&form=1", "key=a&from=-1", "key=a&key_schema_id=1", "key=*&key_format=BINARY",
+            "key=a&key_format=JSON", "key=null&key_format=JSON", "key=%22%FF%22&key_format=JSON",
+        ];
+        foreach (var query in queries)
+        {
+            (await GetAsync(query)).Body.AssertError(400);
+        }
+
+        Assert.Equal("\"-1\"", (await GetAsync("key=a")).Tag);
+        (await _cluster.GetAsync("/topics/missing/records:by-key?key=a")).AssertError(40403);
+        var plain = await _cluster.GetAsync($"/topics/{await _cluster.CreateTopicAsync()}/records:by-key?key=a");
+        Assert.Contains(KeyIndexes.Setting, plain.AssertError(40002));
+    }
+
+    private static (int Status, string? Tag) StatusOf(Tagged response) => (response.Body.Status, response.Tag);
+
+    private Task<Tagged> GetAsync(string query, params (string, string)[] headers) => SendAsync(HttpMethod.Get, query, null, headers);
+
+    private Task<Tagged> PostAsync(string query, string body, params (string, string)[] headers) => SendAsync(HttpMethod.Post, query, body, headers);
+
+    private async Task<Tagged> SendAsync(HttpMethod method, string query, string? body, (string Name, string Value)[] headers)
+    {
+        using var request = new HttpRequestMessage(method, $"{Path}?{query}");
+        request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
+        Array.ForEach(headers, header => request.Headers.Add(header.Name, header.Value));
+        using var response = await _cluster.Rest.Http.SendAsync(request);
+        var text = await response.Content.ReadAsStringAsync();
+        return new Tagged(new Response((int)response.StatusCode, text, null, null), response.Headers.ETag?.ToString());
+    }
+
+    private sealed record Tagged(Response Body, string? Tag);
+}
